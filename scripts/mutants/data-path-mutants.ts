@@ -47,8 +47,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a failed write keeps its memory',
     file: `${DATA_PATH}/write/buffered-write.ts`,
-    find: '    context.writePool.free(dataOffset);',
-    replace: '    if (context.view.ageMs() > 1e9) context.writePool.free(dataOffset);',
+    find: '    buffer.free();',
+    replace: '    if (context.view.ageMs() > 1e9) buffer.free();',
     by: [unit('data-path/test'), crashes('put-replicated')],
   },
   {

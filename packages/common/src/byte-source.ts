@@ -4,7 +4,8 @@
  * keep a reference to a chunk after it has returned or its promise has resolved.
  *
  * With `hasMore`, the source has the next chunk ready, and leaves this one unchanged until that is
- * taken too. So a socket can send both in one call. A sink may ignore it.
+ * taken too. So a socket can send both in one call. An explicit `false` asks a sink that batches to
+ * flush. A sink may ignore both.
  */
 export type ByteSink = (chunk: Uint8Array, hasMore?: boolean) => Promise<void> | undefined;
 

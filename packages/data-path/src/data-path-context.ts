@@ -6,17 +6,16 @@ import { newBlobId } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
 
 import type { BlobDiscarder } from './blob-discarder';
+import type { BodyMemory } from './body-memory';
 import type { ReadPacing } from './read-pacing';
-import type { StripePool } from './stripe-pool';
 
 export interface DataPathOptions {
   readonly view: ClusterView;
   readonly storage: StorageClient;
-  /**
-   * The memory of this codec limits all bodies in flight: one half is for writes, the other for
-   * reads.
-   */
+  /** Its memory holds the bodies in flight; see `BodyMemory`. */
   readonly codec: Codec;
+  /** How many transfers the descriptors of this process allow at a time. Default: no limit. */
+  readonly transfersMax?: number | undefined;
   readonly clock: Clock;
   /**
    * The time in the ids of new blobs; by default that of `clock`. Backups and the search for
@@ -27,16 +26,13 @@ export interface DataPathOptions {
   readonly logger: Logger;
   /** Zone of this process. Its shards are read first. */
   readonly zone: ZoneId;
-  /** Called repeatedly while reads wait for memory, with a sender that should free some. */
-  readonly onReadPressure?: ((sender: string | undefined) => void) | undefined;
   /** Called when a read found a missing or corrupt shard. Must return at once; may drop reports. */
   readonly onShardDamaged?: ((blob: BlobRef, shardIndex: number) => void) | undefined;
 }
 
 /** The dependencies that reading and writing share. */
 export interface DataPathContext extends DataPathOptions {
-  readonly writePool: StripePool;
-  readonly readPool: StripePool;
+  readonly memory: BodyMemory;
   readonly discarder: BlobDiscarder;
   readonly pacing: ReadPacing;
 }

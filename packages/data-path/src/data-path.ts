@@ -1,4 +1,4 @@
-import type { ByteSink, ByteSource } from '@azimuth/common';
+import type { ByteSink, ByteSource, QueueTimeout } from '@azimuth/common';
 import type { OutagePolicy, Spread } from '@azimuth/placement';
 import type { BlobRef, ChecksumAlgorithm, CommittedData, VersionBody } from '@azimuth/records';
 
@@ -38,6 +38,8 @@ export interface WriteOptions {
   readonly isBlob?: boolean;
   /** Whose share of the memory the body uses. Without it, the body may use all. */
   readonly sender?: string | undefined;
+  /** Limits the wait for memory, which comes before the first byte is read. Default: no limit. */
+  readonly admission?: QueueTimeout | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

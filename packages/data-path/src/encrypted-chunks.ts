@@ -143,6 +143,8 @@ class Decryption {
   /** The plain bytes that are not pushed yet, and their place in the stream. */
   #batch: Buffer[] = [];
   #batchFrom: number;
+  /** False while the source asks for a flush, which it does when memory is tight. */
+  #isBatching = true;
 
   constructor(keys: BodyKey, stream: EncryptedStream, range: ByteRange, sink: ByteSink) {
     this.#keys = keys;
@@ -162,7 +164,10 @@ class Decryption {
   async run(read: Parameters<typeof decryptingReader>[2], isUnchecked: boolean): Promise<void> {
     const from = this.#index * STORED_CHUNK_BYTES;
     const to = Math.min(this.#end * STORED_CHUNK_BYTES, encryptedSize([this.#stream]));
-    await read({ from, to, isUnchecked }, (bytes) => this.#take(bytes, 0));
+    await read({ from, to, isUnchecked }, (bytes, hasMore) => {
+      this.#isBatching = hasMore !== false;
+      return this.#take(bytes, 0);
+    });
     if (this.#index < this.#end)
       throw new StoreError('DECRYPTION_FAILED', { missingChunk: this.#index });
   }
@@ -206,7 +211,7 @@ class Decryption {
   }
 
   #isBatchFull(): boolean {
-    if (this.#index === this.#end) return true;
+    if (this.#index === this.#end || !this.#isBatching) return true;
     const verifiedTo = this.#index * CHUNK_PLAIN_BYTES;
     const isTailNext = this.#range.to - verifiedTo < TAIL_BYTES_MAX;
     return verifiedTo - this.#batchFrom >= BATCH_BYTES && !isTailNext;
@@ -222,7 +227,7 @@ class Decryption {
       this.#batchFrom += plain.length;
       if (this.#batchFrom <= from || start >= to) continue;
       const piece = plain.subarray(Math.max(0, from - start), to - start);
-      const wait = this.#sink(piece, this.#batchFrom < batchTo);
+      const wait = this.#sink(piece, this.#isBatching && this.#batchFrom < batchTo);
       if (wait !== undefined) await wait;
     }
     // Not after an error: a socket may still read from them.

@@ -1,10 +1,10 @@
 import { BlobDiscarder } from './blob-discarder';
+import { BodyMemory } from './body-memory';
 import type { DataPath } from './data-path';
 import type { DataPathContext, DataPathOptions } from './data-path-context';
 import { readObject } from './read-object';
 import { ReadPacing } from './read-pacing';
 import type { ReadCounts } from './read-pacing';
-import { StripePool } from './stripe-pool';
 import { writeObject } from './write/write-object';
 
 /** A data path that can be drained. */
@@ -15,17 +15,17 @@ export interface ErasureDataPath extends DataPath {
   readCounts(): ReadCounts;
   /** Bytes of bodies that are in memory now, for metrics. */
   memoryBytes(): { readonly writing: number; readonly reading: number };
+  /** The number of uploads that wait for memory, for metrics. */
+  waitingUploads(): number;
 }
 
 /** Creates the data path from a storage client and a codec. */
 export function createDataPath(options: DataPathOptions): ErasureDataPath {
   const { codec, clock } = options;
-  const pool = { arena: codec.arena, budgetBytes: Math.floor(codec.arena.freeBytes / 2), clock };
   const discarder = new BlobDiscarder(options);
   const context: DataPathContext = {
     ...options,
-    writePool: new StripePool(pool),
-    readPool: new StripePool({ ...pool, onPressure: options.onReadPressure }),
+    memory: new BodyMemory(codec, clock, options.transfersMax),
     discarder,
     pacing: new ReadPacing(clock),
   };
@@ -36,9 +36,7 @@ export function createDataPath(options: DataPathOptions): ErasureDataPath {
     discard: (blobs) => discarder.discard(blobs),
     idle: () => discarder.idle(),
     readCounts: () => context.pacing.counts,
-    memoryBytes: () => ({
-      writing: context.writePool.usedBytes,
-      reading: context.readPool.usedBytes,
-    }),
+    memoryBytes: () => context.memory.usedBytes,
+    waitingUploads: () => context.memory.uploads.waitingCount,
   };
 }

@@ -8,11 +8,17 @@ import type { BlobRef, VersionBody } from '@azimuth/records';
 import { decompressingReader } from './compressed-blob';
 import type { ByteRange, StoredRange } from './data-path';
 import type { DataPathContext } from './data-path-context';
+import { freeBuffer } from './free-buffer';
 import { StripeReader } from './stripe-reader';
 import type { ShardWindow } from './stripe-reader';
 
 /** Number of stripes in one request to each shard. Fewer while memory is scarce. */
 const WINDOW_STRIPES_MAX = 4;
+
+/** Without read-ahead memory, a read fetches this much at a time: one encrypted chunk. */
+const STEP_BYTES = 256 * 1024;
+/** A step is pushed and freed in pieces of this size, because ciphers and TLS copy each piece. */
+const PIECE_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -70,70 +76,122 @@ function readPart(
 interface OpenWindow {
   readonly reader: StripeReader;
   readonly isRead: Promise<void>;
-  readonly firstStripe: number;
-  readonly endStripe: number;
+  /** The bytes of the blob that the window holds. */
+  readonly range: ByteRange;
+  /** False when the window lies in an I/O buffer, which must not wait for the sink. */
+  readonly isReadAhead: boolean;
 }
 
-/** Pushes a range of the stored bytes of one blob. */
+/**
+ * Pushes a range of the stored bytes of one blob. While read-ahead memory is free, it pushes large
+ * windows without a copy. Otherwise it proceeds in small steps, so a slow client holds only one
+ * step.
+ */
 export async function readBlob(
   context: DataPathContext,
   blob: BlobRef,
   request: ReadRequest,
   sink: ByteSink,
 ): Promise<void> {
-  const { range, signal, group } = request;
+  const { signal, sender } = request;
+  const { to, isUnchecked } = request.range;
   const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
-  const stripeBytes = blob.profile.k * blob.blockBytes;
-  const endStripe = Math.floor((range.to - 1) / stripeBytes) + 1;
-  const open = (firstStripe: number): OpenWindow => {
-    const count = context.readPool.isTight ? 1 : WINDOW_STRIPES_MAX;
-    // The tags of an encrypted body of a round size make a tiny last stripe. It joins this window.
-    const isTailNext =
-      firstStripe + count === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
-    const end = Math.min(endStripe, firstStripe + count + Number(isTailNext));
-    const window = shardWindow(blob, layout, { range, firstStripe, endStripe: end, group });
-    const reader = new StripeReader(context, window, signal, request.sender);
-    const isRead = reader.read();
-    isRead.catch(() => undefined);
-    return { reader, isRead, firstStripe, endStripe: end };
+  const tryReadAhead = (from: number): OpenWindow | null => {
+    const count = context.memory.isReadAheadTight ? 1 : WINDOW_STRIPES_MAX;
+    const range = { from, to: Math.min(to, windowEnd(layout, from, count)) };
+    const window = shardWindow(blob, layout, range, request);
+    const reader = StripeReader.tryReadAhead(context, window, signal, sender);
+    return reader && { reader, isRead: reader.read(), range, isReadAhead: true };
   };
-  let current: OpenWindow | null = open(Math.floor(range.from / stripeBytes));
+  const readStep = (from: number): OpenWindow => {
+    const range = { from, to: Math.min(to, from - (from % STEP_BYTES) + STEP_BYTES) };
+    const window = shardWindow(blob, layout, range, request);
+    const reader = new StripeReader(context, window, signal, sender);
+    return { reader, isRead: reader.read(), range, isReadAhead: false };
+  };
+  let current: OpenWindow | null = null;
   let next: OpenWindow | null = null;
+  context.memory.reads.add(sender, 1);
   try {
-    while (current !== null) {
+    for (let { from } = request.range; from < to; from = current.range.to) {
+      current = next ?? tryReadAhead(from) ?? readStep(from);
       await current.isRead;
-      next = current.endStripe < endStripe ? open(current.endStripe) : null;
-      await pushWindow(layout, current, range, sink);
+      next = current.isReadAhead && current.range.to < to ? tryReadAhead(current.range.to) : null;
+      await (current.isReadAhead ? pushInPlace : pushCopy)(layout, current, sink);
       if (signal.aborted) throw new StoreError('CANCELLED');
       current.reader.release();
-      current = next;
-      next = null;
     }
   } catch (error) {
     // The next read may choose other shards, and then nobody would report the damaged one.
-    if (range.isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
+    if (isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
       await current?.reader.findDamage();
     throw error;
   } finally {
+    context.memory.reads.add(sender, -1);
     current?.reader.release();
     next?.reader.release();
   }
 }
 
-async function pushWindow(
+/** The offset in the blob at which a window of `count` stripes ends that begins at `from`. */
+function windowEnd(layout: StripeLayout, from: number, count: number): number {
+  const stripeBytes = layout.profile.k * layout.blockBytes;
+  const endStripe = Math.floor(from / stripeBytes) + count;
+  // The tags of an encrypted body of a round size make a tiny last stripe. It joins this window.
+  const isTailNext = endStripe === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
+  return (endStripe + Number(isTailNext)) * stripeBytes;
+}
+
+async function pushInPlace(
   layout: StripeLayout,
-  window: OpenWindow,
-  range: ByteRange,
+  { reader, range }: OpenWindow,
   sink: ByteSink,
 ): Promise<void> {
-  for (let stripe = window.firstStripe; stripe < window.endStripe; stripe += 1) {
-    for (let shard = 0; shard < layout.profile.k; shard += 1) {
+  for (const { shard, from, to } of blockParts(layout, range)) {
+    const wait = sink(reader.bytes(shard, from, to));
+    if (wait !== undefined) await wait;
+  }
+}
+
+/** Releases the window before it waits for the sink (B3 of `BodyMemory`). */
+async function pushCopy(
+  layout: StripeLayout,
+  { reader, range }: OpenWindow,
+  sink: ByteSink,
+): Promise<void> {
+  const pieces: Buffer[] = [];
+  for (const { shard, from, to } of blockParts(layout, range)) {
+    for (let at = from; at < to; at += PIECE_BYTES)
+      pieces.push(Buffer.from(reader.bytes(shard, at, Math.min(to, at + PIECE_BYTES))));
+  }
+  reader.release();
+  for (const piece of pieces) {
+    await sink(piece, false);
+    freeBuffer(piece);
+  }
+}
+
+/** A range of one data shard. */
+interface BlockPart extends ByteRange {
+  readonly shard: number;
+}
+
+/** The parts of the data blocks that make up `range` of the blob, in order. */
+function blockParts(layout: StripeLayout, range: ByteRange): BlockPart[] {
+  const { k } = layout.profile;
+  const stripeBytes = k * layout.blockBytes;
+  const parts: BlockPart[] = [];
+  for (
+    let stripe = Math.floor(range.from / stripeBytes);
+    stripe * stripeBytes < range.to;
+    stripe += 1
+  ) {
+    for (let shard = 0; shard < k; shard += 1) {
       const part = blockPart(layout, { stripe, shard }, range);
-      if (part === null) continue;
-      const wait = sink(window.reader.bytes(shard, part.from, part.to));
-      if (wait !== undefined) await wait;
+      if (part !== null) parts.push(part);
     }
   }
+  return parts;
 }
 
 /**
@@ -144,7 +202,7 @@ function blockPart(
   layout: StripeLayout,
   block: { readonly stripe: number; readonly shard: number },
   range: ByteRange,
-): ByteRange | null {
+): BlockPart | null {
   const { profile, blockBytes, fullStripes, tailBlockBytes, sizeBytes } = layout;
   const lengthBytes = block.stripe < fullStripes ? blockBytes : tailBlockBytes;
   const blobStart = block.stripe * profile.k * blockBytes + block.shard * lengthBytes;
@@ -152,38 +210,26 @@ function blockPart(
   const to = Math.min(range.to, blobStart + lengthBytes, sizeBytes);
   if (from >= to) return null;
   const shardStart = block.stripe * blockBytes - blobStart;
-  return { from: shardStart + from, to: shardStart + to };
+  return { shard: block.shard, from: shardStart + from, to: shardStart + to };
 }
 
-/** The smallest page-aligned part of the shards that contains `range` of these stripes. */
+/** The smallest page-aligned part of the shards that contains `range` of the blob. */
 function shardWindow(
   blob: BlobRef,
   layout: StripeLayout,
-  part: Pick<ShardWindow, 'group'> & {
-    readonly range: StoredRange;
-    readonly firstStripe: number;
-    readonly endStripe: number;
-  },
+  range: ByteRange,
+  request: ReadRequest,
 ): ShardWindow {
-  const wanted = new Set<number>();
-  let from = Number.POSITIVE_INFINITY;
-  let to = 0;
-  for (let stripe = part.firstStripe; stripe < part.endStripe; stripe += 1) {
-    for (let shard = 0; shard < layout.profile.k; shard += 1) {
-      const block = blockPart(layout, { stripe, shard }, part.range);
-      if (block === null) continue;
-      wanted.add(shard);
-      from = Math.min(from, block.from);
-      to = Math.max(to, block.to);
-    }
-  }
-  assert(wanted.size > 0, 'window without bytes');
+  const parts = blockParts(layout, range);
+  assert(parts.length > 0, 'window without bytes');
+  const from = Math.min(...parts.map((part) => part.from));
+  const to = Math.max(...parts.map((part) => part.to));
   return {
     blob,
-    group: part.group,
+    group: request.group,
     fromBytes: Math.floor(from / PAGE_BYTES) * PAGE_BYTES,
     toBytes: Math.min(layout.shardSizeBytes, Math.ceil(to / PAGE_BYTES) * PAGE_BYTES),
-    wanted,
-    isUnchecked: part.range.isUnchecked,
+    wanted: new Set(parts.map(({ shard }) => shard)),
+    isUnchecked: request.range.isUnchecked,
   };
 }

@@ -1,169 +1,111 @@
-import { offAbort, onAbort, required, StoreError, Tally } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import { FairSemaphore, limitReached, StoreError } from '@azimuth/common';
+import type { Clock, FairSemaphoreOptions, QueueTimeout } from '@azimuth/common';
 import type { Arena } from '@azimuth/erasure';
 
-/** Undefined for work of the cluster itself. */
-type Sender = string | undefined;
-
-export interface StripePoolOptions {
+export interface StripePoolOptions extends Required<Pick<FairSemaphoreOptions, 'share'>> {
   readonly arena: Arena;
-  /** Maximum part of the arena that this pool may hold. */
+  /** The most that all allocations together may hold. */
   readonly budgetBytes: number;
-  /**
-   * Called repeatedly while a caller waits, so that the owner can make this sender free memory.
-   */
-  readonly onPressure?: ((sender: Sender) => void) | undefined;
+  /** The most allocations at a time. Each stands for the sockets and files of one transfer. */
+  readonly allocationsMax: number;
+  /** Allocations end at or below this offset of the arena. */
+  readonly endMax?: number;
   readonly clock: Clock;
 }
 
-interface Waiter {
+/** A range of the codec's memory. Its bytes are not cleared. */
+export interface Allocation {
+  readonly offset: number;
   readonly sizeBytes: number;
-  resolve(offset: number): void;
-  reject(error: StoreError): void;
+  /** Call it exactly once, when no I/O uses the range any more. */
+  free(): void;
 }
 
-/** For each sender. */
-const WAITERS_MAX = 1_024;
-/** How long a body waits for memory before it is refused. */
-const WAIT_TIMEOUT_MS = 30_000;
-const PRESSURE_INTERVAL_MS = 100;
-/** The part of the memory that others leave which one sender may hold, as in `SharedPlaces`. */
-const SENDER_SHARE_MAX = 3 / 4;
+/** Above this use, more read-ahead and double buffering no longer add throughput. */
+const TIGHT_BYTES_MAX = 64 * 1024 * 1024;
+/** How often a caller within the budget retries while the arena is fragmented. */
+const RETRY_MS = 10;
 
-/**
- * Lends ranges of the codec's memory within a budget. So the memory of all bodies in flight is
- * limited, whatever their number and size. The sender that holds the least is served first, and the
- * callers of one sender in order. Reads and writes have separate pools, because a copy needs memory
- * of both.
- */
+/** Allocates ranges of the codec's memory within a budget, through a fair queue. */
 export class StripePool {
   readonly #options: StripePoolOptions;
-  readonly #loans = new Map<number, { readonly sizeBytes: number; readonly sender: Sender }>();
-  readonly #heldBytes = new Tally<Sender>();
-  /** No queue is empty. */
-  readonly #waiters = new Map<Sender, Waiter[]>();
-  #isPressing = false;
+  readonly #budget: FairSemaphore;
+  #usedBytes = 0;
 
   constructor(options: StripePoolOptions) {
     this.#options = options;
+    this.#budget = new FairSemaphore({ permits: options.budgetBytes, share: options.share });
   }
 
   get usedBytes(): number {
-    return this.#heldBytes.total;
+    return this.#usedBytes;
   }
 
-  /** True when more than half is lent. Callers should then take only what they need to continue. */
+  get waitingCount(): number {
+    return this.#budget.waitingCount;
+  }
+
+  /** True when callers should take only the memory that they need to make progress. */
   get isTight(): boolean {
-    return this.#waiters.size > 0 || this.#heldBytes.total * 2 > this.#options.budgetBytes;
+    return this.#usedBytes > Math.min(TIGHT_BYTES_MAX, this.#options.budgetBytes / 2);
   }
 
   /**
-   * Returns the offset of `sizeBytes` bytes, which are not cleared. Errors: OVERLOADED when too
-   * many callers wait or the wait is too long; CANCELLED.
+   * Returns null unless the memory is available at once.
+   *
+   * @param account whose share it counts for; absent for work of the cluster itself
    */
-  allocate(sizeBytes: number, signal?: AbortSignal, sender?: string): number | Promise<number> {
-    if (this.#waiters.size === 0 && this.#isInShare(sender, sizeBytes)) {
-      const offset = this.#take(sizeBytes, sender);
-      if (offset !== null) return offset;
+  tryAllocate(sizeBytes: number, account?: string): Allocation | null {
+    const release = this.#budget.tryAcquire(account, this.#chargeOf(sizeBytes));
+    const allocation = release && this.#take(sizeBytes, release);
+    if (allocation === null) release?.();
+    return allocation;
+  }
+
+  /**
+   * Waits for memory; without `timeout`, for as long as it takes.
+   *
+   * @throws StoreError OVERLOADED after `timeout`, or for more than the whole budget; CANCELLED
+   */
+  async allocate(
+    sizeBytes: number,
+    account?: string,
+    signal?: AbortSignal,
+    timeout?: QueueTimeout,
+  ): Promise<Allocation> {
+    const { budgetBytes, clock } = this.#options;
+    if (sizeBytes > budgetBytes) throw limitReached('bodyMemoryBytes', sizeBytes, budgetBytes);
+    const charge = this.#chargeOf(sizeBytes);
+    const release =
+      this.#budget.tryAcquire(account, charge) ??
+      (await this.#budget.acquire(account, charge, signal, timeout));
+    for (let leftMs = timeout?.timeoutMs ?? Infinity; leftMs > 0; leftMs -= RETRY_MS) {
+      if (signal?.aborted === true) break;
+      const allocation = this.#take(sizeBytes, release);
+      if (allocation !== null) return allocation;
+      await clock.sleep(RETRY_MS);
     }
-    const { budgetBytes } = this.#options;
-    if ((this.#waiters.get(sender)?.length ?? 0) >= WAITERS_MAX || sizeBytes > budgetBytes) {
-      throw new StoreError('OVERLOADED', { waitersMax: WAITERS_MAX, sizeBytes });
-    }
-    return this.#wait(sizeBytes, signal, sender);
+    release();
+    if (signal?.aborted === true) throw new StoreError('CANCELLED');
+    throw limitReached('bodyMemoryBytes', this.#usedBytes, budgetBytes);
   }
 
-  free(offset: number): void {
-    const loan = this.#loans.get(offset);
-    this.#loans.delete(offset);
-    this.#options.arena.free(offset);
-    if (loan !== undefined) this.#heldBytes.add(loan.sender, -loan.sizeBytes);
-    this.#serveWaiters();
+  /** A minimum charge lets one queue enforce both limits, so no caller holds just one of them. */
+  #chargeOf(sizeBytes: number): number {
+    const { budgetBytes, allocationsMax } = this.#options;
+    return Math.max(sizeBytes, Math.floor(budgetBytes / allocationsMax));
   }
 
-  #serveWaiters(): void {
-    while (this.#waiters.size > 0) {
-      const senders = [...this.#waiters.keys()].filter((sender) => this.#isInShare(sender));
-      if (senders.length === 0) return;
-      const [sender] = this.#byHeldBytes(senders);
-      const waiter = required(this.#waiters.get(sender)?.[0], 'waiter');
-      const offset = this.#take(waiter.sizeBytes, sender);
-      if (offset === null) return;
-      waiter.resolve(offset);
-    }
-  }
-
-  #byHeldBytes(senders: readonly Sender[]): readonly Sender[] {
-    // `sort` would put the sender `undefined` last.
-    const held = senders.map((sender) => ({ sender, bytes: this.#heldBytes.of(sender) }));
-    return held.sort((a, b) => a.bytes - b.bytes).map(({ sender }) => sender);
-  }
-
-  /** By default for the first waiter of the sender. One that holds nothing is always served. */
-  #isInShare(sender: Sender, sizeBytes = this.#waiters.get(sender)?.[0]?.sizeBytes ?? 0): boolean {
-    const heldBytes = this.#heldBytes.of(sender);
-    const leftBytes = this.#heldBytes.leftFor(sender, this.#options.budgetBytes);
-    return (
-      sender === undefined ||
-      heldBytes === 0 ||
-      heldBytes + sizeBytes <= SENDER_SHARE_MAX * leftBytes
-    );
-  }
-
-  #take(sizeBytes: number, sender: Sender): number | null {
-    if (this.#heldBytes.total + sizeBytes > this.#options.budgetBytes) return null;
-    const offset = this.#options.arena.allocate(sizeBytes);
+  #take(sizeBytes: number, release: () => void): Allocation | null {
+    const { arena, endMax } = this.#options;
+    const offset = arena.allocate(sizeBytes, endMax);
     if (offset === null) return null;
-    this.#loans.set(offset, { sizeBytes, sender });
-    this.#heldBytes.add(sender, sizeBytes);
-    return offset;
-  }
-
-  #wait(sizeBytes: number, signal: AbortSignal | undefined, sender: Sender): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const queue = this.#waiters.get(sender) ?? [];
-      const leave = (): void => {
-        cancelTimer();
-        offAbort(signal, cancel);
-        queue.splice(queue.indexOf(waiter), 1);
-        if (queue.length === 0) this.#waiters.delete(sender);
-      };
-      const waiter: Waiter = {
-        sizeBytes,
-        resolve(offset) {
-          leave();
-          resolve(offset);
-        },
-        reject: (error) => {
-          leave();
-          reject(error);
-          this.#serveWaiters();
-        },
-      };
-      const cancel = (): void => waiter.reject(new StoreError('CANCELLED'));
-      const cancelTimer = this.#options.clock.schedule(WAIT_TIMEOUT_MS, () =>
-        waiter.reject(new StoreError('OVERLOADED', { waiters: queue.length })),
-      );
-      queue.push(waiter);
-      this.#waiters.set(sender, queue);
-      if (!this.#isPressing) this.#press();
-      onAbort(signal, cancel);
-      this.#serveWaiters();
-    });
-  }
-
-  /** A sender above its share must help itself. For the others, the largest holder makes room. */
-  #press(): void {
-    this.#isPressing = true;
-    this.#options.clock.schedule(PRESSURE_INTERVAL_MS, () => {
-      this.#isPressing = false;
-      if (this.#waiters.size === 0) return;
-      this.#press();
-      const largest = this.#byHeldBytes([...this.#heldBytes.held.keys()]).at(-1);
-      const pressed = [...this.#waiters.keys()].map((sender) =>
-        this.#isInShare(sender) ? largest : sender,
-      );
-      for (const sender of new Set(pressed)) this.#options.onPressure?.(sender);
-    });
+    this.#usedBytes += sizeBytes;
+    const free = (): void => {
+      arena.free(offset);
+      this.#usedBytes -= sizeBytes;
+      release();
+    };
+    return { offset, sizeBytes, free };
   }
 }

@@ -1,4 +1,5 @@
 import { PAGE_BYTES } from '@azimuth/clients';
+import type { ReadShardOptions } from '@azimuth/clients';
 import { hasCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
 import { VECTOR_BYTES } from '@azimuth/erasure';
 import { chooseReaders, isDiskReadable, isGivenUp } from '@azimuth/placement';
@@ -6,6 +7,7 @@ import type { DiskId, PlacementGroup, ShardReader } from '@azimuth/placement';
 import type { BlobRef } from '@azimuth/records';
 
 import type { DataPathContext } from './data-path-context';
+import type { Allocation } from './stripe-pool';
 
 /** A range of every shard of a blob, and the data shards that are wanted. */
 export interface ShardWindow {
@@ -53,6 +55,9 @@ interface ShardRead {
  *     into the same memory after the first has ended and its bytes count as verified.
  * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
  *     stalled, because its node may be held down, or be cut off from the root leader only.
+ * R5: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of `BodyMemory`).
+ *     A window with read-ahead memory frees that buffer when it is read. Any other window must be
+ *     released without waiting for a client.
  */
 export class StripeReader {
   readonly #context: DataPathContext;
@@ -68,7 +73,9 @@ export class StripeReader {
   };
   /** Arena offset of each shard's bytes. */
   readonly #offsets = new Map<number, number>();
-  /** Each frees a range of the arena, or memory that a node has lent. */
+  #readAhead: Allocation | null = null;
+  #io: Allocation | null = null;
+  /** Each frees the read-ahead memory, or memory that a node has lent. */
   readonly #frees: (() => void)[] = [];
   /** The bytes are at their offset, or in lent memory. */
   readonly #done = new Map<number, { readonly reader: ShardReader; readonly bytes: Uint8Array }>();
@@ -96,10 +103,27 @@ export class StripeReader {
     onAbort(signal, this.#cancel);
   }
 
-  /** Errors: TOO_FEW_SHARDS, ZONE_OUT, OVERLOADED, CANCELLED. Always call `release` afterwards. */
+  /** Returns a reader with read-ahead memory for the wanted shards, or null when none is free. */
+  static tryReadAhead(
+    context: DataPathContext,
+    window: ShardWindow,
+    signal: AbortSignal,
+    sender?: string,
+  ): StripeReader | null {
+    const sizeBytes = window.wanted.size * strideBytesOf(window);
+    const buffer = context.memory.tryReadAhead(sizeBytes, sender);
+    if (buffer === null) return null;
+    const reader = new StripeReader(context, window, signal, sender);
+    reader.#readAhead = buffer;
+    reader.#frees.push(() => buffer.free());
+    return reader;
+  }
+
+  /** Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. Always call `release` afterwards. */
   read(): Promise<void> {
     const reading = this.#read();
-    this.#running = reading.catch(() => undefined);
+    // R5: a failed read-ahead is released only when the client has taken the window before it.
+    this.#running = reading.catch(() => this.#giveUpReads().then(() => this.#freeIo()));
     return reading;
   }
 
@@ -122,7 +146,27 @@ export class StripeReader {
     if (this.#reading.size > 0) await this.#giveUpReads();
     this.#throwIfAborted();
     this.#decode();
+    if (this.#readAhead !== null && this.#io !== null) {
+      this.#moveCopyTo(this.#readAhead);
+      this.#freeIo();
+    }
     this.#isRead = true;
+  }
+
+  /** The copy of a replicated blob that arrived first may lie in the I/O buffer. */
+  #moveCopyTo({ offset }: Allocation): void {
+    if (this.#window.blob.profile.k > 1) return;
+    const [first] = this.#done.values();
+    const { reader, bytes } = required(first, 'a copy');
+    this.#offsets.set(reader.shardIndex, offset);
+    const target = this.#targetOf(reader.shardIndex);
+    target.set(bytes);
+    this.#done.set(reader.shardIndex, { reader, bytes: target });
+  }
+
+  #freeIo(): void {
+    this.#io?.free();
+    this.#io = null;
   }
 
   /**
@@ -165,7 +209,7 @@ export class StripeReader {
   /** Reads the same shards again with their checksums, and reports the damaged. Never rejects. */
   async findDamage(): Promise<void> {
     const reads = [...this.#done.values()].map(({ reader }) =>
-      this.#readShard(reader, false, this.#signal).catch((error: unknown) => {
+      this.#readShard(reader, false, { signal: this.#parent }).catch((error: unknown) => {
         if (isDamage(error)) this.#noteDamage(reader, error);
       }),
     );
@@ -177,12 +221,13 @@ export class StripeReader {
     offAbort(this.#parent, this.#cancel);
     const free = (): void => {
       for (const each of this.#frees.splice(0)) each();
+      this.#freeIo();
     };
     if (this.#isRead) {
       free();
     } else {
       this.#cancel();
-      void this.#running.then(() => this.#giveUpReads()).then(free);
+      void this.#running.then(free);
     }
   }
 
@@ -230,22 +275,12 @@ export class StripeReader {
     }
   }
 
-  /**
-   * Reads only the wanted shards when all of them look healthy, else the first k shards. Memory for
-   * the shards and for the result is allocated at once, so that no reader holds some memory while
-   * it waits for more.
-   */
+  /** Reads only the wanted shards when all of them look healthy, else the first k shards. */
   async #startPrimaries(): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k } = blob.profile;
     const primaries = this.#choosePrimaries();
-    const shards = new Set(primaries.map(({ shardIndex }) => shardIndex));
-    if (k > 1) for (const shard of wanted) shards.add(shard);
-    const missing = [...shards].filter((shard) => !this.#offsets.has(shard));
-    if (missing.length > 0) {
-      const base = await this.#allocate(missing.length * this.#lengthBytes);
-      missing.forEach((shard, index) => this.#offsets.set(shard, base + index * this.#lengthBytes));
-    }
+    await this.#place(primaries);
     const needed = [...wanted].filter((shard) => !this.#done.has(shard)).length;
     this.#context.pacing.earn(k > 1 ? Math.min(needed, primaries.length) : primaries.length);
     for (const reader of primaries) this.#start(reader);
@@ -360,22 +395,26 @@ export class StripeReader {
 
   async #startMore(count: number): Promise<void> {
     const readers = this.#candidates.slice(0, Math.max(0, count));
-    const unplaced = readers.filter(({ shardIndex }) => !this.#offsets.has(shardIndex));
-    if (unplaced.length > 0) {
-      // All at once: many reads that each hold a part of their memory would wait for each other.
-      const strideBytes = Math.ceil(this.#lengthBytes / VECTOR_BYTES) * VECTOR_BYTES;
-      const offset = await this.#allocate(unplaced.length * strideBytes);
-      unplaced.forEach(({ shardIndex }, index) =>
-        this.#offsets.set(shardIndex, offset + index * strideBytes),
-      );
-    }
+    await this.#place(readers);
     for (const reader of readers) this.#start(reader);
   }
 
-  async #allocate(sizeBytes: number): Promise<number> {
-    const offset = await this.#context.readPool.allocate(sizeBytes, this.#signal, this.#sender);
-    this.#frees.push(() => this.#context.readPool.free(offset));
-    return offset;
+  /** Gives these shards, and the wanted ones, their memory (R5). */
+  async #place(readers: readonly ShardReader[]): Promise<void> {
+    const { blob, wanted } = this.#window;
+    const { k, m } = blob.profile;
+    const strideBytes = strideBytesOf(this.#window);
+    const assign = (shards: readonly number[], { offset }: Allocation): void =>
+      shards.forEach((shard, index) => this.#offsets.set(shard, offset + index * strideBytes));
+    const asked = readers.map(({ shardIndex }) => shardIndex);
+    if (this.#readAhead !== null && this.#offsets.size === 0)
+      assign(k === 1 ? asked.slice(0, 1) : [...wanted], this.#readAhead);
+    if (asked.every((shard) => this.#offsets.has(shard))) return;
+    const rest = [...Array(k + m).keys()].filter((shard) => !this.#offsets.has(shard));
+    const { memory } = this.#context;
+    const sizeBytes = rest.length * strideBytes;
+    this.#io = await memory.allocateIo('reading', sizeBytes, this.#sender, this.#signal);
+    assign(rest, this.#io);
   }
 
   #start(reader: ShardReader): void {
@@ -384,7 +423,11 @@ export class StripeReader {
     this.#candidates = this.#candidates.filter((other) => other.shardIndex !== shardIndex);
     const abort = new AbortController();
     if (this.#signal.aborted) abort.abort();
-    const reading = this.#readShard(reader, this.#window.isUnchecked, abort.signal);
+    const reading = this.#readShard(reader, this.#window.isUnchecked, {
+      target: this.#targetOf(shardIndex),
+      signal: abort.signal,
+      onLent: (giveBack) => void this.#frees.push(giveBack),
+    });
     const settled = reading.then(
       (bytes) => this.#onRead(shardIndex, bytes),
       (error: unknown) => this.#onRead(shardIndex, null, error),
@@ -396,14 +439,13 @@ export class StripeReader {
   #readShard(
     { shardIndex, node, diskId }: ShardReader,
     isUnchecked: boolean | undefined,
-    signal: AbortSignal,
+    options: ReadShardOptions,
   ): Promise<Uint8Array> {
     const { blob, fromBytes } = this.#window;
-    const onLent = (giveBack: () => void): void => void this.#frees.push(giveBack);
     return this.#context.storage.readShard(
       { node, diskId, blobId: blob.blobId, shardIndex, sender: this.#sender },
       { offsetBytes: fromBytes, lengthBytes: this.#lengthBytes, isUnchecked },
-      { target: this.#targetOf(shardIndex), signal, onLent },
+      options,
     );
   }
 
@@ -485,6 +527,11 @@ export class StripeReader {
   #throwIfAborted(): void {
     if (this.#signal.aborted) throw new StoreError('CANCELLED');
   }
+}
+
+/** The distance between two shards of a window in memory. */
+function strideBytesOf({ fromBytes, toBytes }: ShardWindow): number {
+  return Math.ceil((toBytes - fromBytes) / VECTOR_BYTES) * VECTOR_BYTES;
 }
 
 /** True when the disk answered that the shard is missing or corrupt. */

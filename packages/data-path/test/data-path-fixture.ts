@@ -175,7 +175,6 @@ export function makeFixture(
     readonly seed?: number;
     readonly arenaBytes?: number;
     readonly map?: ClusterMap;
-    readonly onReadPressure?: () => void;
     readonly blobTimeMs?: () => number;
   } = {},
 ): Fixture {
@@ -194,7 +193,6 @@ export function makeFixture(
     logger: silentLogger,
     zone: 'a',
     onShardDamaged: (blob, shardIndex) => damaged.push(`${blob.blobId}/${shardIndex}`),
-    onReadPressure: options.onReadPressure,
     blobTimeMs: options.blobTimeMs,
   });
   const settle = async <T>(promise: Promise<T>): Promise<T> => {

@@ -28,13 +28,15 @@ export class Arena {
   /**
    * Returns the offset of `sizeBytes` bytes of unknown content; null when no free range is long
    * enough.
+   *
+   * @param endMax the range must end at or below this offset
    */
-  allocate(sizeBytes: number): number | null {
+  allocate(sizeBytes: number, endMax = Infinity): number | null {
     const rounded = Math.ceil(sizeBytes / ARENA_ALIGNMENT_BYTES) * ARENA_ALIGNMENT_BYTES;
     if (!(rounded > 0)) throw new RangeError(`invalid size ${sizeBytes}`);
     const index = this.#free.findIndex((range) => range.sizeBytes >= rounded);
     const range = this.#free[index];
-    if (range === undefined) return null;
+    if (range === undefined || range.offset + rounded > endMax) return null;
     const { offset } = range;
     if (range.sizeBytes === rounded) {
       this.#free.splice(index, 1);

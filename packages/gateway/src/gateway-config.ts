@@ -1,10 +1,19 @@
 import { parseIpRange } from '@azimuth/access';
-import { jsonOf, listOf, NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
+import {
+  descriptorLimit,
+  jsonOf,
+  listOf,
+  NODE_CONFIG_SHAPE,
+  portSchema,
+  usableMachine,
+} from '@azimuth/common';
 import { CONSOLE_SHAPE } from '@azimuth/console';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { tokenIssuersSchema } from '@azimuth/identity';
 import { isBucketName } from '@azimuth/messages';
 import * as z from 'zod';
+
+import { defaultBodyMemoryBytes, defaultConnectionsMax } from './machine-limits';
 
 const regionSchema = z.string().regex(/^[a-z0-9-]{1,32}$/);
 const domainsSchema = listOf(z.string().regex(/^[a-z0-9][a-z0-9.-]*$/));
@@ -69,18 +78,24 @@ export const gatewayConfigSchema = z.object({
   domains: domainsSchema.default([]),
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
   trustedProxies: addressRangesSchema.default([]),
-  /** Memory for the bodies of requests in flight: half for writes and half for reads. */
+  /** Memory for the bodies of requests in flight. Transfers beyond it wait. */
   bodyMemoryBytes: z.coerce
     .number()
     .int()
     .min(16 * 1024 * 1024)
     .max(2 * 1024 * 1024 * 1024)
-    .default(256 * 1024 * 1024),
-  requestsInFlightMax: z.coerce.number().int().min(1).default(1024),
-  connectionsMax: z.coerce.number().int().min(1).default(4096),
+    .default(() => defaultBodyMemoryBytes(usableMachine().memoryBytes)),
+  /** Requests that run or wait in a queue. Further ones get `SlowDown`. */
+  requestsInFlightMax: z.coerce.number().int().min(1).default(2560),
+  /** Connections of clients, on all ports of the gateway together. */
+  connectionsMax: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .default(() => defaultConnectionsMax(descriptorLimit())),
   /**
-   * Most connections from one address, or from one IPv6 network of 64 bits. Default: a quarter of
-   * `connectionsMax`. 0 turns the limit off. It does not apply to `trustedProxies`, because each of
+   * Most connections from one address, or from one IPv6 network of 64 bits. Default: three quarters
+   * of `connectionsMax`. 0 turns the limit off. It does not apply to `trustedProxies`, because each of
    * them has many clients.
    */
   connectionsPerAddressMax: z.coerce.number().int().min(0).optional(),

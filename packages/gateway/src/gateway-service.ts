@@ -25,7 +25,7 @@ import { openIdentity } from './gateway-identity';
 import type { GatewayIdentity, IdentityParts } from './gateway-identity';
 import { startImport } from './gateway-import';
 import { consoleHostOf } from './http/console-host';
-import type { SlowReaders } from './http/connections/slow-readers';
+import { OpenConnections } from './http/connections/open-connections';
 import { keepEndingStuckRequests } from './http/connections/stuck-requests';
 import type { ErrorBoundary } from './http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS } from './http/incoming-body';
@@ -40,6 +40,7 @@ import { createRequestMetrics } from './http/request-metrics';
 import { startGatewayServer } from './http/server';
 import type { GatewayServer, RequestHandler, ServerOptions } from './http/server';
 import { WebsiteEndpoint } from './http/website-endpoint';
+import { downloadsMax } from './machine-limits';
 import { destinationInspector } from './s3/configuration/replication/destination-inspector';
 import { bulkDeleteSlots } from './s3/object/delete/delete-objects';
 import type { OperationContext } from './s3/operation';
@@ -49,7 +50,6 @@ import { loadServerCertificate, watchCertificate } from './server-certificate';
 export interface GatewayParts extends IdentityParts {
   readonly leaders: LeaderWatch;
   readonly dataPath: DataPath;
-  readonly slowReaders: SlowReaders;
   readonly registry: Registry;
   readonly boundary: ErrorBoundary;
   readonly listen: Listen;
@@ -186,8 +186,11 @@ function serverOptionsOf(config: GatewayConfig, shared: SharedOptions): ServerOp
     ...shared,
     host: listenHostOf(config),
     port: config.httpPort,
-    connectionsMax: config.connectionsMax,
-    connectionsPerAddressMax: connectionsPerAddressMax(config, shared.logger),
+    connections: new OpenConnections({
+      ...shared,
+      connectionsMax: config.connectionsMax,
+      connectionsPerAddressMax: connectionsPerAddressMax(config, shared.logger),
+    }),
     headersTimeoutMs: config.headersTimeoutMs,
     keepAliveTimeoutMs: config.keepAliveTimeoutMs,
     drainMs: config.drainMs,
@@ -273,6 +276,7 @@ function pipelineOptionsOf(
   const adminApi = new AdminApi({ ...parts, ...identity, cluster, requests: requestLog });
   const places = new RequestPlaces({
     requestsInFlightMax: config.requestsInFlightMax,
+    downloadsMax: downloadsMax(config.bodyMemoryBytes),
     rateLimits: new RateLimits({
       ofAccounts: new Documents(context, ACCOUNT_RATE_LIMITS),
       accounts: context.accounts,
@@ -302,7 +306,6 @@ function pipelineOptionsOf(
     requestIds: new RequestIds(random),
     places,
     minimumProgress: DEFAULT_MINIMUM_PROGRESS,
-    slowReaders: parts.slowReaders,
     tellsLogPositions: config.tellsLogPositions,
     clock,
     logger: limitedWarnings(parts.logger, clock),
@@ -316,10 +319,10 @@ function hostIdOf({ clusterId, nodeId }: GatewayConfig): string {
   return createHash('sha256').update(`${clusterId}/${nodeId}`).digest('base64url');
 }
 
-/** By default, one address may take a quarter of all connections. */
+/** By default, one address may take three quarters of all connections. */
 function connectionsPerAddressMax(config: GatewayConfig, logger: Logger): number {
   const { connectionsMax } = config;
-  const limit = config.connectionsPerAddressMax ?? Math.ceil(connectionsMax / 4);
+  const limit = config.connectionsPerAddressMax ?? Math.ceil((connectionsMax * 3) / 4);
   if (limit > 0 && limit < connectionsMax) return limit;
   logger.warn({ connectionsMax }, 'connections per address not limited');
   return connectionsMax;

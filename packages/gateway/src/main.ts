@@ -1,6 +1,12 @@
 import { connectCluster, ownProcess, runNode, watchLeaders } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeRuntime } from '@azimuth/clients';
-import { claimUncaught, parseConfig, requireStrongCredentials, StoreError } from '@azimuth/common';
+import {
+  claimUncaught,
+  descriptorLimit,
+  parseConfig,
+  requireStrongCredentials,
+  StoreError,
+} from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
@@ -14,11 +20,12 @@ import { gatewayConfigSchema } from './gateway-config';
 import type { GatewayConfig } from './gateway-config';
 import { startGateway } from './gateway-service';
 import type { GatewayParts, GatewayService } from './gateway-service';
-import { SlowReaders } from './http/connections/slow-readers';
 import { ErrorBoundary } from './http/error-boundary';
+import { transfersMax } from './machine-limits';
 
 /** Packages that no other role runs. */
 const OWN_PACKAGES = ['gateway', 'notifications'];
+const RECOMMENDED_DESCRIPTORS_MIN = 8_192;
 
 /**
  * Runs a gateway until `close`.
@@ -55,20 +62,24 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   onClose(() => leaders.close());
   const damage = new DamageReporter(clients);
   onClose(() => damage.close());
-  const slowReaders = new SlowReaders(clock);
+  const descriptors = descriptorLimit();
+  if (descriptors < RECOMMENDED_DESCRIPTORS_MIN) {
+    const fields = { descriptors, transfersMax: transfersMax(descriptors) };
+    logger.warn(fields, 'the descriptor limit allows few parallel transfers; raise it to 65536');
+  }
   const dataPath = createDataPath({
     ...clients,
     codec: createCodec({ arenaBytes: config.bodyMemoryBytes }),
+    transfersMax: transfersMax(descriptors),
     zone: config.zone,
     onShardDamaged: (blob, shardIndex) => damage.report(blob, shardIndex),
-    onReadPressure: (sender) => slowReaders.cutSlowest(sender),
   });
   // Discards in flight still need the storage nodes.
   onClose(() => dataPath.idle());
   registerGauges(registry, dataPath, { view: clients.view, leaders });
   const admin = openAdminAccess(config, { ...runtime, clock }, clients.view);
   onClose(() => admin?.close());
-  return { ...clients, siblings, listen, leaders, dataPath, slowReaders, boundary, admin };
+  return { ...clients, siblings, listen, leaders, dataPath, boundary, admin };
 }
 
 function registerGauges(
@@ -85,6 +96,14 @@ function registerGauges(
       const { writing, reading } = dataPath.memoryBytes();
       this.set({ direction: 'write' }, writing);
       this.set({ direction: 'read' }, reading);
+    },
+  });
+  new Gauge({
+    name: 'azimuth_gateway_uploads_waiting',
+    help: 'Uploads that wait for admission, because memory or descriptors are in use.',
+    registers: [registry],
+    collect() {
+      this.set(dataPath.waitingUploads());
     },
   });
   new Counter({

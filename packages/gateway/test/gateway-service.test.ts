@@ -12,7 +12,6 @@ import { gatewayConfigSchema } from '../src/gateway-config';
 import type { GatewayConfig } from '../src/gateway-config';
 import { startGateway } from '../src/gateway-service';
 import type { GatewayParts, GatewayService } from '../src/gateway-service';
-import { SlowReaders } from '../src/http/connections/slow-readers';
 import { ErrorBoundary } from '../src/http/error-boundary';
 
 const SECRET = 'canary-secret-9f3a7c';
@@ -66,7 +65,6 @@ async function start(config = configOf()): Promise<Fixture> {
     // Requests of these tests end before either of them is needed.
     metadata: {} as MetadataClient,
     dataPath: {} as DataPath,
-    slowReaders: new SlowReaders(systemClock),
     view: {
       ageMs: () => view.ageOfViewMs,
       map: () => ({ regionState: { mode: view.mode } }),

@@ -1,6 +1,7 @@
 import { offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import { DiskProgress } from './disk-progress';
 import { ShardConnection, unavailable } from './shard-connection';
 import type { SocketFactory } from './shard-connection';
 
@@ -21,6 +22,10 @@ const CONNECT_TIMEOUT_MS = 1_000;
 const WAITERS_MAX = 1_024;
 /** How long a caller waits for one of `connectionsMax` connections. */
 const WAIT_TIMEOUT_MS = 5_000;
+/** What the socket buffers of one connection hold of a shard that counts as sent. */
+const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
+/** The write rate of a hard disk with many streams: 40 MB/s. */
+const DISK_BYTES_PER_MS_MIN = 40_000;
 
 /** Kept-alive connections to one process. */
 export class ConnectionPool {
@@ -29,6 +34,7 @@ export class ConnectionPool {
   /** Every open connection, with the time it was opened. */
   readonly #open = new Map<ShardConnection, number>();
   readonly #waiters: Waiter[] = [];
+  readonly #progress = new DiskProgress();
   #usedMs: number;
   #isClosed = false;
 
@@ -80,6 +86,8 @@ export class ConnectionPool {
     const nowMs = this.#options.clock.monotonicMs();
     connection.deadlineMs = Number.POSITIVE_INFINITY;
     connection.idleSinceMs = nowMs;
+    connection.sentBytes = 0;
+    this.#progress.noteCompletion(nowMs);
     if (this.#isClosed || !connection.isReusable(nowMs)) {
       connection.destroy(unavailable('the connection cannot be reused'));
       return;
@@ -91,11 +99,12 @@ export class ConnectionPool {
 
   /** Ends connections whose peer made no progress, and rejects callers that waited too long. */
   sweep(nowMs: number): void {
+    const queueingMs = this.#queueingMs();
     for (const [connection, openedMs] of this.#open) {
       const connectDeadlineMs = openedMs + CONNECT_TIMEOUT_MS;
       if (!connection.isConnected && nowMs > connectDeadlineMs) {
         connection.destroy(new StoreError('TIMEOUT', { phase: 'connect' }));
-      } else if (nowMs > connection.deadlineMs) {
+      } else if (nowMs > this.#progress.extend(connection.deadlineMs + queueingMs)) {
         connection.destroy(new StoreError('TIMEOUT', { phase: 'exchange' }));
       }
     }
@@ -125,6 +134,14 @@ export class ConnectionPool {
     const error = unavailable('the client is closed');
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
     for (const connection of [...this.#open.keys()]) connection.destroy(error);
+  }
+
+  /** The delay that our own writes cause by queueing at the disk. It is no sign of a failed disk. */
+  #queueingMs(): number {
+    let queuedBytes = 0;
+    for (const { deadlineMs, sentBytes } of this.#open.keys())
+      if (deadlineMs < Infinity) queuedBytes += Math.min(sentBytes, BUFFERED_BYTES_MAX);
+    return queuedBytes / DISK_BYTES_PER_MS_MIN;
   }
 
   #wait(deadlineMs: number, signal: AbortSignal | undefined): Promise<ShardConnection> {

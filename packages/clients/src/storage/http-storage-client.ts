@@ -53,12 +53,14 @@ export interface StorageClientOptions {
   readonly progressTimeoutMs?: number | undefined;
   /** Time-out for the answer to a written shard, which needs an fsync; default 5 s. */
   readonly answerTimeoutMs?: number | undefined;
-  /** Maximum number of connections for one disk; default 512. */
+  /** Maximum number of connections for one disk. */
   readonly connectionsMax?: number | undefined;
   /** Default: `IssueSession` over mutual TLS. */
   readonly issueSession?: SessionIssuer | undefined;
 }
 
+/** Above what a gateway admits, because each upload keeps a connection to each of its disks. */
+const CONNECTIONS_OF_DISK_MAX = 4_096;
 const SWEEP_INTERVAL_MS = 200;
 /** Unused pools are closed after this time. */
 const POOL_UNUSED_MAX_MS = 60_000;
@@ -308,7 +310,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       pool = new ConnectionPool({
         open: this.#socketFactory({ node, diskId }),
         clock: this.#options.clock,
-        connectionsMax: this.#options.connectionsMax ?? 512,
+        connectionsMax: this.#options.connectionsMax ?? CONNECTIONS_OF_DISK_MAX,
       });
       this.#pools.set(key, pool);
     }

@@ -81,6 +81,8 @@ export class ShardConnection {
    * When the peer must have made progress, by the owner's clock; Infinity when nothing is awaited.
    */
   deadlineMs = Number.POSITIVE_INFINITY;
+  /** The shard bytes that the current exchange has sent. Its owner sets it. */
+  sentBytes = 0;
   /** When the last exchange ended. */
   idleSinceMs = 0;
   exchangeCount = 0;

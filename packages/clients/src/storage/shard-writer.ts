@@ -73,6 +73,7 @@ export class HttpShardWriter implements ShardWriter {
       assert(block.length > 0 && block.length <= this.#missingBytes, 'block beyond the shard');
       this.#checksums.update(block);
       this.#missingBytes -= block.length;
+      connection.sentBytes += block.length;
     }
     const pieces: (string | Uint8Array)[] = blocks;
     if (this.#unsentHead !== null) pieces.unshift(this.#unsentHead);

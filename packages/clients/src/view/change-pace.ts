@@ -10,6 +10,8 @@ const FREE_BYTES = 16 * 1024;
 /** The entry that ends an upload takes about as long for a part as a change for so many bytes. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
+/** Large uploads that began together also end together, and each may take over two seconds. */
+const UPLOAD_END_WAIT_MS_MAX = 50_000;
 /** Changes that are under way. */
 const CHANGES_MAX = 128;
 const CHANGES_OF_ACCOUNT_MAX = 8;
@@ -76,7 +78,7 @@ export class ChangePace {
 
   /** Resolves when an upload may be completed or aborted. @throws StoreError OVERLOADED */
   takeParts(bucket: BucketRecord, partsCount: number): Promise<void> {
-    return this.#take(bucket.owner, partsCount * BYTES_PER_PART, WAIT_MS_MAX);
+    return this.#take(bucket.owner, partsCount * BYTES_PER_PART, UPLOAD_END_WAIT_MS_MAX);
   }
 
   #inTurn<Result>(

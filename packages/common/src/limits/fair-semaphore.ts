@@ -1,3 +1,5 @@
+import type { Clock } from '../clock';
+import { sumOf } from '../collections';
 import { offAbort, onAbort } from '../on-abort';
 import { limitReached, StoreError } from '../store-error';
 import { Tally } from './tally';
@@ -5,9 +7,25 @@ import { Tally } from './tally';
 export interface FairSemaphoreOptions {
   readonly permits: number;
   /** The part of the permits that others leave which one account may hold. Default: a half. */
-  readonly share?: number;
+  readonly share?: number | ((account: string) => number);
   /** How many callers of one account may wait. Leave it out when the callers are limited. */
   readonly waitingMax?: number;
+}
+
+/** Rejects a waiting caller once the queue of its account has not advanced for `timeoutMs`. */
+export interface QueueTimeout {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  /** Name of the exhausted limit, for the error and the log. */
+  readonly limit: string;
+}
+
+/**
+ * The timeout of a queue that admits client requests. It is below the read timeout of the AWS CLI
+ * and of common proxies (60 s), so a client gets `SlowDown` instead of a broken connection.
+ */
+export function admissionTimeout(limit: string, clock: Clock): QueueTimeout {
+  return { limit, clock, timeoutMs: 50_000 };
 }
 
 const SYSTEM = '';
@@ -17,9 +35,15 @@ interface Waiter {
   readonly begin: () => void;
 }
 
+/** The waiting callers of one account, in order. */
+class Queue extends Set<Waiter> {
+  /** Monotonic time at which a caller with a timeout last got its permits. */
+  advancedMs = -Infinity;
+}
+
 interface Turn {
   readonly account: string;
-  readonly queue: Set<Waiter>;
+  readonly queue: Queue;
   readonly waiter: Waiter;
 }
 
@@ -35,10 +59,15 @@ export class FairSemaphore {
   readonly #options: FairSemaphoreOptions;
   readonly #held = new Tally();
   /** No queue is empty. */
-  readonly #waiting = new Map<string, Set<Waiter>>();
+  readonly #waiting = new Map<string, Queue>();
 
   constructor(options: FairSemaphoreOptions) {
     this.#options = options;
+  }
+
+  /** The number of callers that wait. */
+  get waitingCount(): number {
+    return sumOf(Array.from(this.#waiting.values(), ({ size }) => size));
   }
 
   /**
@@ -46,18 +75,27 @@ export class FairSemaphore {
    * runs alone.
    *
    * @param account absent for work of the system, which has no share and may take all permits
-   * @throws StoreError OVERLOADED when too many callers of the account wait; CANCELLED when
-   *   `signal` aborts first
+   * @throws StoreError OVERLOADED when too many callers of the account wait, or after `timeout`;
+   *   CANCELLED when `signal` aborts first
    */
-  async acquire(account = SYSTEM, wanted = 1, signal?: AbortSignal): Promise<() => void> {
+  async acquire(
+    account = SYSTEM,
+    wanted = 1,
+    signal?: AbortSignal,
+    timeout?: QueueTimeout,
+  ): Promise<() => void> {
     const permits = Math.min(wanted, this.#options.permits);
-    if (permits > 0) await this.#wait(account, permits, signal);
-    let held = permits;
-    return () => {
-      this.#held.add(account, -held);
-      held = 0;
-      this.#beginNext();
-    };
+    if (permits > 0) await this.#wait(account, permits, signal, timeout);
+    return this.#releaseOf(account, permits);
+  }
+
+  /** Like `acquire`, but returns null instead of waiting, and never overtakes a waiting caller. */
+  tryAcquire(account = SYSTEM, permits = 1): (() => void) | null {
+    if (this.#held.total + permits > this.#options.permits) return null;
+    if (!this.#isInShare(account, permits)) return null;
+    if (this.#waiting.has(account) || this.#next() !== null) return null;
+    this.#held.add(account, permits);
+    return this.#releaseOf(account, permits);
   }
 
   /** Holds permits while `work` runs. For `claim` and the errors, see `acquire`. */
@@ -70,26 +108,54 @@ export class FairSemaphore {
     }
   }
 
-  #wait(account: string, permits: number, signal?: AbortSignal): Promise<void> {
+  #releaseOf(account: string, permits: number): () => void {
+    let held = permits;
+    return () => {
+      this.#held.add(account, -held);
+      held = 0;
+      this.#beginNext();
+    };
+  }
+
+  #wait(
+    account: string,
+    permits: number,
+    signal?: AbortSignal,
+    timeout?: QueueTimeout,
+  ): Promise<void> {
     const { waitingMax = Infinity } = this.#options;
-    const queue = this.#waiting.get(account) ?? new Set();
+    const queue = this.#waiting.get(account) ?? new Queue();
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
     if (queue.size >= waitingMax) throw limitReached('waitingOfAccount', queue.size, waitingMax);
     return new Promise((resolve, reject) => {
+      let cancelTimer: (() => void) | undefined;
       const begin = (): void => {
-        offAbort(signal, giveUp);
+        cancelTimer?.();
+        offAbort(signal, cancel);
+        if (timeout !== undefined) queue.advancedMs = timeout.clock.monotonicMs();
         resolve();
       };
       const waiter = { permits, begin };
-      const giveUp = (): void => {
+      const giveUp = (error: StoreError): void => {
+        cancelTimer?.();
+        offAbort(signal, cancel);
         queue.delete(waiter);
         if (queue.size === 0) this.#waiting.delete(account);
-        reject(new StoreError('CANCELLED'));
+        reject(error);
         this.#beginNext();
       };
+      const cancel = (): void => giveUp(new StoreError('CANCELLED'));
       this.#waiting.set(account, queue.add(waiter));
-      onAbort(signal, giveUp);
+      onAbort(signal, cancel);
       this.#beginNext();
+      if (timeout === undefined || !queue.has(waiter)) return;
+      const { clock, timeoutMs, limit } = timeout;
+      const expire = (): void => {
+        const leftMs = queue.advancedMs + timeoutMs - clock.monotonicMs();
+        if (leftMs > 0) cancelTimer = clock.schedule(leftMs, expire);
+        else giveUp(limitReached(limit, this.#held.total, this.#options.permits));
+      };
+      cancelTimer = clock.schedule(timeoutMs, expire);
     });
   }
 
@@ -107,17 +173,24 @@ export class FairSemaphore {
   }
 
   #next(): Turn | null {
-    const { permits, share = 1 / 2 } = this.#options;
     let next: Turn | null = null;
     let fewest = Infinity;
     for (const [account, queue] of this.#waiting) {
       const [held, [waiter]] = [this.#held.of(account), queue];
       if (waiter === undefined || held >= fewest) continue;
       if (held === 0) return { account, queue, waiter };
-      const part = account === SYSTEM ? 1 : share;
-      if (held + waiter.permits <= part * this.#held.leftFor(account, permits))
+      if (this.#isInShare(account, waiter.permits))
         [next, fewest] = [{ account, queue, waiter }, held];
     }
     return next;
+  }
+
+  /** F2. */
+  #isInShare(account: string, wanted: number): boolean {
+    const { permits, share = 1 / 2 } = this.#options;
+    const held = this.#held.of(account);
+    if (held === 0) return true;
+    const part = typeof share === 'number' ? share : share(account);
+    return held + wanted <= (account === SYSTEM ? 1 : part) * this.#held.leftFor(account, permits);
   }
 }

@@ -2,6 +2,11 @@ import type { AddressInfo, ListenOptions, Server } from 'node:net';
 
 /** The listen address that stands for all IPv6 and IPv4 addresses of the machine. */
 export const ALL_ADDRESSES = '::';
+/**
+ * Connections that may wait to be accepted: the default of Linux's `somaxconn`. With Node's 511, a
+ * burst of clients at a busy server gets connection resets.
+ */
+const BACKLOG = 4_096;
 
 /** Resolves when the server listens. Rejects with the socket error, such as `EADDRINUSE`. */
 export function listenOn(server: Server, { host, port, path }: ListenOptions): Promise<void> {
@@ -10,7 +15,7 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
   return new Promise((resolve, reject) => {
     // It stays, because a failed accept (EMFILE) must not crash the process.
     server.on('error', reject);
-    server.listen(path === undefined ? address : { path }, resolve);
+    server.listen(path === undefined ? { ...address, backlog: BACKLOG } : { path }, resolve);
   });
 }
 

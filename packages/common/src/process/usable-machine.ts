@@ -20,8 +20,8 @@ export function usableMachine(): Machine {
 const ASSUMED_DESCRIPTOR_LIMIT = 10_240;
 
 /**
- * How many files and sockets this process may have open: the soft `RLIMIT_NOFILE`, which Node raises
- * to the hard limit at startup.
+ * How many files and sockets this process may have open: the soft `RLIMIT_NOFILE`, which Node
+ * raises to the hard limit at startup.
  *
  * @param limits the text of `/proc/self/limits`; see proc_pid_limits(5)
  */

@@ -8,7 +8,7 @@ import { nextBlobId } from '../data-path-context';
 import type { DataPathContext } from '../data-path-context';
 import { chooseGroup, GROUP_WAIT_MS } from './choose-group';
 import type { BlobWrite } from './choose-group';
-import { StripeWriter } from './stripe-writer';
+import { parityBytes, StripeWriter } from './stripe-writer';
 import type { ChosenGroup, Stripe, WrittenBlob } from './stripe-writer';
 
 /** Zeroes after the data, so that the last stripe of any profile can be cut from the buffer. */
@@ -23,26 +23,24 @@ export async function writeBuffered(
   context: DataPathContext,
   source: ByteSource,
   options: BlobWrite,
+  first: ChosenGroup,
 ): Promise<WrittenBlob> {
-  const { sizeBytes, signal, sender, bodyDigests } = options;
+  const { sizeBytes, bodyDigests } = options;
   const { memory } = context.codec;
-  const first = await chooseGroup(context, options);
-  const parityRoom = parityBytes(sizeBytes, first);
-  const dataRoom = roundUp(sizeBytes) + PADDING_BYTES;
-  const dataOffset = await context.writePool.allocate(dataRoom + parityRoom, signal, sender);
+  const buffer = await context.memory.admit(roundUp(sizeBytes) + PADDING_BYTES, options);
+  const dataOffset = buffer.offset;
   try {
     await readExactly(source, memory.subarray(dataOffset, dataOffset + sizeBytes), bodyDigests);
-    memory.fill(0, dataOffset + sizeBytes, dataOffset + dataRoom);
-    const buffer = { dataOffset, parityOffset: dataOffset + dataRoom, parityRoom };
-    return await attemptAll(context, { ...options, first, buffer });
+    memory.fill(0, dataOffset + sizeBytes, dataOffset + buffer.sizeBytes);
+    return await attemptAll(context, { ...options, first, dataOffset });
   } finally {
-    context.writePool.free(dataOffset);
+    buffer.free();
   }
 }
 
 interface BufferedBody extends BlobWrite {
   readonly first: ChosenGroup;
-  readonly buffer: Readonly<Record<'dataOffset' | 'parityOffset' | 'parityRoom', number>>;
+  readonly dataOffset: number;
 }
 
 async function attemptAll(context: DataPathContext, body: BufferedBody): Promise<WrittenBlob> {
@@ -66,16 +64,17 @@ async function attemptOnce(
   chosen: ChosenGroup,
   body: BufferedBody,
 ): Promise<WrittenBlob> {
-  const { sizeBytes, indexSlot, signal, buffer, sender } = body;
-  const needed = parityBytes(sizeBytes, chosen);
-  const extra =
-    needed > buffer.parityRoom ? await context.writePool.allocate(needed, signal, sender) : null;
+  const { sizeBytes, indexSlot, signal, sender } = body;
+  const { profile } = chosen.group;
+  const layout = stripeLayout(sizeBytes, profile, chosen.map.settings.blockBytes);
+  const ioBytes = parityBytes(profile, layout.shardSizeBytes);
+  const parity = await context.memory.allocateIo('writing', ioBytes, sender, signal);
   const blobId = nextBlobId(context, indexSlot);
   const writer = new StripeWriter(context, chosen, { blobId, sizeBytes, sender }, signal);
   try {
-    const { profile, fullStripes, blockBytes, tailBlockBytes } = writer.layout;
-    let { dataOffset } = buffer;
-    let parityOffset = extra ?? buffer.parityOffset;
+    const { fullStripes, blockBytes, tailBlockBytes } = layout;
+    let { dataOffset } = body;
+    let parityOffset = parity.offset;
     const stripes: Stripe[] = [];
     for (let stripe = 0; stripe * profile.k * blockBytes < sizeBytes; stripe += 1) {
       const stripeBlockBytes = stripe < fullStripes ? blockBytes : tailBlockBytes;
@@ -90,14 +89,8 @@ async function attemptOnce(
     context.discarder.discardCutOff(writer.blob);
     throw error;
   } finally {
-    if (extra !== null) context.writePool.free(extra);
+    parity.free();
   }
-}
-
-function parityBytes(sizeBytes: number, { map, group }: ChosenGroup): number {
-  const { profile } = group;
-  if (profile.k === 1) return 0;
-  return profile.m * stripeLayout(sizeBytes, profile, map.settings.blockBytes).shardSizeBytes;
 }
 
 function roundUp(sizeBytes: number): number {

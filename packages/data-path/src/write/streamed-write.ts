@@ -7,6 +7,7 @@ import type { DataPathContext } from '../data-path-context';
 import { readBlob } from '../read-object';
 import { chooseGroup } from './choose-group';
 import type { BlobWrite } from './choose-group';
+import { StripeBuffer } from './stripe-buffer';
 import { StripePipeline } from './stripe-pipeline';
 import { StripeWriter } from './stripe-writer';
 import type { ChosenGroup, UnsafeBlob, WrittenBlob } from './stripe-writer';
@@ -21,8 +22,28 @@ export async function writeStreamed(
   context: DataPathContext,
   source: ByteSource,
   options: BlobWrite,
+  first: ChosenGroup,
 ): Promise<WrittenBlob> {
-  const write = new StreamedWrite(context, options, await chooseGroup(context, options));
+  const buffer = await StripeBuffer.admit(context.memory, stripeBytesOf(first), options);
+  try {
+    // The cluster may have changed while the upload waited.
+    const isStale = first.map.version !== context.view.map().version;
+    const chosen = isStale ? await chooseGroup(context, options) : first;
+    return await stream(new StreamedWrite(context, options, chosen, buffer), source, options);
+  } finally {
+    buffer.free();
+  }
+}
+
+function stripeBytesOf({ map, group }: ChosenGroup): number {
+  return group.profile.k * map.settings.blockBytes;
+}
+
+async function stream(
+  write: StreamedWrite,
+  source: ByteSource,
+  options: BlobWrite,
+): Promise<WrittenBlob> {
   onAbort(options.signal, write.cancel);
   try {
     await source.readInto((chunk) => write.push(chunk));
@@ -42,12 +63,12 @@ export async function writeStreamed(
  *
  * M1: only the last blob is returned, so the whole body meets W1 of `StripeWriter` in one group.
  * M2: the old stripes are kept until the new blob has them all, so a failed copy can be repeated.
- * M3: a move begins between two stripes. Moves that each held a stripe while they wait for the next
- *     could use up the pool.
+ * M3: a move begins between two stripes, so the new blob can take over the stripe buffer.
  */
 class StreamedWrite {
   readonly #context: DataPathContext;
   readonly #options: BlobWrite;
+  readonly #buffer: StripeBuffer;
   readonly #cancelled = new AbortController();
   readonly cancel = (): void => this.#cancelled.abort(new StoreError('CANCELLED'));
   #pipeline: StripePipeline;
@@ -56,7 +77,13 @@ class StreamedWrite {
   /** The push that waits for a move, if any. */
   #moving: Promise<void> | null = null;
 
-  constructor(context: DataPathContext, options: BlobWrite, chosen: ChosenGroup) {
+  constructor(
+    context: DataPathContext,
+    options: BlobWrite,
+    chosen: ChosenGroup,
+    buffer: StripeBuffer,
+  ) {
+    this.#buffer = buffer;
     this.#context = context;
     this.#options = { ...options, signal: this.#cancelled.signal };
     this.#missingBytes = options.sizeBytes;
@@ -90,7 +117,7 @@ class StreamedWrite {
     }
   }
 
-  /** Frees all memory, and deletes what was written. */
+  /** Ends all use of the stripe buffer, and deletes what was written. */
   async abort(): Promise<void> {
     this.cancel();
     await Promise.allSettled([this.#moving, this.#pipeline.abort()]);
@@ -157,7 +184,7 @@ class StreamedWrite {
     const blobId = nextBlobId(context, indexSlot);
     const blob = { blobId, sizeBytes, sender };
     const writer = new StripeWriter(context, chosen, blob, signal, 'streamed');
-    return new StripePipeline(context, writer, sender);
+    return new StripePipeline(context, writer, this.#buffer, sender);
   }
 
   async #discard(pipeline: StripePipeline): Promise<void> {

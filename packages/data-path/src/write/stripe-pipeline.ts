@@ -1,6 +1,8 @@
 import { StoreError } from '@azimuth/common';
 
 import type { DataPathContext } from '../data-path-context';
+import type { StripeBuffer } from './stripe-buffer';
+import { parityBytes } from './stripe-writer';
 import type { StripeWriter } from './stripe-writer';
 
 interface FillingStripe {
@@ -11,12 +13,13 @@ interface FillingStripe {
 }
 
 /**
- * Cuts the pushed bytes into stripes in the codec's memory. It holds at most two: one is filled
- * while the previous one is sent.
+ * Cuts the pushed bytes into stripes in the codec's memory. Unless memory is tight, one stripe is
+ * filled while the previous one is sent.
  */
 export class StripePipeline {
   readonly writer: StripeWriter;
   readonly #context: DataPathContext;
+  readonly #buffer: StripeBuffer;
   readonly #sender: string | undefined;
   readonly #abort = new AbortController();
   #stripe: FillingStripe | null = null;
@@ -26,7 +29,13 @@ export class StripePipeline {
   /** The push that waits for memory or for the network, if any. */
   #waiting: Promise<void> | null = null;
 
-  constructor(context: DataPathContext, writer: StripeWriter, sender?: string) {
+  constructor(
+    context: DataPathContext,
+    writer: StripeWriter,
+    buffer: StripeBuffer,
+    sender?: string,
+  ) {
+    this.#buffer = buffer;
     this.#sender = sender;
     this.#context = context;
     this.writer = writer;
@@ -43,7 +52,7 @@ export class StripePipeline {
   }
 
   push(chunk: Uint8Array): Promise<void> | undefined {
-    // A decoder may still hold bytes when its source fails. Nobody would free their stripe.
+    // A decoder may still hold bytes when its source fails. The buffer may have a new owner.
     if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
     const stripe = this.#stripe;
     if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {
@@ -59,12 +68,11 @@ export class StripePipeline {
     return this.#sending;
   }
 
-  /** Gives up the shards, and frees the memory when no read or write uses it any more. */
+  /** Gives up the shards, and resolves when no write uses the buffer any more. */
   async abort(): Promise<void> {
     this.writer.abort();
     this.#abort.abort();
     await Promise.allSettled([this.#waiting, this.#sending]);
-    if (this.#stripe !== null) this.#context.writePool.free(this.#stripe.offset);
     this.#stripe = null;
   }
 
@@ -80,8 +88,10 @@ export class StripePipeline {
         await this.#sending;
         if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
         this.#stripe = null;
-        this.#sending = this.#send(stripe);
+        const filled = this.#buffer.trySwap();
+        this.#sending = this.#send(stripe).finally(() => filled?.free());
         this.#sending.catch(() => undefined);
+        if (filled === null) await this.#sending;
       }
     }
   }
@@ -94,14 +104,9 @@ export class StripePipeline {
 
   async #openStripe(): Promise<FillingStripe> {
     const { profile, fullStripes, blockBytes, tailBlockBytes } = this.writer.layout;
-    const { k, m } = profile;
+    const { k } = profile;
     const stripeBlockBytes = this.#stripeIndex < fullStripes ? blockBytes : tailBlockBytes;
-    const blockCount = k === 1 ? 1 : k + m;
-    const offset = await this.#context.writePool.allocate(
-      blockCount * stripeBlockBytes,
-      this.#abort.signal,
-      this.#sender,
-    );
+    const offset = await this.#buffer.offsetFor(k * stripeBlockBytes, this.#abort.signal);
     this.#stripeIndex += 1;
     this.#stripe = {
       offset,
@@ -113,13 +118,17 @@ export class StripePipeline {
   }
 
   async #send({ offset, blockBytes, dataBytes }: FillingStripe): Promise<void> {
-    const { codec, writePool } = this.#context;
+    const { codec, memory } = this.#context;
+    const { profile } = this.writer.blob;
+    const ioBytes = parityBytes(profile, blockBytes);
+    const parity = await memory.allocateIo('writing', ioBytes, this.#sender, this.#abort.signal);
     try {
-      const parityOffset = offset + this.writer.blob.profile.k * blockBytes;
-      codec.memory.fill(0, offset + dataBytes, parityOffset);
-      await this.writer.writeStripes([{ dataOffset: offset, parityOffset, blockBytes }]);
+      codec.memory.fill(0, offset + dataBytes, offset + profile.k * blockBytes);
+      await this.writer.writeStripes([
+        { dataOffset: offset, parityOffset: parity.offset, blockBytes },
+      ]);
     } finally {
-      writePool.free(offset);
+      parity.free();
     }
   }
 }

@@ -20,7 +20,10 @@ import type { BlobRef } from '@azimuth/records';
 
 import type { DataPathContext } from '../data-path-context';
 
-/** How long a write waits for the last shards when the others are already zone-safe. */
+/**
+ * How long a write waits for the last shards when the others are already zone-safe. If those took
+ * longer, it waits as long again: shards that are given up under load add repairs to that load.
+ */
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
@@ -252,7 +255,9 @@ export class StripeWriter {
 
   #collectAcks(endShard: (writer: ShardWriter) => Promise<void>): Promise<void> {
     const { map, group } = this.#chosen;
+    const { clock } = this.#context;
     const acked = this.#acked;
+    const startedMs = clock.monotonicMs();
     return new Promise((resolve) => {
       let pending = this.#writers.size;
       let cancelWait: (() => void) | null = null;
@@ -271,7 +276,8 @@ export class StripeWriter {
           pending -= 1;
           if (pending === 0) end();
           else if (cancelWait === null && isZoneSafe(map, group, acked)) {
-            cancelWait = this.#context.clock.schedule(STRAGGLER_WAIT_MS, end);
+            const waitMs = Math.max(STRAGGLER_WAIT_MS, clock.monotonicMs() - startedMs);
+            cancelWait = clock.schedule(waitMs, end);
           }
         };
         endShard(writer).then(
@@ -359,6 +365,14 @@ export class StripeWriter {
   #throwFailure(): void {
     if (this.#failure !== null) throw this.#failure;
   }
+}
+
+/**
+ * The size of the I/O buffer for sending `shardBytes` to each shard. Copies need no parity, but are
+ * charged all the same, because these buffers bound the writes that are queued at the disks.
+ */
+export function parityBytes({ m }: PlacementGroup['profile'], shardBytes: number): number {
+  return Math.max(1, m) * Math.max(1, shardBytes);
 }
 
 /** Copies have no parity, so all their shards are the one data block. */

@@ -6,12 +6,12 @@ import { BodyDigests } from '../checksums/checksum';
 import type { WriteOptions, WrittenBody } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
 import { writeBuffered } from './buffered-write';
-import { requireWholeGroup } from './choose-group';
+import { chooseGroup, requireWholeGroup } from './choose-group';
 import { writeStreamed } from './streamed-write';
 
 /**
  * Bodies of up to this many stripes stay in memory until they are safe, so that a failed write can
- * be repeated.
+ * be repeated. While memory is tight, only bodies of one stripe do.
  */
 const BUFFERED_STRIPES = 2;
 
@@ -36,14 +36,16 @@ export async function writeObject(
     return { data, sizeBytes, digests: await bodyDigests.finish() };
   }
   const kind = nominalBytes <= settings.replicaBytesMax ? 'replica' : 'erasure';
-  const bufferedMax = BUFFERED_STRIPES * settings.erasureProfile.k * settings.blockBytes;
-  const write =
-    nominalBytes <= Math.max(bufferedMax, settings.replicaBytesMax) ? writeBuffered : writeStreamed;
-  const { blob, missing, mapVersion } = await write(context, source, {
-    ...options,
-    kind,
-    bodyDigests,
-  });
+  const request = { ...options, kind, bodyDigests } as const;
+  const first = await chooseGroup(context, request);
+  const stripeBytes = first.group.profile.k * settings.blockBytes;
+  const bufferedMax = context.memory.uploads.isTight
+    ? stripeBytes
+    : BUFFERED_STRIPES * settings.erasureProfile.k * settings.blockBytes;
+  const { blob, missing, mapVersion } =
+    nominalBytes <= Math.max(bufferedMax, settings.replicaBytesMax)
+      ? await writeBuffered(context, source, request, first)
+      : await writeStreamed(context, source, request, first);
   const isComplete = missing.length === 0;
   return {
     data: {

@@ -42,7 +42,6 @@ import { tooLong } from '../s3/request-document';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
 import { bodyStreamOf } from './connections/http-connection';
-import type { SlowReaders } from './connections/slow-readers';
 import type { ErrorBoundary } from './error-boundary';
 import { formSender } from './form-sender';
 import { IgnoredHeaders } from './ignored-headers';
@@ -95,7 +94,6 @@ export interface PipelineOptions {
   readonly requestIds: RequestIds;
   readonly places: RequestPlaces;
   readonly minimumProgress: MinimumProgress;
-  readonly slowReaders: SlowReaders;
   /** Adds `x-azimuth-log-positions` to answers, for checks of histories. */
   readonly tellsLogPositions: boolean;
   readonly clock: Clock;
@@ -533,11 +531,10 @@ export class Pipeline {
       baseHeaders['connection'] = 'close';
     }
     const isHead = request.method === 'HEAD';
-    const { clock, slowReaders } = this.#options;
-    const { sender } = place;
+    const { clock } = this.#options;
     exchange.answer = answer;
     exchange.answeredMs = clock.monotonicMs();
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders, sender });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock });
   }
 
   /**

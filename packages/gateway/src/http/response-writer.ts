@@ -8,7 +8,6 @@ import { invalidArgument } from '@azimuth/messages';
 import type { ResponseBody, S3Response } from '@azimuth/messages';
 
 import { HttpConnection } from './connections/http-connection';
-import type { SlowReaders } from './connections/slow-readers';
 
 /**
  * Bodies up to this size are collected and sent with their headers in one write. So a failure while
@@ -20,8 +19,12 @@ const SINGLE_WRITE_BYTES_MAX = 64 * 1024;
  * one write. A buffer would need a second system call and a second packet.
  */
 const JOINED_WRITE_BYTES_MAX = 16 * 1024;
-/** A client that reads more slowly than this holds buffers that others need. */
-const READ_RATE_BYTES_PER_S_MIN = 1024;
+/**
+ * How long a client may take for one piece of a body. The kernel accepts the piece only when a
+ * third of the send buffer has drained, which can be more than a megabyte however small the piece
+ * is.
+ */
+const WRITE_TIMEOUT_MS = 10 * 60_000;
 const READ_GRACE_MS = 30_000;
 
 export interface ResponseOptions {
@@ -29,9 +32,6 @@ export interface ResponseOptions {
   /** Headers of every answer: ids and server. */
   readonly baseHeaders: Readonly<Record<string, string>>;
   readonly clock: Clock;
-  readonly slowReaders: SlowReaders;
-  /** Whose memory a slow client holds. */
-  readonly sender: string;
 }
 
 /**
@@ -134,7 +134,7 @@ async function collect(body: Extract<ResponseBody, { kind: 'bytes' }>): Promise<
 function socketSink(
   target: ServerResponse,
   start: () => void,
-  { clock, slowReaders, sender }: ResponseOptions,
+  { clock }: ResponseOptions,
 ): ByteSink {
   let isStarted = false;
   return (chunk, hasMore) => {
@@ -152,15 +152,7 @@ function socketSink(
         reject(clientGone());
         return;
       }
-      const waitMs =
-        READ_GRACE_MS + ((target.writableLength + chunk.length) / READ_RATE_BYTES_PER_S_MIN) * 1000;
-      const cut = (): void => void target.destroy();
-      const cancelTimer = clock.schedule(waitMs, cut);
-      const noteTaken = slowReaders.begin(cut, sender);
-      const stopWaiting = (): void => {
-        cancelTimer();
-        noteTaken();
-      };
+      const stopWaiting = clock.schedule(WRITE_TIMEOUT_MS, () => target.destroy());
       const onClose = (): void => {
         stopWaiting();
         reject(clientGone());

@@ -7,21 +7,23 @@ import { TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
 import { dropHttpConnection, listenAlone, lookUp, WaitingRoom } from '@azimuth/common';
-import type { Clock, Listen } from '@azimuth/common';
+import type { Clock, Listen, Logger } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
 
 import { HttpConnection, readDecrypted, readIntoOwnBuffers } from './connections/http-connection';
 import type { WireOptions } from './connections/http-connection';
 import { lingeringEnd } from './connections/lingering-end';
-import { OpenConnections } from './connections/open-connections';
-import type { ConnectionLimits, OpenConnection } from './connections/open-connections';
+import type { OpenConnection, OpenConnections } from './connections/open-connections';
 import { repairedRequest } from './connections/raw-target';
 import type { ParserError } from './connections/raw-target';
 import type { ErrorBoundary } from './error-boundary';
 import type { RequestIds } from './request-id';
 
-export interface ServerOptions extends ConnectionLimits {
+export interface ServerOptions {
+  /** All servers of a process share these limits, because they share its descriptors. */
+  readonly connections: OpenConnections;
+  readonly logger: Logger;
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -89,11 +91,10 @@ const ABORT_GRACE_MS = 500;
 
 /** Listens for S3 requests and hands them to the handler. */
 export async function startGatewayServer(handler: RequestHandler, options: ServerOptions) {
-  const { clock, certificate, boundary } = options;
+  const { clock, certificate, boundary, connections: open } = options;
   const server = createHttpServer(options);
   let isDraining = false;
   let closing: Promise<void> | null = null;
-  const open = new OpenConnections(options);
   const serve = (expectsContinue: boolean) => {
     return (request: IncomingMessage, response: ServerResponse): void => {
       const connection = open.of(request.socket);

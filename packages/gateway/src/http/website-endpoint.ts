@@ -273,8 +273,7 @@ export class WebsiteEndpoint {
     response: ServerResponse,
     answer: S3Response,
   ): Promise<number> {
-    const { hostId, clock, context, slowReaders } = this.#options;
-    const { sender } = place;
+    const { hostId, clock, context } = this.#options;
     place.endTurn();
     const baseHeaders: Record<string, string> = {
       'x-amz-request-id': requestId,
@@ -285,7 +284,7 @@ export class WebsiteEndpoint {
     // Nobody reads the body, and its bytes must not be taken for the next request.
     if (!request.complete) baseHeaders['connection'] = 'close';
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, slowReaders, sender });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock });
   }
 }
 

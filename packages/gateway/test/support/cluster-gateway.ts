@@ -20,7 +20,6 @@ import { MemoryDataPath } from '../../../objects/test/memory-data-path';
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import { startGateway } from '../../src/gateway-service';
 import type { GatewayService } from '../../src/gateway-service';
-import { SlowReaders } from '../../src/http/connections/slow-readers';
 import { ErrorBoundary } from '../../src/http/error-boundary';
 
 export const CLUSTER_ID = 'c'.repeat(32);
@@ -121,7 +120,6 @@ export class ClusterGateway {
       view: metadata.view,
       leaders: { noteRequests: () => undefined, silentMs: () => 0, close: () => undefined },
       dataPath,
-      slowReaders: new SlowReaders(clock),
       clock,
       random,
       logger: log,

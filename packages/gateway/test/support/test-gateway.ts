@@ -21,7 +21,7 @@ import { S3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
 import { Registry } from 'prom-client';
 
-import { SlowReaders } from '../../src/http/connections/slow-readers';
+import { OpenConnections } from '../../src/http/connections/open-connections';
 import { ErrorBoundary } from '../../src/http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS } from '../../src/http/incoming-body';
 import type { MinimumProgress } from '../../src/http/incoming-body';
@@ -123,7 +123,6 @@ export interface TestGatewayOptions {
   readonly operations?: readonly Operation[];
   readonly requestsInFlightMax?: number;
   readonly minimumProgress?: MinimumProgress;
-  readonly slowReaders?: SlowReaders;
   readonly headersTimeoutMs?: number;
   readonly connectionsPerAddressMax?: number;
   readonly drainMs?: number;
@@ -184,6 +183,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     requestIds,
     places: new RequestPlaces({
       requestsInFlightMax: options.requestsInFlightMax ?? 64,
+      downloadsMax: 64,
       rateLimits: new RateLimits({
         ofAccounts: { all: () => new Map() },
         accounts: { byCanonicalId: () => null },
@@ -194,7 +194,6 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
       clock,
     }),
     tellsLogPositions: false,
-    slowReaders: options.slowReaders ?? new SlowReaders(clock),
     minimumProgress: options.minimumProgress ?? DEFAULT_MINIMUM_PROGRESS,
     clock,
     logger: silentLogger,
@@ -204,9 +203,12 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     host: '127.0.0.1',
     port: 0,
     boundary,
-    connectionsMax: 200,
-    connectionsPerAddressMax: options.connectionsPerAddressMax ?? 200,
-    trustedProxies: new IpRanges([]),
+    connections: new OpenConnections({
+      connectionsMax: 200,
+      connectionsPerAddressMax: options.connectionsPerAddressMax ?? 200,
+      trustedProxies: new IpRanges([]),
+      logger: silentLogger,
+    }),
     headersTimeoutMs: options.headersTimeoutMs ?? 10_000,
     keepAliveTimeoutMs: 60_000,
     drainMs: options.drainMs ?? 100,

@@ -73,14 +73,17 @@ async function commitReserved<Result>(
   const { metadata, clock, random, quotaAllowances } = context;
   if (await quotaAllowances.spend(bucketId, growth, limits)) return commit();
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    if (attempt > 0) await clock.sleep(backoffMs(attempt - 1, BACKOFF, random));
     const room = { bucketId, id: random.bytes(8).toString('hex') };
-    const { nowMs } = await metadata
+    const reserved = await metadata
       .index(group, 'ReserveRoom', { ...room, amount: growth })
       .catch((error: unknown) => {
-        throw hasCode(error, 'INVALID_ARGUMENT')
-          ? new S3Error('SlowDown', {}, { cause: error })
-          : error;
+        // The bucket has too many reservations. Other writers are about to end theirs.
+        if (hasCode(error, 'INVALID_ARGUMENT')) return null;
+        throw error;
       });
+    if (reserved === null) continue;
+    const { nowMs } = reserved;
     let mayCommitLater = false;
     try {
       const answers = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs)));
@@ -93,7 +96,6 @@ async function commitReserved<Result>(
       if (!mayCommitLater)
         metadata.index(group, 'ReserveRoom', { ...room, amount: null }).catch(() => undefined);
     }
-    await clock.sleep(backoffMs(attempt, BACKOFF, random));
   }
   throw new S3Error('SlowDown');
 }

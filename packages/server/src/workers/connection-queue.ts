@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net';
 
-import { getOrAdd, required, Tally } from '@azimuth/common';
+import { descriptorLimit, getOrAdd, required, Tally } from '@azimuth/common';
 
 import type { WorkerProcess } from './worker-process';
 
-export const WAITING_MAX = 1_024;
+/** Each takes a descriptor of the main process. A burst of uploads opens one for each shard. */
+export const WAITING_MAX = Math.min(4_096, Math.floor(descriptorLimit() / 8));
 
 /** An accepted connection that no worker has yet. Its socket does not read. */
 export interface Connection {

@@ -5,6 +5,7 @@ import {
   readSettings,
   startService,
   throwUncaught,
+  usableMachine,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
@@ -63,15 +64,15 @@ export function startInWorkers(
 }
 
 async function planGateways(context: ServerContext, node: NodeInWorkers) {
-  const { gatewayConfigSchema } = await import('@azimuth/gateway');
+  const { defaultBodyMemoryBytes, gatewayConfigSchema } = await import('@azimuth/gateway');
   const sources = node.sourcesOf(false);
   const settings = parseConfig(gatewayConfigSchema, sources);
-  return divideLimits(
-    splitOf(context).gateway,
-    GATEWAY_LIMITS,
-    settings,
-    givenOf(GATEWAY_LIMITS, sources),
-  );
+  const count = splitOf(context).gateway;
+  // The default of the memory is capped for each process, not for the server.
+  const defaultShareMin = defaultBodyMemoryBytes(usableMachine().memoryBytes / count);
+  const bodyMemoryBytes = { ...GATEWAY_LIMITS.bodyMemoryBytes, defaultShareMin };
+  const limits = { ...GATEWAY_LIMITS, bodyMemoryBytes };
+  return divideLimits(count, limits, settings, givenOf(limits, sources));
 }
 
 /** The storage node stays in this process, and only its disks are in workers. */

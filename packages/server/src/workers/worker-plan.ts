@@ -14,7 +14,7 @@ export interface SharedLimit {
 
 /** The settings that hold for all gateways of a server together. */
 export const GATEWAY_LIMITS = {
-  bodyMemoryBytes: { shareMin: 16 * MIB, defaultShareMin: 32 * MIB },
+  bodyMemoryBytes: { shareMin: 16 * MIB },
   requestsInFlightMax: { shareMin: 16 },
   connectionsMax: { shareMin: 16 },
   connectionsPerAddressMax: { shareMin: 4 },

@@ -48,7 +48,9 @@ it.each([
   ],
   ['a limit that is turned off stays off', 4, { connectionsPerAddressMax: 0 }, 4, {}],
 ])('%s', (_, wanted, given, count, shares) => {
-  const plan = divideLimits(wanted, GATEWAY_LIMITS, { ...DEFAULTS, ...given }, Object.keys(given));
+  const bodyMemoryBytes = { ...GATEWAY_LIMITS.bodyMemoryBytes, defaultShareMin: 32 * MIB };
+  const limits = { ...GATEWAY_LIMITS, bodyMemoryBytes };
+  const plan = divideLimits(wanted, limits, { ...DEFAULTS, ...given }, Object.keys(given));
   expect(plan).toMatchObject({ count, shares });
 });
 

@@ -55,11 +55,13 @@ export class OwnSegmentWriter {
   readonly #file: DiskFile;
   /**
    * The current buffer. Its first byte belongs at a file offset that is a multiple of
-   * `WRITE_BYTES`.
+   * `DIRECT_ALIGNMENT_BYTES`.
    */
   #buffer: Buffer | null = null;
   #fillBytes = 0;
-  readonly #full: Buffer[] = [];
+  /** The unwritten bytes while the writer holds no buffer. The next buffer begins with them. */
+  #carry: Buffer | null;
+  readonly #full: { readonly buffer: Buffer; readonly sizeBytes: number }[] = [];
   #writtenBytes = 0;
   #writing: Promise<void> | null = null;
   #failure: Error | null = null;
@@ -79,8 +81,7 @@ export class OwnSegmentWriter {
     this.#head = head;
     this.#file = file;
     this.#header = encodeRecordHeader(head, binding, SEGMENT_HEADER_BYTES);
-    this.#gather(encodeSegmentHeader({ ...binding, kind: 'own' }));
-    this.#gather(this.#header);
+    this.#carry = Buffer.concat([encodeSegmentHeader({ ...binding, kind: 'own' }), this.#header]);
   }
 
   /** @throws StoreError DISK_FULL · DISK_FENCED. */
@@ -104,7 +105,11 @@ export class OwnSegmentWriter {
 
   /** The free part of the write buffer. The caller puts the next shard bytes there. */
   room(): Uint8Array {
-    this.#buffer ??= this.#context.writeBuffers.take();
+    if (this.#buffer === null) {
+      this.#buffer = this.#context.writeBuffers.take();
+      this.#fillBytes = this.#carry?.copy(this.#buffer) ?? 0;
+      this.#carry = null;
+    }
     return this.#buffer.subarray(this.#fillBytes);
   }
 
@@ -119,6 +124,17 @@ export class OwnSegmentWriter {
     this.#fillBytes += count;
     if (this.#fillBytes === WRITE_BYTES) this.#closeBuffer();
     return this.#isBehind() && this.#writing !== null ? this.#writing : undefined;
+  }
+
+  /** See `ShardUpload.flush`. Keeps a copy of the last bytes, which a direct write cannot take. */
+  async flush(): Promise<void> {
+    if (this.#buffer !== null) {
+      const alignedBytes = this.#fillBytes - (this.#fillBytes % DIRECT_ALIGNMENT_BYTES);
+      this.#carry = Buffer.from(this.#buffer.subarray(alignedBytes, this.#fillBytes));
+      this.#fillBytes = alignedBytes;
+      this.#closeBuffer();
+    }
+    await this.#writing;
   }
 
   /** Declares that the bytes so far are the whole shard. Only `commit` or `discard` may follow. */
@@ -171,7 +187,7 @@ export class OwnSegmentWriter {
     return this.#full.length * WRITE_BYTES >= UNWRITTEN_BYTES_MAX;
   }
 
-  /** Copies metadata into the write buffer: headers, the checksum table and the record's end. */
+  /** Copies metadata into the write buffer: the checksum table and the record's end. */
   #gather(bytes: Uint8Array): void {
     let from = 0;
     while (from < bytes.byteLength) {
@@ -185,7 +201,8 @@ export class OwnSegmentWriter {
   }
 
   #closeBuffer(): void {
-    if (this.#buffer !== null) this.#full.push(this.#buffer);
+    if (this.#buffer !== null)
+      this.#full.push({ buffer: this.#buffer, sizeBytes: this.#fillBytes });
     this.#buffer = null;
     this.#fillBytes = 0;
     this.#writing ??= this.#writeFull();
@@ -197,10 +214,11 @@ export class OwnSegmentWriter {
    */
   async #writeFull(): Promise<void> {
     while (this.#failure === null) {
-      const [buffer] = this.#full;
-      if (buffer === undefined) break;
+      const [first] = this.#full;
+      if (first === undefined) break;
+      const { buffer, sizeBytes } = first;
       try {
-        await this.#writePiece(buffer);
+        await this.#writePiece(buffer.subarray(0, sizeBytes));
       } catch (error) {
         this.#failure = error as Error;
       }
@@ -222,13 +240,14 @@ export class OwnSegmentWriter {
       const isCopied = rest.byteLength <= COPIED_REST_BYTES_MAX;
       const tailBytes = isCopied ? rest.byteLength : rest.byteLength % DIRECT_ALIGNMENT_BYTES;
       const blocksBytes = rest.byteLength - tailBytes;
-      if (blocksBytes > 0) await this.#writePiece(rest.subarray(0, blocksBytes));
-      if (blocksBytes < rest.byteLength) await this.#writePiece(rest.subarray(blocksBytes));
+      await this.#writePiece(rest.subarray(0, blocksBytes));
+      await this.#writePiece(rest.subarray(blocksBytes));
     }
     this.#giveBuffers();
   }
 
   async #writePiece(bytes: Uint8Array): Promise<void> {
+    if (bytes.byteLength === 0) return;
     await writeOrFence(this.#context, this.#file, [bytes], this.#writtenBytes);
     this.#writtenBytes += bytes.byteLength;
   }
@@ -236,7 +255,7 @@ export class OwnSegmentWriter {
   /** Returns all buffers to the pool. Call it only while no write runs. */
   #giveBuffers(): void {
     const { writeBuffers } = this.#context;
-    for (const buffer of this.#full.splice(0)) writeBuffers.give(buffer);
+    for (const { buffer } of this.#full.splice(0)) writeBuffers.give(buffer);
     if (this.#buffer !== null) writeBuffers.give(this.#buffer);
     this.#buffer = null;
     this.#fillBytes = 0;

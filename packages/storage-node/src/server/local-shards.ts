@@ -1,4 +1,4 @@
-import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
+import { checksumTableBytes, DiskProgress, PageChecksums } from '@azimuth/clients';
 import type {
   LocalShards,
   ReadShardOptions,
@@ -9,6 +9,7 @@ import type {
 import {
   assert,
   AssertionError,
+  getOrAdd,
   offAbort,
   onAbort,
   StoreError,
@@ -23,7 +24,7 @@ import type { BodySink, ShardReader } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
 import type { ShardRequest } from './shard-request';
 
-/** As on the network, a disk has failed when a transfer makes no progress for this long. */
+/** As on the network, the deadline for each step of a transfer. See `DiskProgress`. */
 const PROGRESS_TIMEOUT_MS = 5_000;
 
 /** Slow clients hold what is lent to them. Beyond this much for a node, reads are copied. */
@@ -38,14 +39,24 @@ type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
  * A finished read may lend its buffer instead.
  *
  * @param loans shared by all callers of the node
+ * @param progress by disk; shared in the same way
  */
-export function localShards(serve: Serve, clock: Clock, loans = { sizeBytes: 0 }): LocalShards {
+export function localShards(
+  serve: Serve,
+  clock: Clock,
+  loans = { sizeBytes: 0 },
+  progress = new Map<string, DiskProgress>(),
+): LocalShards {
+  const begin = ({ diskId }: ShardAddress, signal?: AbortSignal): Transfer => {
+    const ofDisk = getOrAdd(progress, diskId, () => new DiskProgress());
+    return new Transfer(clock, ofDisk, signal);
+  };
   return {
     openShard: (address, attributes, signal) =>
-      new LocalUpload(new Transfer(clock, signal), attributes.shardSizeBytes, {
+      new LocalUpload(begin(address, signal), attributes.shardSizeBytes, {
         put: (exchange) => serve({ kind: 'put', ...placeOf(address), attributes }, exchange),
         cut(cut) {
-          const transfer = new Transfer(clock, undefined);
+          const transfer = begin(address);
           const request = { kind: 'cut', ...placeOf(address), cut } as const;
           return transfer.wait(serve(request, new LocalExchange(transfer)));
         },
@@ -53,7 +64,7 @@ export function localShards(serve: Serve, clock: Clock, loans = { sizeBytes: 0 }
 
     async readShard(address, range, { target, signal, onLent } = {}) {
       const { lengthBytes } = range;
-      const transfer = new Transfer(clock, signal);
+      const transfer = begin(address, signal);
       const bytes = (target ?? Buffer.allocUnsafe(lengthBytes)).subarray(0, lengthBytes);
       const download = new LocalDownload(transfer, bytes, loans, onLent);
       await transfer.wait(serve({ kind: 'get', ...placeOf(address), ...range }, download));
@@ -77,11 +88,13 @@ class Transfer {
   failure: StoreError | null = null;
   onFailure: (error: StoreError) => void = () => undefined;
   readonly #clock: Clock;
+  readonly #progress: DiskProgress;
   readonly #signal: AbortSignal | undefined;
   #endWait: (error: StoreError) => void = () => undefined;
   readonly cancel = (): void => this.fail(new StoreError('CANCELLED'));
 
-  constructor(clock: Clock, signal: AbortSignal | undefined) {
+  constructor(clock: Clock, progress: DiskProgress, signal: AbortSignal | undefined) {
+    this.#progress = progress;
     this.#clock = clock;
     this.#signal = signal;
     onAbort(signal, this.cancel);
@@ -90,9 +103,14 @@ class Transfer {
   /** Waits for one piece of work at a time. @throws StoreError the first failure */
   wait<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const cancelTimer = this.#clock.schedule(PROGRESS_TIMEOUT_MS, () =>
-        this.fail(new StoreError('TIMEOUT', { phase: 'exchange' })),
-      );
+      const clock = this.#clock;
+      const deadlineMs = clock.monotonicMs() + PROGRESS_TIMEOUT_MS;
+      const expire = (): void => {
+        const leftMs = this.#progress.extend(deadlineMs) - clock.monotonicMs();
+        if (leftMs > 0) cancelTimer = clock.schedule(leftMs, expire);
+        else this.fail(new StoreError('TIMEOUT', { phase: 'exchange' }));
+      };
+      let cancelTimer = clock.schedule(PROGRESS_TIMEOUT_MS, expire);
       this.#endWait = (error) => {
         cancelTimer();
         reject(error);
@@ -100,6 +118,7 @@ class Transfer {
       if (this.failure !== null) this.#endWait(this.failure);
       work.then((value) => {
         cancelTimer();
+        this.#progress.noteCompletion(clock.monotonicMs());
         resolve(value);
       }, this.fail);
     });

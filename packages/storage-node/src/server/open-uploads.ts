@@ -23,7 +23,7 @@ interface OpenUpload {
   readonly exchange: Pick<Exchange, 'destroy'>;
 }
 
-/** The shards that a node is receiving. The limit on the memory of requests bounds their number. */
+/** The shards that a node is receiving. Admission at the gateways bounds their number. */
 export class OpenUploads {
   readonly #clock: Clock;
   readonly #open = new Map<string, OpenUpload>();

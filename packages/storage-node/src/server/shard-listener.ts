@@ -34,10 +34,10 @@ export interface ShardListenerOptions {
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /**
- * Limit for open connections; more are refused. Each has a buffer of 16 KiB. A client opens at most
- * 512 connections for each disk.
+ * Limit for open connections; more are refused. Each has a buffer of 16 KiB. Each upload that a
+ * gateway has admitted keeps one for each of its shards.
  */
-const CONNECTIONS_MAX = 4096;
+const CONNECTIONS_MAX = 32_768;
 /** For those that have not sent a valid request yet. Their own deadlines end them sooner. */
 const STRANGER_TIMEOUT_MS = 3_600_000;
 

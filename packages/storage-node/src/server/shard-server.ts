@@ -1,6 +1,6 @@
-import { checksumTableBytes } from '@azimuth/clients';
-import type { LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
-import { SharedPlaces, StoreError } from '@azimuth/common';
+import { checksumTableBytes, PAGE_BYTES } from '@azimuth/clients';
+import type { DiskProgress, LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
+import { StoreError } from '@azimuth/common';
 import type { Logger, Pace } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';
 
@@ -10,6 +10,7 @@ import { UNWRITTEN_BYTES_MAX } from '../segment/own-segment-writer';
 import { SHARD_SIZE_BYTES_MAX } from '../segment/segment-format';
 import { READ_PIECE_BYTES } from '../store/segment-shard-reader';
 import type { SegmentStore } from '../store/segment-store';
+import { BufferBudget } from './buffer-budget';
 import type { BulkSessions } from './bulk-sessions';
 import { localShards } from './local-shards';
 import { OpenUploads } from './open-uploads';
@@ -21,12 +22,13 @@ import { ShardListener } from './shard-listener';
 import type { ShardListenerOptions } from './shard-listener';
 import { parseShardRequest } from './shard-request';
 import type { ShardRequest } from './shard-request';
+import { WriteThroughUpload } from './write-through-upload';
 
-/** The sender of the requests that name no account. */
-const SYSTEM = '';
-const SENDER_SHARE_MAX = 7 / 8;
-/** Requests for a disk that hangs never give their memory back. */
-const DISK_SHARE_MAX = 3 / 4;
+/** Stands for the disk of a partial sum, which reads from several. */
+const SUMS = 'sums';
+/** The encryption tags of a body of one stripe make its shards a little longer than a block. */
+const TAGS_BYTES_MAX = 1024;
+
 /** Metrics of one request. */
 export interface ShardTraffic {
   readonly operation: ShardRequest['kind'] | 'invalid';
@@ -85,6 +87,7 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
     options.logger.warn({}, 'shard requests are not authenticated: for loopback benchmarks only');
   }
   const loans = { sizeBytes: 0 };
+  const progress = new Map<string, DiskProgress>();
   return {
     port: listener.port,
     uploads: handler.uploads,
@@ -93,6 +96,7 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
         (request, exchange) => handler.serve(caller, request, exchange),
         options.clock,
         loans,
+        progress,
       ),
     close: () => listener.close(),
   };
@@ -108,24 +112,12 @@ const NO_BYTES: Outcome = { receivedBytes: 0, sentBytes: 0 };
 class ShardRequestHandler {
   readonly uploads: OpenUploads;
   readonly #options: ShardServerOptions;
-  /** Bytes of buffers. An upload holds them for as long as its client likes. */
-  readonly #inFlight: SharedPlaces;
-  /** The same bytes, by disk. */
-  readonly #ofDisks: SharedPlaces;
+  readonly #buffers: BufferBudget;
 
   constructor(options: ShardServerOptions) {
     this.#options = options;
     this.uploads = new OpenUploads(options.clock);
-    this.#inFlight = new SharedPlaces({
-      limit: 'inFlightBytesMax',
-      placesMax: options.inFlightBytesMax,
-      share: (sender) => (sender === SYSTEM ? 1 : SENDER_SHARE_MAX),
-    });
-    this.#ofDisks = new SharedPlaces({
-      limit: 'inFlightBytesOfDisk',
-      placesMax: options.inFlightBytesMax,
-      share: () => (options.stores.size > 1 ? DISK_SHARE_MAX : 1),
-    });
+    this.#buffers = new BufferBudget(options.inFlightBytesMax, options.clock);
   }
 
   /** Never rejects. */
@@ -261,24 +253,35 @@ class ShardRequestHandler {
       throw new StoreError('SHARD_SIZE_MISMATCH', { expectedBytes: wireBytes });
     }
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
-    const release = this.#hold(store, sender, heldBytes);
+    const acquire = (signal: AbortSignal) =>
+      this.#buffers.acquire(diskId, UNWRITTEN_BYTES_MAX, signal);
+    // A single block arrives at once. Further blocks arrive at the pace of the S3 client.
+    const isOneBlock = shardSizeBytes <= attributes.blockBytes + TAGS_BYTES_MAX;
+    const release =
+      this.#buffers.tryReserve(sender, heldBytes) ??
+      (isOneBlock ? await this.#buffers.acquire(diskId, heldBytes) : null);
     try {
-      const upload = await store.beginPut(id, attributes);
-      const paced = isRepair ? new PacedBody(upload, this.#options.repairPace) : upload;
+      const upload = await store.beginPut(id, attributes, release ? undefined : 'flushable');
+      const { clock, repairPace } = this.#options;
+      const writeThrough = release
+        ? null
+        : new WriteThroughUpload({ upload, attributes, acquire, clock });
+      const body = writeThrough ?? upload;
       const remove = this.uploads.add({ diskId, id }, { attributes, upload, exchange });
       try {
-        await exchange.receive(paced);
-        await upload.finish();
+        await exchange.receive(isRepair ? new PacedBody(body, repairPace) : body);
+        await body.finish();
       } catch (error) {
         await upload.abort();
         throw error;
       } finally {
         remove();
+        await writeThrough?.close();
       }
       exchange.answer(201);
       return { receivedBytes: wireBytes, sentBytes: 0 };
     } finally {
-      release();
+      release?.();
     }
   }
 
@@ -287,7 +290,10 @@ class ShardRequestHandler {
     { id, offsetBytes, lengthBytes, isUnchecked, sender }: Extract<ShardRequest, { kind: 'get' }>,
     exchange: Exchange,
   ): Promise<Outcome> {
-    const release = this.#hold(store, sender, READ_PIECE_BYTES);
+    const heldBytes = Math.min(READ_PIECE_BYTES, (lengthBytes ?? Infinity) + PAGE_BYTES);
+    const release =
+      this.#buffers.tryReserve(sender, heldBytes) ??
+      (await this.#buffers.acquire(store.diskId, heldBytes));
     try {
       const range = { offsetBytes, lengthBytes: lengthBytes ?? SHARD_SIZE_BYTES_MAX, isUnchecked };
       const reader = await store.openRead(id, range);
@@ -301,23 +307,9 @@ class ShardRequestHandler {
     }
   }
 
-  /** Returns the function that gives the memory back. @throws StoreError OVERLOADED */
-  #hold({ diskId }: SegmentStore, sender: string | undefined, bytes: number): () => void {
-    const ofSender = this.#inFlight.enter(sender ?? SYSTEM, bytes);
-    try {
-      const ofDisk = this.#ofDisks.enter(diskId, bytes);
-      return () => {
-        ofSender();
-        ofDisk();
-      };
-    } catch (error) {
-      ofSender();
-      throw error;
-    }
-  }
-
   async #sum(request: ShardSumRequest, exchange: Exchange): Promise<Outcome> {
-    const release = this.#inFlight.enter(SYSTEM, request.lengthBytes * (request.terms.length + 1));
+    const heldBytes = request.lengthBytes * (request.terms.length + 1);
+    const release = await this.#buffers.acquire(SUMS, heldBytes);
     try {
       const sum = await this.#options.sum(request);
       try {

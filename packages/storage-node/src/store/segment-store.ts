@@ -164,9 +164,14 @@ export class SegmentStore implements ScrubSource {
    * Starts to receive a shard. If the same shard is already stored and intact, its bytes are
    * received again and compared, so that a retried PUT succeeds.
    *
+   * @param mode a `flushable` shard gets its own segment, so it need not be whole in memory
    * @throws StoreError SHARD_EXISTS · DISK_FULL · DISK_FENCED · INVALID_ARGUMENT.
    */
-  async beginPut(id: ShardId, attributes: ShardAttributes): Promise<ShardUpload> {
+  async beginPut(
+    id: ShardId,
+    attributes: ShardAttributes,
+    mode?: 'flushable',
+  ): Promise<ShardUpload> {
     requireValid(id, attributes);
     this.#health.requireWritable();
     const [name, expected] = [shardName(id), { isAbsent: false }];
@@ -176,7 +181,7 @@ export class SegmentStore implements ScrubSource {
       expected.isAbsent = present === null;
       const target = (await this.#isIntact(present, attributes))
         ? compareTarget(id, () => this.#readTable(present as ShardLocation))
-        : await this.#newTarget(id, attributes);
+        : await this.#newTarget(id, attributes, mode);
       const upload: ShardUpload = new WireShardUpload(attributes.shardSizeBytes, target, () => {
         this.#uploads.delete(upload);
         this.#expected.delete(name);
@@ -189,10 +194,14 @@ export class SegmentStore implements ScrubSource {
     }
   }
 
-  async #newTarget(id: ShardId, attributes: ShardAttributes): Promise<UploadTarget> {
+  async #newTarget(
+    id: ShardId,
+    attributes: ShardAttributes,
+    mode?: 'flushable',
+  ): Promise<UploadTarget> {
     const { shardSizeBytes } = attributes;
     const head: RecordHead = { kind: 'shard', id, attributes };
-    const isOwn = shardSizeBytes > this.#options.ownSegmentAboveBytes;
+    const isOwn = mode === 'flushable' || shardSizeBytes > this.#options.ownSegmentAboveBytes;
     const bytes = recordBytes(shardSizeBytes);
     const release = await this.#space.reserve(
       isOwn ? ownSegmentBytes(bytes) : bytes + FOOTER_ENTRY_BYTES,
@@ -422,6 +431,7 @@ export class SegmentStore implements ScrubSource {
     return {
       room: () => writer.room(),
       fill: (count) => writer.fill(count),
+      flush: () => writer.flush(),
       commit: async (table, shorter) => {
         if (shorter !== undefined) writer.shorten(shorter);
         const isStored = await this.#commit(writer.head, table, () =>

@@ -21,6 +21,11 @@ export interface BodySink {
 export interface ShardUpload extends BodySink {
   readonly receivedBytes: number;
   /**
+   * Writes the buffered bytes and frees their buffers, if the upload was begun as `flushable`. The
+   * last `room()` becomes invalid. Never rejects: the next `fill` or `finish` reports a failure.
+   */
+  flush(): Promise<void>;
+  /**
    * Resolves when the shard is durable.
    *
    * @throws StoreError SHARD_SIZE_MISMATCH · CHECKSUM_MISMATCH · SHARD_EXISTS (other bytes are

@@ -10,6 +10,7 @@ const NO_ROOM = new Uint8Array();
 export interface UploadTarget extends BodySink {
   /** Stores the shard, or a `shorter` one. Called when its bytes have arrived and match `table`. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
+  flush?(): Promise<void>;
   discard(): Promise<void>;
 }
 
@@ -59,6 +60,10 @@ export class WireShardUpload implements ShardUpload {
     // Compute the checksums now, while the bytes are still in the CPU cache.
     this.#checksums.update(firstBytes(this.#room, count));
     return this.#target.fill(count);
+  }
+
+  async flush(): Promise<void> {
+    if (this.#state === 'receiving') await this.#target.flush?.();
   }
 
   finish(): Promise<void> {

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 
-import { createStorageClient } from '@azimuth/clients';
+import { createStorageClient, PAGE_BYTES } from '@azimuth/clients';
 import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import { ageOrderOf } from '@azimuth/records';
@@ -13,7 +13,6 @@ import type { ShardFixture } from '@azimuth/testkit';
 import { BulkSessions, newSessionSecret } from '../../src/server/bulk-sessions';
 import { startShardServer } from '../../src/server/shard-server';
 import type { ShardServer } from '../../src/server/shard-server';
-import { READ_PIECE_BYTES } from '../../src/store/segment-shard-reader';
 import type { SegmentStore } from '../../src/store/segment-store';
 import { MIB, NO_REPAIR, openStore, OWNER, simMachine } from '../store-fixture';
 
@@ -379,22 +378,6 @@ describe('bodies that are not what they say', () => {
     expect(machine.disk.paths().filter((path) => path.includes('own-'))).toEqual([]);
   });
 
-  it('refuses what would take more memory than all requests may have', async () => {
-    const small = await startServer((5 * MIB) / 4);
-    const first = server;
-    server = small;
-    try {
-      const shard = shardOf(4 * MIB);
-      const { status, code } = await sendPut(shard, wireOf(shard.bytes));
-      expect([status, code]).toEqual([503, 'OVERLOADED']);
-      const little = shardOf(MIB);
-      expect((await sendPut(little, wireOf(little.bytes))).status).toBe(201);
-    } finally {
-      server = first;
-      await small.close();
-    }
-  });
-
   it('takes a shard of repair piece by piece: other repair has its turn in between', async () => {
     let nowMs = 0;
     const slept: number[] = [];
@@ -527,21 +510,74 @@ describe('sessions (bulk mode crc)', () => {
   });
 });
 
-it('leaves a quarter of the memory to the other disks when one hangs', async () => {
-  const openRead = jest.fn(() => new Promise(() => undefined));
+it('leaves memory to the other disks when one hangs', async () => {
+  const ended = new AbortController();
+  const hang = once(ended.signal, 'abort').then(() => Promise.reject(new StoreError('CANCELLED')));
+  const openRead = jest.fn(() => hang);
   const hung = { diskId: 'f'.repeat(32), openRead } as unknown as SegmentStore;
   const shard = makeShard(random, { sizeBytes: 100 });
   await putShard(store, shard);
-  const shared = await startServer(4 * READ_PIECE_BYTES, NO_REPAIR.repairPace, [hung]);
-  const ended = new AbortController();
+  const shared = await startServer(8 * (100 + PAGE_BYTES), NO_REPAIR.repairPace, [hung]);
   const read = ({ diskId }: SegmentStore) =>
     shared
       .local('gateway')
       .readShard({ ...addressOf(shard), diskId }, { offsetBytes: 0, lengthBytes: 100 }, ended);
-  const waiting = Promise.allSettled([1, 2, 3].map(() => read(hung)));
-  await expect(read(hung)).rejects.toMatchObject({ code: 'OVERLOADED' });
-  expect(openRead).toHaveBeenCalledTimes(3);
+  const waiting = Promise.allSettled(Array.from({ length: 20 }, () => read(hung)));
   expect(Buffer.from(await read(store))).toEqual(shard.bytes);
+  expect(openRead).toHaveBeenCalledTimes(7);
   ended.abort();
   await Promise.all([waiting, shared.close()]);
+});
+
+describe.each(['local', 'remote'])('backpressure for a %s gateway', (kind) => {
+  let small: ShardServer;
+  beforeEach(async () => {
+    // Too little for any reservation, and one block at a time.
+    small = await startServer(MIB / 2);
+    node = { ...node, bulkPort: small.port };
+  });
+  afterEach(() => small.close());
+
+  const gateway = () => (kind === 'local' ? small.local('gateway') : client);
+  const open = (shard: ShardFixture) => gateway().openShard(addressOf(shard), shard.attributes);
+  const expectStored = async (shard: ShardFixture, lengthBytes = shard.bytes.length) => {
+    const stored = await gateway().readShard(addressOf(shard), { offsetBytes: 0, lengthBytes });
+    expect(shard.bytes.subarray(0, lengthBytes).equals(stored)).toBe(true);
+    expect(await store.verify(shard.id)).toBe('intact');
+  };
+
+  it.each([200_000, MIB / 2, MIB + 16])(
+    'open shards of %i bytes hold no memory between their blocks',
+    async (sizeBytes) => {
+      const shards = Array.from({ length: 12 }, () => shardOf(sizeBytes));
+      const writers = shards.map(open);
+      const { blockBytes } = shards[0]!.attributes;
+      for (let at = 0; at < sizeBytes; at += blockBytes) {
+        const blockOf = (n: number) => shards[n]!.bytes.subarray(at, at + blockBytes);
+        await Promise.all(writers.map((writer, n) => writer.write(blockOf(n))));
+      }
+      await Promise.all(writers.map((writer) => writer.finish()));
+      await Promise.all(shards.map((shard) => expectStored(shard)));
+    },
+  );
+
+  it('a sender that freezes within a block loses its memory, but no byte', async () => {
+    const [frozen, other] = [shardOf(MIB), shardOf(MIB)];
+    const [first, second] = [open(frozen), open(other)];
+    await first.write(frozen.bytes.subarray(0, 100_001));
+    await second.write(other.bytes);
+    await second.finish();
+    await first.write(frozen.bytes.subarray(100_001));
+    await first.finish();
+    await expectStored(frozen);
+  });
+
+  it('a shard that is written through can be cut, so that its upload can move', async () => {
+    const shard = shardOf(MIB);
+    const { blockBytes, profile } = shard.attributes;
+    const writer = open(shard);
+    await writer.write(shard.bytes.subarray(0, blockBytes));
+    await writer.cut(profile.k * blockBytes);
+    await expectStored(shard, blockBytes);
+  });
 });

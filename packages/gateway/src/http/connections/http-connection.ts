@@ -360,6 +360,10 @@ export class HttpConnection extends Duplex {
     return this.#socket.remotePort;
   }
 
+  get localPort(): number | undefined {
+    return this.#socket.localPort;
+  }
+
   get bytesRead(): number {
     return this.#socket.bytesRead;
   }

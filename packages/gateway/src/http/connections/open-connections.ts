@@ -18,7 +18,7 @@ export interface ConnectionLimits {
 }
 
 /** The fields of a socket that identify its client. An `HttpConnection` has them too. */
-export type Peer = Pick<Socket, 'remoteAddress' | 'remotePort'>;
+export type Peer = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localPort'>;
 
 /** An accepted connection. */
 export interface OpenConnection {
@@ -33,10 +33,11 @@ export interface OpenConnection {
 }
 
 /**
- * The open connections of a server, within limits. A connection above the limit replaces one of the
- * address that has the most: the one that has waited longest for a request. So idle connections and
- * slowly arriving heads keep nobody out, and a flood displaces only itself. A busy connection gives
- * way only to an address with less than half as many. Else the new one is closed without an answer.
+ * The open connections of a gateway, within limits. A connection above the limit replaces one of
+ * the address that has the most: the one that has waited longest for a request. So idle connections
+ * and slowly arriving heads keep nobody out, and a flood displaces only itself. A busy connection
+ * gives way only to an address with less than half as many. Else the new one is closed without an
+ * answer.
  */
 export class OpenConnections {
   readonly #limits: ConnectionLimits;
@@ -147,8 +148,8 @@ function firstOf(
   return undefined;
 }
 
-function peerOf({ remoteAddress = '', remotePort = 0 }: Peer): string {
-  return `${remoteAddress} ${remotePort}`;
+function peerOf({ remoteAddress = '', remotePort = 0, localPort = 0 }: Peer): string {
+  return `${remoteAddress} ${remotePort} ${localPort}`;
 }
 
 /** Returns the address of a proxy or of IPv4, or the IPv6 network of 64 bits of one customer. */

@@ -1,8 +1,14 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
 import { ANONYMOUS, Turns } from '@azimuth/access';
 import type { Authorizer, Principal } from '@azimuth/access';
-import { FairSemaphore, getOrAdd, SharedPlaces, WaitingRoom } from '@azimuth/common';
-import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
+import {
+  admissionTimeout,
+  FairSemaphore,
+  getOrAdd,
+  SharedPlaces,
+  WaitingRoom,
+} from '@azimuth/common';
+import type { ByteSink, ByteSource, Clock, QueueTimeout } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import { S3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
@@ -31,8 +37,10 @@ const TURNS_OF_LISTING = TURNS_MAX * TURNS_SHARE_MAX;
 const TURN_MS_MAX = 5_000;
 /** A larger write goes at the pace of its client, so only its chunks take turns. */
 const WRITE_IN_TURN_BYTES_MAX = 128 * 1024;
-/** Smaller chunks cost less than their turn would. */
-const CHUNK_IN_TURN_BYTES_MIN = 24 * 1024;
+/** A smaller read holds no more memory than its connection, and needs no admission. */
+const ADMITTED_READ_BYTES_MIN = 132 * 1024;
+/** A transfer takes a turn after this many bytes. TLS delivers them in chunks of 16 KiB. */
+const BYTES_PER_TURN = 128 * 1024;
 /** A larger body may take long to parse. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
 /** A body costs time for each piece, however small. */
@@ -40,6 +48,8 @@ const PIECES_PER_SLICE = 1_024;
 
 export interface RequestPlacesOptions {
   readonly requestsInFlightMax: number;
+  /** How many downloads run at a time. Further ones wait. */
+  readonly downloadsMax: number;
   readonly rateLimits: RateLimits;
   readonly congestion: Congestion;
   readonly clock: Clock;
@@ -56,6 +66,7 @@ export class RequestPlaces {
   readonly options: RequestPlacesOptions;
   readonly shared: SharedPlaces;
   readonly slices: TimeSlices;
+  readonly downloads: FairSemaphore;
   /** Each waiting request holds one of the `shared` places, which bounds the queue. */
   readonly turns = new FairSemaphore({ permits: TURNS_MAX, share: TURNS_SHARE_MAX });
   /**
@@ -69,6 +80,7 @@ export class RequestPlaces {
   constructor(options: RequestPlacesOptions) {
     this.options = options;
     this.slices = new TimeSlices(options.clock);
+    this.downloads = new FairSemaphore({ permits: options.downloadsMax, share: ACCOUNT_SHARE_MAX });
     this.shared = new SharedPlaces({
       limit: 'requestsInFlightMax',
       placesMax: options.requestsInFlightMax,
@@ -111,6 +123,8 @@ export class RequestPlace {
   #principal = ANONYMOUS;
   #sender: string | null = null;
   #isCopy = false;
+  #hasTransferred = false;
+  #endDownload: (() => void) | null = null;
   #leave: (() => void) | null = null;
   #endWait: (() => void) | null = null;
   #endTurn: (() => void) | null = null;
@@ -171,6 +185,7 @@ export class RequestPlace {
   leave(): void {
     this.#endWait?.();
     this.endTurn();
+    this.#endDownload?.();
     this.#leaveShared();
   }
 
@@ -204,11 +219,19 @@ export class RequestPlace {
         if (options.sizeBytes > WRITE_IN_TURN_BYTES_MAX) this.endTurn();
         return dataPath.write(
           { readInto: (sink) => source.readInto(this.#paced(sink)) },
-          Object.assign({ sender: this.sender }, options),
+          Object.assign({ sender: this.sender, admission: this.#beginTransfer() }, options),
         );
       },
-      read: (body, range, sink, signal) =>
-        dataPath.read(body, range, this.#isCopy ? sink : this.#paced(sink), signal, this.sender),
+      read: async (body, range, sink, signal) => {
+        // A copy is admitted as an upload.
+        if (this.#isCopy) return dataPath.read(body, range, sink, signal, this.sender);
+        const timeout = this.#beginTransfer();
+        if (range.to - range.from >= ADMITTED_READ_BYTES_MIN) {
+          const { downloads } = this.#places;
+          this.#endDownload ??= await downloads.acquire(this.sender, 1, this.#signal, timeout);
+        }
+        return dataPath.read(body, range, this.#paced(sink), signal, this.sender);
+      },
       discard: (blobs) => dataPath.discard(blobs),
     };
     const onCopySource = (bucket: BucketRecord): void => {
@@ -225,12 +248,23 @@ export class RequestPlace {
     return { ...context, dataPath: metered, metadata, onCopySource };
   }
 
+  /** Returns a timeout only for the first transfer: a request is never rejected half way. */
+  #beginTransfer(): QueueTimeout | undefined {
+    if (this.#hasTransferred) return undefined;
+    this.#hasTransferred = true;
+    return admissionTimeout('bodyMemoryBytes', this.#places.options.clock);
+  }
+
   #paced(sink: ByteSink): ByteSink {
     const { rateLimits, congestion } = this.#places.options;
+    let passedBytes = 0;
     const pass: ByteSink = (chunk, hasMore) => {
+      passedBytes += chunk.length;
+      if (passedBytes < BYTES_PER_TURN) return sink(chunk, hasMore);
+      passedBytes = 0;
       // Also for one sender alone: Node accepts only one connection in each round of its event
-      // loop, so long rounds would keep a second sender out.
-      const isCongested = chunk.length >= CHUNK_IN_TURN_BYTES_MIN && congestion.load.isBusy();
+      // loop, so long rounds would keep a second sender out. Each disk operation takes a round too.
+      const isCongested = congestion.load.isBusy();
       const step = isCongested ? this.#places.takeStep('chunk', this.sender) : undefined;
       return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);
     };

@@ -170,6 +170,7 @@ describe('turns at a gateway', () => {
       const congestion = new Congestion(clock, () => (isBusy ? 0 : clock.monotonicMs()));
       const places = new RequestPlaces({
         requestsInFlightMax: 1024,
+        downloadsMax: 1024,
         rateLimits: limits,
         congestion,
         clock,

@@ -71,6 +71,7 @@ it.each([
   const clock = new ManualClock();
   const places = new RequestPlaces({
     requestsInFlightMax: 100,
+    downloadsMax: 100,
     rateLimits: {} as never,
     congestion: { meets: () => state === 'a congested' } as never,
     clock,
@@ -90,6 +91,7 @@ it.each([
 ])('%s gateway begins %d metadata calls of one sender in a round', async (state, expected) => {
   const places = new RequestPlaces({
     requestsInFlightMax: 100,
+    downloadsMax: 100,
     rateLimits: {} as never,
     congestion: { isContended: () => state === 'a contended' } as never,
     clock: new ManualClock(),
@@ -103,4 +105,30 @@ it.each([
   expect(await firstRound).toBe(expected);
   await Promise.all(sent);
   expect(calls).toBe(20);
+});
+
+it('admits a download once for all its parts, and lets the next one wait for its end', async () => {
+  const clock = new ManualClock();
+  const places = new RequestPlaces({
+    requestsInFlightMax: 100,
+    downloadsMax: 1,
+    rateLimits: {} as never,
+    congestion: {} as never,
+    clock,
+  });
+  const begin = () => new RequestPlace(places, new AbortController().signal);
+  const read = (place: RequestPlace, to = 1_000_000) =>
+    place
+      .meter({ metadata: {}, dataPath: { read: () => Promise.resolve() } } as never)
+      .dataPath.read({} as never, { from: 0, to }, () => undefined);
+  const first = begin();
+  await read(first);
+  const [second, third] = [read(begin()), read(begin())];
+  await read(first);
+  await read(begin(), 1_000);
+  clock.advance(49_000);
+  first.leave();
+  await second;
+  clock.advance(50_000);
+  await expect(third).rejects.toMatchObject({ code: 'OVERLOADED' });
 });

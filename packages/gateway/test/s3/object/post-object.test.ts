@@ -705,7 +705,7 @@ describe('large files of forms', () => {
     });
   });
 
-  it('G-15, limits: of many forms at once the last are asked to wait', async () => {
+  it('G-15, limits: 64 forms run, 256 wait, and the next is asked to retry', async () => {
     const harness = await ready();
     const write = harness.dataPath.write.bind(harness.dataPath);
     let release = (): void => undefined;
@@ -714,7 +714,7 @@ describe('large files of forms', () => {
       await isReleased;
       return write(...args);
     };
-    const forms = Array.from({ length: 64 }, (_, index) =>
+    const forms = Array.from({ length: 64 + 256 }, (_, index) =>
       post(harness, { fields: { key: `k${index}` } }),
     );
     const refused = await post(harness, { fields: { key: 'one more' } });

@@ -1,5 +1,5 @@
 import { requiredAccess } from '@azimuth/access';
-import { required, SharedPlaces } from '@azimuth/common';
+import { admissionTimeout, FairSemaphore, required } from '@azimuth/common';
 import {
   checkHeaders,
   invalidArgument,
@@ -49,10 +49,12 @@ import type { FileSizeRange } from './post-policy';
  */
 const FORMS_IN_FLIGHT_MAX = 96;
 const FORMS_SHARE_MAX = 2 / 3;
-const places = new SharedPlaces({
-  limit: 'formsInFlightMax',
-  placesMax: FORMS_IN_FLIGHT_MAX,
-  share: () => FORMS_SHARE_MAX,
+/** Of one account. Each holds its fields in memory. */
+const FORMS_WAITING_MAX = 256;
+const forms = new FairSemaphore({
+  permits: FORMS_IN_FLIGHT_MAX,
+  share: FORMS_SHARE_MAX,
+  waitingMax: FORMS_WAITING_MAX,
 });
 
 /**
@@ -86,12 +88,9 @@ export const postObject: Operation = {
       const upload = await authorizeUpload(fields, request, context);
       // The anonymous clients of each account are one sender.
       const sender = upload.request.principal.accountId || upload.location.bucket.owner;
-      const leave = places.enter(sender);
-      try {
-        return await store(form, upload, requestBytes, context);
-      } finally {
-        leave();
-      }
+      const timeout = admissionTimeout('formsInFlightMax', context.clock);
+      const write = () => store(form, upload, requestBytes, context);
+      return await forms.run(write, sender, 1, request.signal, timeout);
     } finally {
       await source.close();
     }

@@ -1,0 +1,104 @@
+import { Tally } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import type { Codec } from '@azimuth/erasure';
+
+import type { WriteOptions } from './data-path';
+import { StripePool } from './stripe-pool';
+import type { Allocation } from './stripe-pool';
+
+const MIB = 1024 * 1024;
+const READ_AHEAD_BYTES_MAX = 96 * MIB;
+/**
+ * A sender with more reads gets no read-ahead. They keep the disks busy without it, and each TLS
+ * connection would keep a buffer of the size of its largest write.
+ */
+const READS_WITH_READ_AHEAD_MAX = 128;
+/** These two also bound the work that one process has queued at the disks, and so its latency. */
+const IO_BYTES_MAX = 48 * MIB;
+const IO_ALLOCATIONS_MAX = 512;
+/** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
+const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
+const SMALL = 'small ';
+
+type Direction = 'writing' | 'reading';
+
+/**
+ * The memory for the bodies in flight, in three pools (docs/decisions/0042-backpressure.md).
+ *
+ * B1 An upload waits once for its buffer, while it holds nothing, and keeps it to its end.
+ * B2 Read-ahead and double buffering are optional: nobody waits for them.
+ * B3 The holder of an I/O buffer waits only for storage nodes, never for a client or for more
+ *    memory. So the queue for these buffers always drains, and needs no timeout.
+ */
+export class BodyMemory {
+  /** Held at the pace of clients (B1). */
+  readonly uploads: StripePool;
+  /** The blobs that are being read, by sender. Readers count themselves. */
+  readonly reads = new Tally<string | undefined>();
+  /** Held at the pace of clients (B2). */
+  readonly #readAhead: StripePool;
+  readonly #io: StripePool;
+  readonly #ioBytes = new Tally<Direction>();
+
+  /** @param transfersMax see `DataPathOptions` */
+  constructor({ arena, memory }: Codec, clock: Clock, transfersMax = Infinity) {
+    const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
+    const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));
+    const shared = { arena, clock, share: 3 / 4 };
+    // Slow clients must not fragment the memory that I/O buffers need (B3).
+    const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
+    this.uploads = new StripePool({
+      ...ofClients,
+      budgetBytes: arena.freeBytes - ioBytes - readAheadBytes,
+      share: (account) => (account.startsWith(SMALL) ? 1 / 2 : 15 / 16),
+    });
+    this.#readAhead = new StripePool({ ...ofClients, budgetBytes: readAheadBytes, share: 7 / 8 });
+    const allocationsMax = Math.min(IO_ALLOCATIONS_MAX, transfersMax);
+    this.#io = new StripePool({ ...shared, budgetBytes: ioBytes, allocationsMax });
+  }
+
+  get usedBytes(): Readonly<Record<Direction, number>> {
+    return {
+      writing: this.uploads.usedBytes + this.#ioBytes.of('writing'),
+      reading: this.#readAhead.usedBytes + this.#ioBytes.of('reading'),
+    };
+  }
+
+  get isReadAheadTight(): boolean {
+    return this.#readAhead.isTight;
+  }
+
+  /** Returns memory that a read may keep while it waits for its client, or null (B2). */
+  tryReadAhead(sizeBytes: number, sender: string | undefined): Allocation | null {
+    if (this.reads.of(sender) > READS_WITH_READ_AHEAD_MAX) return null;
+    return this.#readAhead.tryAllocate(sizeBytes, sender);
+  }
+
+  /** Waits for the buffer of an upload (B1). @throws StoreError OVERLOADED, CANCELLED */
+  admit(bufferBytes: number, upload: WriteOptions): Promise<Allocation> {
+    const { sizeBytes, sender, signal, admission } = upload;
+    const isSmall = sender !== undefined && sizeBytes <= SMALL_UPLOAD_BYTES_MAX;
+    return this.uploads.allocate(bufferBytes, isSmall ? SMALL + sender : sender, signal, admission);
+  }
+
+  /**
+   * Waits for a buffer for one exchange with the storage nodes (B3). Reads and writes have separate
+   * shares, so that writes to a frozen node do not hold up the reads that could go around it.
+   *
+   * @throws StoreError CANCELLED
+   */
+  async allocateIo(
+    direction: Direction,
+    sizeBytes: number,
+    sender: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Allocation> {
+    const buffer = await this.#io.allocate(sizeBytes, `${direction} ${sender ?? ''}`, signal);
+    this.#ioBytes.add(direction, sizeBytes);
+    const free = (): void => {
+      this.#ioBytes.add(direction, -sizeBytes);
+      buffer.free();
+    };
+    return { offset: buffer.offset, sizeBytes, free };
+  }
+}

@@ -1,0 +1,58 @@
+import { required } from '@azimuth/common';
+
+import type { BodyMemory } from '../body-memory';
+import type { WriteOptions } from '../data-path';
+import type { Allocation, StripePool } from '../stripe-pool';
+
+/** The memory in which a streamed upload collects one stripe after the other (B1 of `BodyMemory`). */
+export class StripeBuffer {
+  readonly #pool: StripePool;
+  readonly #sender: string | undefined;
+  #current: Allocation | null;
+
+  private constructor(pool: StripePool, first: Allocation, sender: string | undefined) {
+    this.#pool = pool;
+    this.#current = first;
+    this.#sender = sender;
+  }
+
+  /** Waits for the memory. @throws StoreError OVERLOADED, CANCELLED */
+  static async admit(
+    memory: BodyMemory,
+    sizeBytes: number,
+    upload: WriteOptions,
+  ): Promise<StripeBuffer> {
+    return new StripeBuffer(memory.uploads, await memory.admit(sizeBytes, upload), upload.sender);
+  }
+
+  /**
+   * Returns the offset for the next stripe. Only an upload that has moved to a wider profile waits,
+   * and it holds no upload memory meanwhile.
+   *
+   * @throws StoreError CANCELLED
+   */
+  async offsetFor(sizeBytes: number, signal: AbortSignal): Promise<number> {
+    if (this.#current === null || this.#current.sizeBytes < sizeBytes) {
+      this.free();
+      this.#current = await this.#pool.allocate(sizeBytes, this.#sender, signal);
+    }
+    return this.#current.offset;
+  }
+
+  /**
+   * Double buffering: continues in new memory, and returns the old, which the caller must free.
+   * Returns null while memory is tight.
+   */
+  trySwap(): Allocation | null {
+    const old = required(this.#current, 'stripe buffer');
+    const next = this.#pool.isTight ? null : this.#pool.tryAllocate(old.sizeBytes, this.#sender);
+    if (next === null) return null;
+    this.#current = next;
+    return old;
+  }
+
+  free(): void {
+    this.#current?.free();
+    this.#current = null;
+  }
+}

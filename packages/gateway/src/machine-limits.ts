@@ -1,0 +1,34 @@
+/** The default limits of a gateway, from the resources of its process. Pure. */
+const MIB = 1024 * 1024;
+/** Enough for 500 slow uploads of one account at 4+2. */
+const BODY_MEMORY_BYTES_MAX = 720 * MIB;
+const BODY_MEMORY_BYTES_MIN = 64 * MIB;
+const CONNECTIONS_MAX = 4_096;
+/** For Node itself, listening ports, logs and the connections between nodes. */
+const BASE_DESCRIPTORS = 128;
+/** An upload at 4+2 keeps six shards open, each with two files, and a socket unless it is local. */
+const DESCRIPTORS_OF_TRANSFER = 16;
+const TRANSFERS_MIN = 8;
+const DOWNLOADS_MIN = 64;
+
+/** The default of `bodyMemoryBytes`: a quarter of the memory that one gateway process may use. */
+export function defaultBodyMemoryBytes(memoryBytes: number): number {
+  const quarter = Math.floor(memoryBytes / 4 / MIB) * MIB;
+  return Math.min(BODY_MEMORY_BYTES_MAX, Math.max(BODY_MEMORY_BYTES_MIN, quarter));
+}
+
+/** The default of `connectionsMax`, which leaves most descriptors to transfers and disks. */
+export function defaultConnectionsMax(descriptors: number): number {
+  return Math.min(CONNECTIONS_MAX, Math.floor((descriptors * 3) / 8));
+}
+
+/** How many transfers fit beside the connections of clients and the file caches of the disks. */
+export function transfersMax(descriptors: number): number {
+  const spare = (descriptors * 3) / 4 - defaultConnectionsMax(descriptors) - BASE_DESCRIPTORS;
+  return Math.max(TRANSFERS_MIN, Math.floor(spare / DESCRIPTORS_OF_TRANSFER));
+}
+
+/** How many downloads run at a time. Each holds up to 384 KiB outside of `bodyMemoryBytes`. */
+export function downloadsMax(bodyMemoryBytes: number): number {
+  return Math.max(DOWNLOADS_MIN, Math.floor(bodyMemoryBytes / MIB));
+}

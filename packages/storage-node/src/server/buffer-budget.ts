@@ -1,0 +1,46 @@
+import { FairSemaphore } from '@azimuth/common';
+import type { Clock, QueueTimeout } from '@azimuth/common';
+
+import { HUNG_BEATS } from '../disk/disk-queue';
+
+const SENDER_SHARE_MAX = 7 / 8;
+/** Requests for a disk that hangs never give their memory back. */
+const DISK_SHARE_MAX = 3 / 4;
+const WAITING_OF_DISK_MAX = 16_384;
+
+/**
+ * Accounts for the buffers of shard requests (docs/decisions/0042-backpressure.md). Half of the
+ * memory can be reserved for a whole request, however slow its client is. The other half is held
+ * only while bytes move, so its queue advances at the speed of the disks. Both methods give the
+ * caller a function that releases the memory.
+ */
+export class BufferBudget {
+  readonly #reserved: FairSemaphore;
+  readonly #transient: FairSemaphore;
+  readonly #timeout: QueueTimeout;
+
+  constructor(bytesMax: number, clock: Clock) {
+    const permits = bytesMax / 2;
+    this.#reserved = new FairSemaphore({ permits, share: SENDER_SHARE_MAX });
+    this.#transient = new FairSemaphore({
+      permits,
+      share: DISK_SHARE_MAX,
+      waitingMax: WAITING_OF_DISK_MAX,
+    });
+    this.#timeout = { clock, timeoutMs: HUNG_BEATS * 1_000, limit: 'inFlightBytesMax' };
+  }
+
+  /** Reserves memory for as long as the caller likes. Returns null when the sender has its share. */
+  tryReserve(sender: string | undefined, sizeBytes: number): (() => void) | null {
+    return this.#reserved.tryAcquire(sender, sizeBytes);
+  }
+
+  /**
+   * Waits for memory that the caller releases without waiting for an S3 client.
+   *
+   * @throws StoreError OVERLOADED when the disk hangs; CANCELLED
+   */
+  acquire(diskId: string, sizeBytes: number, signal?: AbortSignal): Promise<() => void> {
+    return this.#transient.acquire(diskId, sizeBytes, signal, this.#timeout);
+  }
+}

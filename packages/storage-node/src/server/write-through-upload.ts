@@ -1,0 +1,105 @@
+import type { ShardAttributes } from '@azimuth/clients';
+import { firstBytes, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import type { BodySink, ShardUpload } from '../store/shard-store';
+
+/** All uploads of the process receive into this buffer; `fill` copies from it before it returns. */
+const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
+/** The most that an upload receives before it has memory. These bytes show that a block begins. */
+const FIRST_PIECE_BYTES = 2 * 1024;
+/** A gateway that freezes in the middle of a block must not keep memory that others wait for. */
+const HOLD_MS_MAX = 1_000;
+/** Without a reason, each abort builds an exception with a stack trace. */
+const CLOSED = new StoreError('CANCELLED');
+
+export interface WriteThroughOptions {
+  /** Must be `flushable`. */
+  readonly upload: ShardUpload;
+  readonly attributes: ShardAttributes;
+  /** Waits for the memory of the upload's write buffers; resolves with the function to release it. */
+  readonly acquire: (signal: AbortSignal) => Promise<() => void>;
+  readonly clock: Clock;
+}
+
+/**
+ * Receives a shard without a reservation. A gateway sends one block whenever its client has filled
+ * a stripe. This sink acquires memory when a block begins, and writes the block to the disk when it
+ * ends. So a slow client costs no buffer between two blocks.
+ */
+export class WriteThroughUpload implements BodySink {
+  readonly #options: WriteThroughOptions;
+  readonly #closed = new AbortController();
+  #held: { readonly release: () => void; readonly cancelTimer: () => void } | null = null;
+  #flushing: Promise<void> = Promise.resolve();
+  #resuming: Promise<void> = Promise.resolve();
+  #failure: Error | null = null;
+
+  constructor(options: WriteThroughOptions) {
+    this.#options = options;
+  }
+
+  room(): Uint8Array {
+    const { upload, attributes } = this.#options;
+    const restBytes = attributes.blockBytes - (upload.receivedBytes % attributes.blockBytes);
+    const bytesMax = this.#held === null ? FIRST_PIECE_BYTES : Infinity;
+    return firstBytes(receiveBuffer, Math.min(restBytes, bytesMax));
+  }
+
+  fill(count: number): Promise<void> | undefined {
+    if (this.#failure !== null) throw this.#failure;
+    const bytes = receiveBuffer.subarray(0, count);
+    if (this.#held !== null) return this.#copy(bytes);
+    this.#resuming = this.#resume(Buffer.from(bytes)).catch((error: unknown) => {
+      this.#failure = error as Error;
+    });
+    return this.#resuming;
+  }
+
+  /** See `ShardUpload.finish`. */
+  async finish(): Promise<void> {
+    await this.#resuming;
+    if (this.#failure !== null) throw this.#failure;
+    this.#held?.cancelTimer();
+    await this.#options.upload.finish();
+  }
+
+  /** Releases the memory. Call it when the upload has ended. Never rejects. */
+  async close(): Promise<void> {
+    this.#closed.abort(CLOSED);
+    await this.#resuming;
+    this.#flush();
+  }
+
+  async #resume(firstPiece: Uint8Array): Promise<void> {
+    const { acquire, clock } = this.#options;
+    await this.#flushing;
+    const release = await acquire(this.#closed.signal);
+    this.#held = { release, cancelTimer: clock.schedule(HOLD_MS_MAX, () => this.#flush()) };
+    await this.#copy(firstPiece);
+  }
+
+  #copy(bytes: Uint8Array): Promise<void> | undefined {
+    const { upload, attributes } = this.#options;
+    let backpressure: Promise<void> | undefined;
+    for (let from = 0; from < bytes.length;) {
+      const room = upload.room();
+      const piece = bytes.subarray(from, from + room.length);
+      room.set(piece);
+      from += piece.length;
+      backpressure = upload.fill(piece.length);
+    }
+    const { receivedBytes } = upload;
+    if (receivedBytes % attributes.blockBytes === 0 && receivedBytes < attributes.shardSizeBytes)
+      this.#flush();
+    return backpressure;
+  }
+
+  #flush(): void {
+    if (this.#held === null) return;
+    const { release, cancelTimer } = this.#held;
+    this.#held = null;
+    cancelTimer();
+    this.#flushing = this.#options.upload.flush().then(release);
+  }
+}
