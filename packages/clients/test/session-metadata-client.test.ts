@@ -216,6 +216,13 @@ describe('SessionMetadataClient', () => {
     expect(third!.issuedMs).toBeGreaterThanOrEqual(nowMs);
   });
 
+  it('F3: follows a time of the cluster that steps between two attempts', async () => {
+    const refusals = [1, 2].map((nowMs) => failure('COMMAND_EXPIRED', { nowMs }));
+    const { client, proposed } = connect({ a: () => refusals.shift() ?? OK });
+    await fence(client);
+    expect(proposed()).toHaveLength(3);
+  });
+
   it('F3: never issues again what may have been applied', async () => {
     let attempts = 0;
     const { client, proposed } = connect({

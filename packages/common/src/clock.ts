@@ -43,6 +43,11 @@ export const systemClock: Clock = {
   },
 };
 
+/** A monotonic clock on which all processes of a machine agree, unlike that of `systemClock`. */
+export const machineClock: Pick<Clock, 'monotonicMs'> = {
+  monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
+};
+
 /** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
 export const BEAT_MS = 1_000;
 /** A timer that ends a little early must not run its work twice on one beat. */

@@ -5,7 +5,7 @@ export { assert, AssertionError, isBug, required, unreachable } from './assert';
 export { backoffMs } from './backoff';
 export type { BackoffOptions } from './backoff';
 export type { ByteSink, ByteSource } from './byte-source';
-export { BEAT_MS, systemClock, untilBeatMs } from './clock';
+export { BEAT_MS, machineClock, systemClock, untilBeatMs } from './clock';
 export type { Clock } from './clock';
 export { environmentName, parseConfig, readSettings } from './config';
 export type { ConfigSources } from './config';

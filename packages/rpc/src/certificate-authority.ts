@@ -9,7 +9,9 @@ import type { PeerIdentity, TlsMaterial } from './identity';
 const DAY_MS = 24 * 3_600_000;
 const AUTHORITY_LIFE_DAYS = 3_650;
 const CERTIFICATE_LIFE_DAYS = 825;
-/** Nodes whose clock is slightly behind must accept a new certificate. */
+/** Nodes must connect although the issuer's clock was ahead, or their own is behind. */
+const VALID_SINCE = new Date(0);
+/** Certificates for browsers are backdated only this much: Apple limits their validity period. */
 const CLOCK_SKEW_MS = 3_600_000;
 const KEY_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256' };
 const SIGNING_ALGORITHM = { name: 'ECDSA', hash: 'SHA-256' };
@@ -84,7 +86,7 @@ async function selfSigned(
     name,
     keys,
     signingAlgorithm: SIGNING_ALGORITHM,
-    notBefore: new Date(clock.wallMs() - CLOCK_SKEW_MS),
+    notBefore: VALID_SINCE,
     notAfter: new Date(clock.wallMs() + AUTHORITY_LIFE_DAYS * DAY_MS),
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
@@ -107,7 +109,11 @@ export function issueCertificate(
   const { identity, addresses } = request;
   const names = [{ type: 'url', value: identityUri(identity) }] as const;
   const usages = ['serverAuth', 'clientAuth'] as const;
-  return issue(authority, { commonName: identity.nodeId, usages, names, addresses }, clock);
+  return issue(
+    authority,
+    { commonName: identity.nodeId, usages, names, addresses, notBefore: VALID_SINCE },
+    clock,
+  );
 }
 
 /**
@@ -121,10 +127,16 @@ export function issueServerCertificate(
 ): Promise<TlsMaterial> {
   const commonName = dnsNames[0] ?? 'Azimuth';
   const names = dnsNames.map((value) => ({ type: 'dns', value }) as const);
-  return issue(authority, { commonName, usages: ['serverAuth'], names, addresses }, clock);
+  const notBefore = new Date(clock.wallMs() - CLOCK_SKEW_MS);
+  return issue(
+    authority,
+    { commonName, usages: ['serverAuth'], names, addresses, notBefore },
+    clock,
+  );
 }
 
 interface CertificateSubject {
+  readonly notBefore: Date;
   readonly commonName: string;
   readonly usages: readonly (keyof typeof X509.ExtendedKeyUsage)[];
   readonly names: readonly { readonly type: 'url' | 'dns'; readonly value: string }[];
@@ -133,7 +145,7 @@ interface CertificateSubject {
 
 async function issue(
   authority: AuthorityMaterial,
-  { commonName, usages, names, addresses }: CertificateSubject,
+  { commonName, usages, names, addresses, notBefore }: CertificateSubject,
   clock: Clock,
 ): Promise<TlsMaterial> {
   const x509 = await loadX509();
@@ -153,7 +165,7 @@ async function issue(
     publicKey: keys.publicKey,
     signingKey,
     signingAlgorithm: SIGNING_ALGORITHM,
-    notBefore: new Date(clock.wallMs() - CLOCK_SKEW_MS),
+    notBefore,
     notAfter: new Date(clock.wallMs() + CERTIFICATE_LIFE_DAYS * DAY_MS),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),

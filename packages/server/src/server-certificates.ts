@@ -21,6 +21,8 @@ const FILE = 'certificates.sealed';
 interface Certificates {
   /** All that the certificates depend on. */
   readonly issuedFor: string;
+  /** Absent from release 1.0, whose certificates are not valid before their time of issue. */
+  readonly issuedMs?: number;
   readonly pems: readonly (readonly [Role, ca: string, certificate: string, key: string])[];
   /** Names the root credentials of the server's gateway; null without a gateway. */
   readonly credentialsHash: string | null;
@@ -54,20 +56,23 @@ export function identityOf({ current, cluster }: StateFile, role: Role): PeerIde
 export async function ensureCertificates(context: ServerContext): Promise<void> {
   const { config, state, keys, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
-  const period = Math.floor(clock.wallMs() / RENEWAL_MS);
+  const kept = readCertificates(config.data, keys);
+  // Certificates from a clock that is years behind would expire when it is corrected.
+  const issuedMs = Math.max(clock.wallMs(), kept?.issuedMs ?? 0);
+  const period = Math.floor(issuedMs / RENEWAL_MS);
   const seeds = createHash('sha256').update(Buffer.concat(keys.authoritySeeds)).digest('hex');
   const issuedFor = JSON.stringify([identities, seeds, period]);
   const hash = config.roles.includes('gateway') ? credentialsHash(keys) : null;
-  const kept = readCertificates(config.data, keys);
-  if (kept?.issuedFor === issuedFor && kept.credentialsHash === hash) return;
-  const issue = await openIssuer(keys, clock);
+  if (kept?.issuedMs !== undefined && kept.issuedFor === issuedFor && kept.credentialsHash === hash)
+    return;
+  const issue = await openIssuer(keys, { ...clock, wallMs: () => issuedMs });
   const pems = await Promise.all(
     identities.map(async (identity) => {
       const { caPem, certPem, keyPem } = await issue(identity);
       return [identity.role, String(caPem), String(certPem), String(keyPem)] as const;
     }),
   );
-  const certificates: Certificates = { issuedFor, pems, credentialsHash: hash };
+  const certificates: Certificates = { issuedFor, issuedMs, pems, credentialsHash: hash };
   writeDurably(join(config.data, FILE), sealText(keys.fileKey, FILE, JSON.stringify(certificates)));
 }
 

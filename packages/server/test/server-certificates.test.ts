@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -41,6 +42,16 @@ describe('the certificates of a server', () => {
     const first = await start();
     expect(await start()).toBe(first);
     expect(await start({}, 31 * DAY_MS)).not.toBe(first);
+  });
+
+  it.each([3_650, -3_650])('are valid after a start with a clock %d days off', async (days) => {
+    await start();
+    await start({}, days * DAY_MS);
+    const { caPem, certPem } = adminSettingsOf(sourcesOf())!.tls;
+    for (const { validFrom, validTo } of [caPem, certPem].map((pem) => new X509Certificate(pem))) {
+      expect(Date.parse(validFrom)).toBeLessThan(Date.UTC(2026, 0));
+      expect(Date.parse(validTo)).toBeGreaterThan(Date.UTC(2027, 0));
+    }
   });
 
   it('give a copy of the data directory no identity without the secret', async () => {

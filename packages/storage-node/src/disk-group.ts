@@ -1,5 +1,12 @@
 import type { NodeRuntime } from '@azimuth/clients';
-import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
+import {
+  hasCode,
+  listenHostOf,
+  machineClock,
+  startService,
+  StoreError,
+  withPatience,
+} from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import type { Registry } from 'prom-client';
 
@@ -72,7 +79,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     onClose(() => repair.close());
     const { uploads, ...bulk } = await startShardServer({
       ...parts,
-      sessions: new BulkSessions(secret, clock, random),
+      sessions: new BulkSessions(secret, machineClock, random),
       mode: settings.bulkMode,
       port: settings.bulkPort,
       repairPace: repair.pace,

@@ -50,6 +50,8 @@ const BACKOFF = { baseMs: 25, maxMs: 250 };
 const ROUNDS_PER_DOUBLING = 4;
 /** About a second, which is longer than an election. Other nodes may be frozen, and cost time. */
 const ROUNDS_AMONG_HOSTS = 16;
+/** Our clock and that of the cluster can step one after the other during a single command. */
+const REISSUES_MAX = 3;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
   'UNAVAILABLE',
@@ -474,9 +476,10 @@ export class SessionMetadataClient implements MetadataClient {
   /** Issues the command again in the cluster's time, because our clock is too far from it (F3). */
   #reissue(request: Request, error: StoreError, attempts: Attempts): Verdict {
     const { nowMs } = error.detail;
-    if (request.reissue === null || typeof nowMs !== 'number' || attempts.isReissued) throw error;
+    if (request.reissue === null || typeof nowMs !== 'number' || attempts.reissues >= REISSUES_MAX)
+      throw error;
     if (attempts.isUncertain) throw new StoreError('OUTCOME_UNKNOWN', {}, error);
-    attempts.isReissued = true;
+    attempts.reissues += 1;
     this.#clockOffsetMs = nowMs - Math.floor(this.#clock.wallMs());
     request.body = request.reissue(request.group, nowMs);
     return 'hop';
@@ -535,7 +538,7 @@ class Attempts {
   rounds = 0;
   /** True when an earlier attempt may have been applied. */
   isUncertain = false;
-  isReissued = false;
+  reissues = 0;
   /** True when another group answers than the one that the caller named (F4). */
   isRerouted = false;
   /** True while a node may be processing the request. */

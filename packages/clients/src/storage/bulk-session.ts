@@ -14,7 +14,7 @@ export interface BulkSessionKey {
   readonly key: Uint8Array;
   readonly expiresMs: number;
   readonly generation: string;
-  /** The node's wall clock when it issued the key. */
+  /** The node's clock when it issued the key. */
   readonly issuedMs: number;
 }
 

@@ -43,12 +43,13 @@ export function newSessionSecret(generation: string, random: Random): SessionSec
  */
 export class BulkSessions {
   readonly #secret: SessionSecret;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #random: Random;
   /** Saves one HMAC for each request. It has only sessions that have signed one. */
   readonly #proven = new Map<string, Session>();
 
-  constructor(secret: SessionSecret, clock: Clock, random: Random) {
+  /** @param clock shared by the workers. A step of the wall clock would end all sessions at once. */
+  constructor(secret: SessionSecret, clock: Pick<Clock, 'monotonicMs'>, random: Random) {
     this.#secret = secret;
     this.#clock = clock;
     this.#random = random;
@@ -56,7 +57,7 @@ export class BulkSessions {
 
   /** Issues a key, which travels only over mutual TLS. The RPC server has checked the role. */
   issue({ role }: PeerIdentity): BulkSessionKey {
-    const issuedMs = Math.floor(this.#clock.wallMs());
+    const issuedMs = Math.floor(this.#clock.monotonicMs());
     const expiresMs = issuedMs + SESSION_VALID_MS;
     const sessionId = `${role}.${expiresMs}.${this.#random.bytes(8).toString('hex')}`;
     const { key } = this.#sessionOf(sessionId);
@@ -71,7 +72,7 @@ export class BulkSessions {
   verify(request: SignedShardRequest): Role {
     const proven = this.#proven.get(request.sessionId);
     const session = proven ?? this.#sessionOf(request.sessionId);
-    const nowMs = this.#clock.wallMs();
+    const nowMs = this.#clock.monotonicMs();
     const expiresMs = /^[0-9]{1,16}$/.test(request.expires) ? Number(request.expires) : 0;
     const isInTime =
       nowMs < session.expiresMs &&

@@ -34,7 +34,11 @@ let seen: { recoveryEpoch: number };
 beforeEach(async () => {
   machine = simMachine(1);
   store = await openStore(machine);
-  sessions = new BulkSessions(newSessionSecret('incarnation-1', random), systemClock, random);
+  sessions = new BulkSessions(
+    newSessionSecret('incarnation-1', random),
+    { monotonicMs: () => systemClock.wallMs() },
+    random,
+  );
   session = sessions.issue(PEER);
   traffic = new EventEmitter();
   seen = { recoveryEpoch: 0 };
@@ -497,7 +501,7 @@ describe('sessions (bulk mode crc)', () => {
 
   it('forgets sessions that expired', () => {
     let nowMs = 1_000_000;
-    const clock = { ...systemClock, wallMs: () => nowMs };
+    const clock = { monotonicMs: () => nowMs };
     const own = new BulkSessions(newSessionSecret('g', random), clock, random);
     const issued = own.issue(PEER);
     nowMs = issued.expiresMs + 1;
