@@ -45,7 +45,7 @@ export async function seedObjects(
     records = store;
     return new IndexCommandSet(store, counters);
   });
-  const context = { index: machine.lastApplied(), nowMs: machine.nowMs };
+  const context = { index: machine.lastApplied(), ...machine.time };
   for (let number = from; number < to; number += 1) {
     const key = seededKey(number);
     const draft = draftOf(key, 0, systemRandom.bytes(16).toString('hex'));

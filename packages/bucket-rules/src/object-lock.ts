@@ -196,9 +196,14 @@ export function changeHold(
 }
 
 /** Merges the lock of the same version in another region. No retention gets weaker (O-25). */
-export function mergeLocks(local: VersionLock, remote: VersionLock, nowMs: number): VersionLock {
+export function mergeLocks(
+  local: VersionLock,
+  remote: VersionLock,
+  nowMs: number,
+  trustedMs = nowMs,
+): VersionLock {
   return {
-    retention: mergeRetentions([local.retention, remote.retention], nowMs),
+    retention: mergeRetentions([local.retention, remote.retention], nowMs, trustedMs),
     legalHold: mergeHolds(local.legalHold, remote.legalHold),
   };
 }
@@ -206,6 +211,7 @@ export function mergeLocks(local: VersionLock, remote: VersionLock, nowMs: numbe
 function mergeRetentions(
   both: readonly (Retention | undefined)[],
   nowMs: number,
+  trustedMs: number,
 ): Retention | undefined {
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
@@ -221,7 +227,7 @@ function mergeRetentions(
   const isStrict = present.some(
     (each) =>
       each.mode === 'COMPLIANCE' &&
-      (endOf(each) > nowMs ||
+      (endOf(each) > trustedMs ||
         (eventHold?.isOn === true ? activeEventHold(each) !== undefined : endOf(each) === untilMs)),
   );
   return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };

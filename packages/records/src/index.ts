@@ -297,3 +297,5 @@ export {
   SEQUENCES_PER_PLACE,
 } from './objects/import-records';
 export type { ImportedKey, ImportedOrigin, KeyReport, KeyState } from './objects/import-records';
+export { CLOCK_TOLERANCE_MS, isFutureDated } from './cluster/cluster-clock';
+export type { ClockJump, ClockStatus } from './cluster/cluster-clock';

@@ -9,6 +9,7 @@ import type {
 } from '@azimuth/placement';
 
 import type { BucketRecord } from './cluster/bucket-records';
+import type { ClockStatus } from './cluster/cluster-clock';
 import type { History } from './cluster/history-records';
 import type { UsageReport } from './cluster/disk-usage';
 import type { IdentityEntry } from './cluster/identity-records';
@@ -39,7 +40,7 @@ type LogIndexOfAnswer = number | null;
  */
 export interface BlobWitness {
   readonly nodeId: string;
-  /** Time of the last entry that the replica has applied. */
+  /** Trusted time of the last entry that the replica has applied. */
   readonly appliedMs: number;
   /** One answer for each blob id, in the same order. */
   readonly isReferenced: readonly boolean[];
@@ -218,6 +219,8 @@ export interface MetadataStatus {
   readonly volume: VolumeStatus;
   /** The node serves nothing, because the disks of its server have seen newer metadata. */
   readonly isOlderThanDisks?: boolean;
+  /** Absent until a majority has reported its time, and from release 1.0. */
+  readonly clock?: ClockStatus | undefined;
   /** Only on the root leader: the last heartbeat of each storage node, with its statistics. */
   readonly storage: readonly StorageSighting[];
   /** Only on the root leader: after a node is down for this long, its slots move to other nodes. */

@@ -12,6 +12,7 @@ import { MajorityClock } from '../../../packages/metadata-raft/src/server/majori
 import { countersOf } from '../../../packages/metadata-raft/src/state-machine/counters';
 import { CheckedStore } from '../../../packages/metadata-raft/src/state-machine/engine/checked-store';
 import { addressOf } from '../../../packages/metadata-raft/src/state-machine/index/index-state';
+import { plainLogTime } from '../../../packages/metadata-raft/src/state-machine/log-time';
 import { CLASSES, DAY, LifecycleModel } from './lifecycle-model';
 import type { ModelRule, ModelVersion } from './lifecycle-model';
 
@@ -195,7 +196,7 @@ class History {
     const command = { name, args: { precondition: null, ...ADDRESS, ...args } } as Command;
     let code = 'OK';
     try {
-      this.#commands.execute(command, { index: this.#index, nowMs: this.#time.now() });
+      this.#commands.execute(command, { index: this.#index, ...plainLogTime(this.#time.now()) });
     } catch (error) {
       if (!hasCode(error, 'OBJECT_LOCKED', 'PRECONDITION_FAILED')) throw error;
       ({ code } = error);

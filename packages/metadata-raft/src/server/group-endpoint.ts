@@ -9,6 +9,7 @@ import type { CommandSet, GroupStateMachine } from '../state-machine/group-state
 import { HybridClock } from '../state-machine/hybrid-clock';
 import type { TimeSource } from '../state-machine/hybrid-clock';
 import type { IndexCommandSet } from '../state-machine/index/index-commands';
+import type { ClockReading } from '../state-machine/log-time';
 import type { RootCommandSet } from '../state-machine/root/root-commands';
 
 export interface GroupEndpointOptions<T extends CommandSet> {
@@ -16,6 +17,8 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly group: RaftGroup;
   readonly machine: GroupStateMachine<T>;
   readonly clock: TimeSource;
+  /** Without it, entries carry no clock reading. See `ClusterClock`. */
+  readonly clusterClock?: { read(): ClockReading | undefined; accept(wallMs: number): void };
   readonly random: Random;
   /** Called before a command is proposed. */
   readonly onCommand?: (name: string) => void;
@@ -32,6 +35,7 @@ export class GroupEndpoint<T extends CommandSet> {
   readonly machine: GroupStateMachine<T>;
   readonly #kind: 'root' | 'index';
   readonly #clock: TimeSource;
+  readonly #clusterClock: GroupEndpointOptions<T>['clusterClock'];
   readonly #random: Random;
   readonly #hybridClock: HybridClock;
   readonly #finder: CommandFinder;
@@ -46,6 +50,7 @@ export class GroupEndpoint<T extends CommandSet> {
     this.machine = options.machine;
     this.#kind = options.name === 'root' ? 'root' : 'index';
     this.#clock = options.clock;
+    this.#clusterClock = options.clusterClock;
     this.#random = options.random;
     this.#onCommand = options.onCommand;
     this.#hybridClock = new HybridClock(options.clock);
@@ -68,9 +73,9 @@ export class GroupEndpoint<T extends CommandSet> {
    * Returns the time that an entry would get if it were proposed now. Compare times in the state
    * with this time, not with the wall clock.
    */
-  nowMs(): number {
+  nowMs(reading = this.#clusterClock?.read()): number {
     this.#hybridClock.observe(this.machine.nowMs);
-    return this.#hybridClock.now();
+    return this.#hybridClock.now(reading);
   }
 
   /**
@@ -96,12 +101,17 @@ export class GroupEndpoint<T extends CommandSet> {
         hint: 'delete objects or enlarge the volumes',
       });
     }
-    const nowMs = this.nowMs();
+    // The reading of this very entry replicates the acceptance.
+    if (command.name === 'AcceptClock')
+      this.#clusterClock?.accept((command.args as { wallMs: number }).wallMs);
+    const reading = this.#clusterClock?.read();
+    const nowMs = this.nowMs(reading);
     this.#onCommand?.(command.name);
     this.proposals += 1;
     const startedMs = this.#clock.monotonicMs();
     const bytes = body === undefined ? null : this.#finder.find(body);
-    const entry = bytes === null ? encodeEntry(nowMs, command) : encodeEntryOf(nowMs, bytes);
+    const entry =
+      bytes === null ? encodeEntry(nowMs, command, reading) : encodeEntryOf(nowMs, bytes, reading);
     const answer = await this.group.propose(entry, onApplied);
     this.proposalMs += this.#clock.monotonicMs() - startedMs;
     return answer as Buffer;

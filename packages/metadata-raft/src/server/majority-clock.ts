@@ -14,6 +14,8 @@ export interface MajorityClockOptions {
   readonly driver?: { readonly isQuiet: boolean };
   /** The metadata nodes whose clocks count. */
   readonly voters: () => readonly string[];
+  /** Called every two seconds once the time is known. */
+  readonly onTick?: () => void;
 }
 
 /** The wall clock of a node minus our monotonic clock. The round trip makes it a range. */
@@ -50,6 +52,12 @@ export class MajorityClock {
     const delayMs =
       this.#confirmed === null ? FIRST_ASK_INTERVAL_MS : untilBeatMs(clock, ASK_INTERVAL_MS);
     this.#cancelTimer = clock.schedule(delayMs, () => this.start());
+    if (this.isKnown) this.#options.onTick?.();
+  }
+
+  /** False until a majority has reported its time. */
+  get isKnown(): boolean {
+    return this.#confirmed !== null;
   }
 
   #agrees(): boolean {

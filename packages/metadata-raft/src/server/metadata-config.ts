@@ -33,6 +33,8 @@ export const metadataConfigSchema = z.object({
   heartbeatTimeoutMs: z.number().int().min(100).default(3_000),
   /** The others replace a leader, and probe the storage nodes of its zone, after this silence. */
   peerSilenceMs: z.coerce.number().int().min(400).default(SILENCE_MS),
+  /** A jump of the wall clock is accepted when the new time has held for this long. */
+  clockHoldMs: z.coerce.number().int().min(1_000).default(3_600_000),
   /**
    * Within this period, the node reads all stored data once and compares it with the other
    * replicas.

@@ -1,5 +1,5 @@
 import { isListenerConsumer, OUTBOX_KIND_NAMES, VOLUME_ROOMS } from '@azimuth/records';
-import type { VolumeStatus } from '@azimuth/records';
+import type { ClockStatus, VolumeStatus } from '@azimuth/records';
 import { Gauge, Registry } from 'prom-client';
 
 import type { Counters } from '../state-machine/counters';
@@ -81,6 +81,14 @@ const GAUGES: Readonly<Record<string, Reading>> = {
   azimuth_metadata_proposal_seconds: ofEachGroup(
     'Time from proposing a command to its answer, summed up',
     ({ proposalMs }) => proposalMs / 1_000,
+  ),
+  azimuth_clock_skew_seconds: ofClock(
+    'Wall clock of this node minus that of the majority',
+    ({ skewMs }) => skewMs,
+  ),
+  azimuth_clock_jump_seconds: ofClock(
+    'Jump of the wall clock, or downtime, that is not accepted yet; negative for backwards',
+    ({ jump }) => jump?.offsetMs ?? 0,
   ),
   azimuth_metadata_volume_capacity_bytes: ofVolume(
     'Size of the volume with log, state and snapshots',
@@ -203,6 +211,17 @@ function byState(help: string, kind: 'node' | 'disk' | 'group'): Reading {
     labelNames: ['state'],
     collect(gauge, { node }) {
       for (const { state } of node?.root.commands.state.all(kind) ?? []) gauge.inc({ state });
+    },
+  };
+}
+
+function ofClock(help: string, readMs: (status: ClockStatus) => number): Reading {
+  return {
+    help,
+    collect(gauge, { node }) {
+      const status = node?.time.status();
+      if (status === undefined) gauge.remove();
+      else gauge.set(readMs(status) / 1_000);
     },
   };
 }

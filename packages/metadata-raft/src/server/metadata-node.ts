@@ -35,6 +35,7 @@ import { IndexCommandSet } from '../state-machine/index/index-commands';
 import { RootCommandSet } from '../state-machine/root/root-commands';
 import { createRpcTransport } from '../transport/rpc-transport';
 import type { PeerGate, RaftPeer, RpcTransport } from '../transport/rpc-transport';
+import { ClusterClock } from './cluster-clock';
 import { Controller } from './control/controller';
 import { NodeMonitor } from './control/node-monitor';
 import { registerNode } from './control/node-registration';
@@ -44,7 +45,6 @@ import { markStateClosed, takeStateClosed } from './integrity/closed-state';
 import type { FindingsLog } from './integrity/findings-log';
 import { HistoryGuard } from './integrity/history-guard';
 import { IntegrityGuard } from './integrity/integrity-guard';
-import { MajorityClock } from './majority-clock';
 import { MembershipReconciler } from './membership/membership-reconciler';
 import { PeerBook } from './membership/peer-book';
 import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer-questions';
@@ -103,7 +103,7 @@ export class MetadataNode {
   readonly service: SessionService;
   readonly #driver: MetadataDriver;
   readonly #controller: Controller;
-  readonly #time: MajorityClock;
+  readonly time: ClusterClock;
   readonly guard: IntegrityGuard;
   readonly #history: HistoryGuard;
   readonly #reconciler: MembershipReconciler;
@@ -129,8 +129,7 @@ export class MetadataNode {
     this.#starts = starts;
     this.#groupCount = readGroupCount(options.dataDirectory) || 0;
     const { client } = network;
-    const voters = (): readonly string[] => this.root.voters;
-    this.#time = new MajorityClock({ nodeId: options.nodeId, clock, client, voters, driver });
+    this.time = new ClusterClock({ ...options, client, driver, root: () => this.root });
     this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
     this.#history = this.#openHistory();
     const parts = { ...options, root: this.root, indexes: this.indexes, driver, client };
@@ -152,6 +151,7 @@ export class MetadataNode {
       volume: () => options.reserve.status(),
       load: new ThreadLoad(options.clock, LOAD_SAMPLE_MS),
       isOlderThanDisks: () => this.#history.isOlderThanDisks,
+      clockStatus: () => this.time.status(),
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
       onStopping: () => this.#controller.runRound(),
@@ -182,7 +182,8 @@ export class MetadataNode {
       if (command !== 'AcquireLease') this.#driver.alert();
     };
     const { random } = this.#options;
-    return new GroupEndpoint({ name, group, machine, clock: this.#time, random, onCommand });
+    const clocks = { clock: this.time.majority, clusterClock: this.time };
+    return new GroupEndpoint({ name, group, machine, ...clocks, random, onCommand });
   }
 
   async #openIndex(group: string, crashedLogStart?: number): Promise<Machine<IndexCommandSet>> {
@@ -340,7 +341,7 @@ export class MetadataNode {
     local.nodes.metadata.set(nodeId, (body, peer) => this.service.handle(body, peer, admit));
     this.#history.start();
     this.#driver.seekLeaders();
-    this.#time.start();
+    this.time.majority.start();
     this.#controller.start();
     this.guard.start();
     this.#reconciler.start();
@@ -396,7 +397,7 @@ export class MetadataNode {
   async close(): Promise<void> {
     this.#closed.abort();
     this.#options.local.nodes.metadata.delete(this.#options.nodeId);
-    this.#time.close();
+    this.time.majority.close();
     await this.#history.close();
     await this.#reconciler.close();
     await this.#controller.close();

@@ -2,15 +2,18 @@ import { StoreError } from '@azimuth/common';
 import type { ErrorDetail } from '@azimuth/common';
 import type { Actor, EventRequest, Tracking } from '@azimuth/records';
 
+import type { LogTime } from './log-time';
+
 /**
  * Log index and time of the entry of a command. The time comes from the log, never from the
  * machine.
  */
-export interface CommandContext {
+export interface CommandContext extends Pick<
+  LogTime,
+  'nowMs' | 'trustedMs' | 'orderMs' | 'blobFenceMs'
+> {
   /** The log index of the entry, with a jump at each recovery. See `serialOf`. */
   readonly index: number;
-  /** Never smaller than the time of the previous entry. */
-  readonly nowMs: number;
   /** The author that the command names. */
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;

@@ -31,6 +31,7 @@ interface ClosedPage {
  *    CLOCK_SKEW_MAX_MS in the future.
  * L2 An answer is kept for the sum of both times. L1 refuses every copy of the command that arrives
  *    later: issued ≤ applied + skew, so the retry window ends before the answer is removed.
+ *    Answers age by `LogTime.dedupMs`, so a clock that jumps and returns evicts none.
  * G1 The open page is stored with the record of the applied index. Only a closed page is a record
  *    of its own. Which answers share a page therefore depends on the answers alone, not on how
  *    entries were grouped.
@@ -58,7 +59,7 @@ export class CommandLedger {
     return this.#open.subarray(0, this.#openBytes);
   }
 
-  isExpired(command: Command, { nowMs }: CommandContext): boolean {
+  isExpired(command: Command, { nowMs }: Pick<CommandContext, 'nowMs'>): boolean {
     return (
       command.issuedMs + COMMAND_RETRY_WINDOW_MS < nowMs ||
       command.issuedMs > nowMs + CLOCK_SKEW_MAX_MS

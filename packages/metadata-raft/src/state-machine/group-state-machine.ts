@@ -33,6 +33,8 @@ import type { KeyValueStore, StoreFiles } from './engine/key-value-store';
 import { ALL_RECORDS, StateScan } from './engine/state-scan';
 import { decodeEntry, describeFailure } from './entry-codec';
 import type { DecodedEntry } from './entry-codec';
+import { advanceLogTime, plainLogTime } from './log-time';
+import type { LogTime } from './log-time';
 
 const META_KEY = Buffer.from('m');
 const STATE_FORMAT_VERSION = 8;
@@ -70,7 +72,9 @@ export interface CommandSet {
   /** Applies the first entry of a recovery epoch. The counters still have the epoch before. */
   recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
-  evict?(nowMs: number): void;
+  evict?(time: LogTime): void;
+  /** Called before the command of an entry whose time is earlier than that of the last entry. */
+  stepBack?(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
   load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
@@ -96,6 +100,8 @@ type Meta = [
   /** The version that applied all entries of the digest chain. */
   chainVersion: number,
   openPage: Uint8Array,
+  /** Absent until an entry has carried a clock reading. */
+  time?: LogTime,
 ];
 
 /**
@@ -121,7 +127,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   #chainVersion: number;
   #lastApplied = 0;
   #visibleIndex = 0;
-  #nowMs = 0;
+  #time = plainLogTime(0);
   #isDamaged = false;
   #isRollingBack = false;
 
@@ -181,7 +187,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   /** The time of the last entry; the leader's clock continues from here. */
   get nowMs(): number {
-    return this.#nowMs;
+    return this.#time.nowMs;
+  }
+
+  get time(): LogTime {
+    return this.#time;
   }
 
   get counters(): Readonly<Counters> {
@@ -270,13 +280,12 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         assert(entry.index === index + 1, 'entry does not follow the last applied');
         try {
           const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
-          const nowMs = Math.max(this.#nowMs, decoded?.nowMs ?? 0);
-          const isScanDue = this.stateScan.isDue(this.#nowMs, nowMs);
+          const time = advanceLogTime(this.#time, decoded?.nowMs ?? 0, decoded?.reading);
+          const isScanDue = this.stateScan.isDue(this.nowMs, time.nowMs);
           if (isScanDue && answers.length > 0) break;
           if (isScanDue) this.stateScan.begin();
-          this.#nowMs = nowMs;
           index = entry.index;
-          this.#enter(entry, decoded);
+          this.#enter(entry, decoded, time);
           answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
         } catch (error) {
           throw isLocalFault(error) ? error : new EntryThrew(entry, error);
@@ -303,7 +312,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   async restore(files: readonly KeptFile[]): Promise<void> {
     // The time is unknown until the new content is loaded.
-    this.#nowMs = 0;
+    this.#time = plainLogTime(0);
     await this.stateScan.discard();
     await this.#markingDamage(this.#files.restore(files).then(() => this.#load()));
     // A flipped byte in its key hides the record of the applied index.
@@ -333,7 +342,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   async reset(): Promise<void> {
-    this.#nowMs = 0;
+    this.#time = plainLogTime(0);
     await this.stateScan.discard();
     await this.#store.clear();
     this.#isDamaged = false;
@@ -355,9 +364,12 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     await this.#store.close();
   }
 
-  #enter(entry: CommittedEntry, decoded: DecodedEntry | null): void {
+  #enter(entry: CommittedEntry, decoded: DecodedEntry | null, time: LogTime): void {
+    const isStepBack = time.nowMs < this.nowMs;
+    this.#time = time;
     if (entry.index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
-    this.commands.enter?.(entry, decoded?.command, this.#nowMs);
+    this.commands.enter?.(entry, decoded?.command, this.nowMs);
+    if (isStepBack) this.commands.stepBack?.(this.nowMs);
   }
 
   #noteDigest(index: number): void {
@@ -398,23 +410,25 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     if (command.name === RECOVER) {
       // Nobody retries it, and it must not expire when the clock of its author was behind.
       const args = command.args as RecoverArgs;
-      this.commands.recover?.(args, this.#nowMs);
+      this.commands.recover?.(args, this.nowMs);
       this.#counters.recoveryEpoch = args.recovery.epoch;
       return null;
     }
-    const context = { index: serialOf(entry), nowMs: this.#nowMs };
-    this.#ledger.evict(context.nowMs);
-    this.commands.evict?.(context.nowMs);
+    const { nowMs, trustedMs, orderMs, blobFenceMs, dedupMs } = this.#time;
+    const context = { index: serialOf(entry), nowMs, trustedMs, orderMs, blobFenceMs };
+    this.#ledger.evict(dedupMs);
+    this.commands.evict?.(this.#time);
     const recalled = this.#ledger.find(command.commandId);
     if (recalled !== null) return recalled;
-    if (this.#ledger.isExpired(command, context)) {
-      return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs: context.nowMs }));
+    // An acceptance moves the very time against which it would be checked.
+    if (command.name !== 'AcceptClock' && this.#ledger.isExpired(command, context)) {
+      return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
     }
     const answer =
       refusal === undefined
         ? this.#execute(command, context)
         : this.#refuse(command, context, refusal);
-    this.#ledger.add(command.commandId, answer, context.nowMs);
+    this.#ledger.add(command.commandId, answer, dedupMs);
     return answer;
   }
 
@@ -445,13 +459,14 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     const meta: Meta = [
       STATE_FORMAT_VERSION,
       index,
-      this.#nowMs,
+      this.nowMs,
       high,
       low,
       counterValues(this.#counters),
       this.#chainVersion,
       this.#ledger.open,
     ];
+    if (this.#time.epoch > 0) meta.push(this.#time);
     this.#records.putUnchained(META_KEY, encodeRecord(meta));
   }
 
@@ -459,14 +474,14 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#records.discard();
     this.#digests = [];
     const content = this.#records.get(META_KEY);
-    const [version, index, nowMs, high, low, counters, chainVersion, openPage] =
+    const [version, index, nowMs, high, low, counters, chainVersion, openPage, time]: Meta =
       content === null
-        ? ([STATE_FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion, NO_PAGE] satisfies Meta)
+        ? [STATE_FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion, NO_PAGE]
         : (decodeRecord(content) as Meta);
     requireFormat('the metadata', version, STATE_FORMAT_VERSION);
     this.#lastApplied = index;
     this.#visibleIndex = index;
-    this.#nowMs = nowMs;
+    this.#time = time ?? plainLogTime(nowMs);
     this.#records.digest = { high, low };
     this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
     Object.assign(this.#counters, countersOf(counters));

@@ -1,4 +1,8 @@
 import type { Clock } from '@azimuth/common';
+import { isFutureDated } from '@azimuth/records';
+
+import { latestMsOf } from './log-time';
+import type { ClockReading } from './log-time';
 
 export type TimeSource = Pick<Clock, 'wallMs' | 'monotonicMs'>;
 
@@ -6,12 +10,11 @@ export type TimeSource = Pick<Clock, 'wallMs' | 'monotonicMs'>;
 const SLEW = 0.5;
 
 /**
- * The leader's clock for log entries. It follows the wall clock but never goes back. This holds
+ * The leader's clock for log entries. It smooths small steps back of the wall clock. This holds
  * across changes of leadership too, because `observe` follows the time of applied entries.
  *
- * The clock never stands still either. After a leader whose clock was an hour ahead, all other wall
- * clocks are behind for an hour. Time then runs at half speed until they have caught up, so that
- * leases, grace periods and retry windows still end.
+ * While the wall clock is behind, time runs at half speed, so that leases, grace periods and retry
+ * windows still end. With a clock reading, a lead beyond the tolerance is dropped in one step.
  */
 export class HybridClock {
   readonly #clock: TimeSource;
@@ -26,10 +29,12 @@ export class HybridClock {
   }
 
   /** Whole milliseconds since 1970. */
-  now(): number {
+  now(reading?: ClockReading): number {
     const readMs = this.#clock.monotonicMs();
     const slewedMs = this.#lastMs + (readMs - this.#readMs) * SLEW;
-    this.#lastMs = Math.max(this.#clock.wallMs(), slewedMs);
+    const targetMs = reading === undefined ? this.#clock.wallMs() : latestMsOf(reading);
+    const isStepBack = reading !== undefined && isFutureDated(slewedMs, targetMs);
+    this.#lastMs = isStepBack ? targetMs : Math.max(targetMs, slewedMs);
     this.#readMs = readMs;
     return Math.floor(this.#lastMs);
   }

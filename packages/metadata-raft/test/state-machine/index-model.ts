@@ -220,7 +220,7 @@ export class IndexModel {
   ): { versionId: string; sequence: number } {
     const newest = this.versions.get(key)?.[0]?.head;
     const afterMs = Math.max(newest === undefined ? 0 : orderTimeOf(newest), this.deletedMs);
-    const { parts } = nextOrder(BUCKET_ID, undefined, afterMs, { index, nowMs });
+    const { parts } = nextOrder(BUCKET_ID, undefined, afterMs, { index, orderMs: nowMs });
     const versionId =
       versioning === 'enabled' ? encodeVersionId(parts.timeMs, parts.sequence) : 'null';
     return { versionId, sequence: sequenceOf(parts) };

@@ -73,6 +73,7 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   ReportRepair: 'scarce',
   SaveGroupCheck: 'scarce',
   MarkHistory: 'scarce',
+  AcceptClock: 'scarce',
   RequestVerification: 'scarce',
   // Lifecycle rules are a way to make room.
   BeginBucketScan: ({ purpose }) => (purpose.startsWith('lifecycle') ? 'scarce' : 'ample'),

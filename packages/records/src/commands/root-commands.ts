@@ -320,6 +320,8 @@ export const ROOT_ARGS = {
   SaveGroupCheck: groupCheck,
   /** Changes nothing. Its place in the log shows that objects have changed before it. */
   MarkHistory: z.strictObject({}),
+  /** Accepts a jump of the wall clock, which must show about `wallMs` now. */
+  AcceptClock: z.strictObject({ wallMs: count }),
   /** Asks the curator for a verification of every group. Returns the leader's time. */
   RequestVerification: z.strictObject({}),
   /**
@@ -355,7 +357,8 @@ interface RootResults {
   readonly MarkBucketDeleting: { readonly mark: number };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
-  readonly AcquireLease: LeaseRecord;
+  /** The holder also gets the trusted time, while that is behind the time of the entry. */
+  readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };
   readonly BeginBucketScan: BucketScan;
   readonly BeginRewind: BucketScan;

@@ -58,6 +58,7 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   Role[]
 >([
   ['Reseal', ['admin']],
+  ['AcceptClock', ['admin']],
   ['SetErasureProfile', ['admin']],
   ['SetRecoveryWindow', ['admin']],
   ['PurgeVersions', ['admin']],

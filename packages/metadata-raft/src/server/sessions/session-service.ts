@@ -126,6 +126,7 @@ export interface SessionServiceOptions {
   readonly volume: () => VolumeStatus;
   readonly load: Pick<ThreadLoad, 'isBusy'>;
   readonly isOlderThanDisks: () => boolean;
+  readonly clockStatus?: () => MetadataStatus['clock'];
   /** Handles an operator's intent for the metadata nodes, on the root leader. */
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
   /** Handles an operator's request to skip an entry, on the leader of its group. */
@@ -314,7 +315,7 @@ export class SessionService {
     try {
       const references = queryIndex(commands.state, 'ResolveBlobs', { blobIds }) as unknown[];
       const isReferenced = references.map((reference) => reference !== null);
-      return { nodeId, appliedMs: machine.nowMs, isReferenced };
+      return { nodeId, appliedMs: machine.time.trustedMs, isReferenced };
     } catch (error) {
       throw this.#afterRead(group, error);
     }
@@ -454,6 +455,7 @@ export class SessionService {
     const own = {
       volume: this.#options.volume(),
       isOlderThanDisks: this.#options.isOlderThanDisks(),
+      clock: this.#options.clockStatus?.(),
     };
     const status = { nodeId, zone, groups, metadataNodes, findings: findings.list, ...own };
     if (!root.isLeader) return { ...status, storage: [] };

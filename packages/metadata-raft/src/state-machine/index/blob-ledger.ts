@@ -1,11 +1,5 @@
 import { StoreError, sumOf } from '@azimuth/common';
-import {
-  BLOB_COMMIT_AGE_MAX_MS,
-  createdMsOfBlob,
-  encryptedSize,
-  indexSlotOfBlob,
-  indexSlotOfKey,
-} from '@azimuth/records';
+import { createdMsOfBlob, encryptedSize, indexSlotOfBlob, indexSlotOfKey } from '@azimuth/records';
 import type {
   BlobOwner,
   BlobRef,
@@ -29,7 +23,7 @@ const SCAN_PAGE_BLOBS = 1_000;
  *
  * B1 A blob is referenced by exactly one record, in the index group of its index slot.
  * B2 A blob can be committed only while it is younger than BLOB_COMMIT_AGE_MAX_MS. An older blob
- *    without a reference therefore never gets one and may be collected.
+ *    without a reference therefore never gets one and may be collected. See `LogTime.blobFenceMs`.
  * B3 A blob that loses its reference enters the garbage outbox in the same apply.
  * B4 A blob that is marked as lost keeps its reference, and has no work in the outboxes.
  */
@@ -55,7 +49,7 @@ export class BlobLedger {
   check(
     at: { readonly bucketId: string; readonly key: string },
     blobs: readonly BlobRef[],
-    nowMs: number,
+    blobFenceMs: number,
   ): void {
     if (blobs.length === 0) return;
     const indexSlot = indexSlotOfKey(at.bucketId, at.key);
@@ -65,7 +59,7 @@ export class BlobLedger {
     for (const { blobId } of blobs) {
       if (indexSlotOfBlob(blobId) !== indexSlot)
         throw refused('the blob belongs to another index slot', { blobId });
-      if (createdMsOfBlob(blobId) + BLOB_COMMIT_AGE_MAX_MS < nowMs) {
+      if (createdMsOfBlob(blobId) < blobFenceMs) {
         throw refused('the blob is too old to be committed', { blobId });
       }
       if (this.find(blobId) !== null) throw refused('the blob is referenced already', { blobId });

@@ -224,7 +224,8 @@ export class BucketUsageStore {
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
-      forgottenMs: Math.max(usage.forgottenMs, change.forgottenMs ?? 0),
+      // A time in the future, from a clock that was ahead, would refuse every rewind.
+      forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
     });
   }

@@ -33,19 +33,24 @@ export class ExpiryQueue {
     this.#headExpiry = null;
   }
 
-  /** Deletes a bounded number of the records that have expired at `nowMs`. */
-  evict(nowMs: number): void {
+  /**
+   * Deletes a bounded number of the records that have expired at `nowMs`.
+   *
+   * @param latestMs a later expiry is from a clock that was ahead, and would block the queue
+   */
+  evict(nowMs: number, latestMs: number): void {
+    const isLive = (expiresMs: number): boolean => expiresMs >= nowMs && expiresMs <= latestMs;
     for (let count = 0; count < EVICTIONS_PER_ENTRY_MAX; count += 1) {
       const head = this.#counters.tombstoneHead;
       const size = this.#counters.tombstoneTail - head;
       if (size === 0) return;
-      if (this.#headExpiry?.sequence === head && this.#headExpiry.expiresMs >= nowMs) return;
+      if (this.#headExpiry?.sequence === head && isLive(this.#headExpiry.expiresMs)) return;
       const queueKey = this.#key(head);
       const content = this.#records.get(queueKey);
       if (content !== null) {
         const [expiresMs, recordKey] = decodeRecord(content) as [number, Buffer];
         this.#headExpiry = { sequence: head, expiresMs };
-        if (expiresMs >= nowMs) return;
+        if (isLive(expiresMs)) return;
         this.#records.delete(Buffer.from(recordKey));
         this.#records.delete(queueKey);
       }

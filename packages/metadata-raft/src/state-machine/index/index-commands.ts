@@ -8,6 +8,7 @@ import type { CommandContext } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import type { CommandSet } from '../group-state-machine';
+import type { LogTime } from '../log-time';
 import { applyLifecycle } from './commands/apply-lifecycle';
 import { completeUpload } from './commands/complete-upload';
 import { moveBody } from './commands/move-body';
@@ -26,6 +27,7 @@ import { corrected, withReservation } from './meter';
 import { PAST_COMMANDS } from './past/past-commands';
 import { slotsOfRequest } from './splits/record-slots';
 import { SPLIT_COMMANDS } from './splits/split-commands';
+import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
@@ -139,10 +141,10 @@ export class IndexCommandSet implements CommandSet {
     });
   }
 
-  evict(nowMs: number): void {
-    this.state.uploads.expiry.evict(nowMs);
-    this.state.scans.evict(nowMs);
-    for (const expiry of this.#expiries) expiry.evict(nowMs);
+  evict({ nowMs, trustedMs, dedupMs }: LogTime): void {
+    this.state.uploads.expiry.evict(trustedMs, nowMs + TOMBSTONE_MS);
+    this.state.scans.evict(dedupMs);
+    for (const expiry of this.#expiries) expiry.evict(trustedMs);
   }
 
   afterApply(): void {

@@ -287,7 +287,7 @@ export class IndexState {
     const version = this.versions.find(at, versionId);
     if (version === null) return null;
     const before = version.head;
-    const isAllowed = !isLocked(before, context.nowMs, context.actor?.bypassesGovernance);
+    const isAllowed = !isLocked(before, context.trustedMs, context.actor?.bypassesGovernance);
     this.locks.enforce(at, { versionId, action: 'delete', isAllowed, before, after: {} }, context);
     this.versions.remove(at, version);
     if (version.newerSequence === 0) this.#noteKeyChange(at);

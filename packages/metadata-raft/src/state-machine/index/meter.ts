@@ -49,7 +49,10 @@ export function withReservation(
   { id, amount }: IndexCommands['ReserveRoom']['args'],
   nowMs: number,
 ): Meter {
-  const reservations = meter.reservations.filter((each) => each.id !== id && each.untilMs > nowMs);
+  // A reservation beyond its longest life is from a clock that was ahead.
+  const reservations = meter.reservations.filter(
+    (each) => each.id !== id && each.untilMs > nowMs && each.untilMs <= nowMs + RESERVATION_MS,
+  );
   if (amount !== null)
     reservations.push({
       id,

@@ -9,7 +9,7 @@ import { partSuffix, recordKey, uploadOrderSuffix, uploadSuffix } from './record
 import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same answer to a retry (M-6). */
-const TOMBSTONE_MS = 24 * 3_600_000;
+export const TOMBSTONE_MS = 24 * 3_600_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
 

@@ -103,9 +103,9 @@ export const BUCKET_COMMANDS = {
     state.put('bucket', name, firstName === name ? bucket : { ...bucket, firstName });
   },
 
-  ForgetBucket(state, { bucketId }, { nowMs }) {
+  ForgetBucket(state, { bucketId }, { trustedMs }) {
     const deleted = state.get('deleted', bucketId);
-    if (deleted !== null && deleted.deletedMs + windowMsIn(state, deleted) <= nowMs)
+    if (deleted !== null && deleted.deletedMs + windowMsIn(state, deleted) <= trustedMs)
       state.delete('deleted', bucketId);
   },
 

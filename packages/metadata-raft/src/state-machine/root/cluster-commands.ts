@@ -111,7 +111,8 @@ export const CLUSTER_COMMANDS = {
       expiresMs: context.nowMs + ttlMs,
     };
     state.put('lease', name, lease);
-    return lease;
+    const { trustedMs, nowMs } = context;
+    return trustedMs < nowMs ? { ...lease, trustedMs } : lease;
   },
 
   SetDocument(state, { name, document, expected, account }) {
@@ -172,6 +173,9 @@ export const CLUSTER_COMMANDS = {
     verifyAll(state);
     return { requestedMs: nowMs };
   },
+
+  /** The clock reading of its entry has the effect. */
+  AcceptClock: () => undefined,
 
   MarkHistory(state, _args, { index }) {
     state.markIndex = rootIndexOf(index);

@@ -9,6 +9,7 @@ import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import type { CommandSet } from '../group-state-machine';
 import { BUCKET_COMMANDS } from './bucket-commands';
+import { clampTimestamps } from './clamp-timestamps';
 import { CLUSTER_COMMANDS } from './cluster-commands';
 import { commitIdentities, reseal } from './commit-identities';
 import { epochsAfter } from './epochs';
@@ -61,6 +62,10 @@ export class RootCommandSet implements CommandSet {
   execute({ name, args }: Command, context: CommandContext): unknown {
     const handler = handlerOf(HANDLERS, 'command', name as RootCommandName);
     return handler(this.state, args as never, context);
+  }
+
+  stepBack(nowMs: number): void {
+    clampTimestamps(this.state, nowMs);
   }
 
   recover(args: RecoverArgs, nowMs: number): void {

@@ -32,7 +32,7 @@ import type { Charge, DocumentRecord } from './root-room';
 /**
  * The kinds of root records and their types. A key is a letter and a name. Values are MessagePack.
  */
-interface RootRecords {
+export interface RootRecords {
   readonly settings: ClusterSettings;
   readonly node: StorageNodeEntry;
   readonly disk: DiskEntry;
@@ -144,6 +144,11 @@ export class RootState {
    */
   all<Kind extends RootKind>(kind: Kind): IterableIterator<RootRecords[Kind]> {
     return this.#ordered(kind).values();
+  }
+
+  /** Returns a copy of the names and records, in the order of {@link all}. */
+  entries<Kind extends RootKind>(kind: Kind): [string, RootRecords[Kind]][] {
+    return [...this.#ordered(kind)];
   }
 
   put<Kind extends RootKind>(kind: Kind, name: string, record: RootRecords[Kind]): void {

@@ -6,6 +6,7 @@ import { CheckedStore } from '../../../src/state-machine/engine/checked-store';
 import { MemoryKeyValueStore } from '../../../src/state-machine/engine/memory-key-value-store';
 import { CONSUMERS_MAX, EventLog } from '../../../src/state-machine/index/event-log';
 import { addressOf } from '../../../src/state-machine/index/index-state';
+import { plainLogTime } from '../../../src/state-machine/log-time';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData } from '../index-fixture';
 
 const VERSIONINGS = ['unversioned', 'suspended', 'enabled'] as const;
@@ -150,7 +151,7 @@ describe('a log that nobody reads', () => {
       index += 1;
       log.append('created', at, { versionId: 'null', sequence: index } as VersionHead, {
         index,
-        nowMs: index,
+        ...plainLogTime(index),
       });
     }
     await records.write();
@@ -199,7 +200,7 @@ describe('a log that nobody reads', () => {
     });
     const at = addressOf({ bucketId: BUCKET_ID, key: 'k'.repeat(1_000) });
     for (let index = 1; index <= 60; index += 1)
-      log.notice('absent-key-deleted', at, {}, { index, nowMs: index });
+      log.notice('absent-key-deleted', at, {}, { index, ...plainLogTime(index) });
     await records.write();
     expect((await positions(log, BUCKET_ID)).length).toBeLessThanOrEqual(200 / 4 / 5);
   });

@@ -12,6 +12,7 @@ import { queryIndex } from '../../../src/state-machine/index/index-queries';
 import { addressOf } from '../../../src/state-machine/index/index-state';
 import { slotOfRecord } from '../../../src/state-machine/index/splits/record-slots';
 import { nextSweep } from '../../../src/state-machine/index/splits/split-commands';
+import { plainLogTime } from '../../../src/state-machine/log-time';
 import {
   blobData,
   blobOf,
@@ -229,7 +230,7 @@ it('finds the slot of the records of copies, restores and locks', async () => {
   state.versions.lockedKeys.change(at.address, null, head);
   state.locks.noteRefusal({ bucketId, key: at.key, versionId: 'null' } as never, {
     index: 1,
-    nowMs: 1,
+    ...plainLogTime(1),
   });
   await state.records.write();
   const slots = (await pairsOf(store)).map(([key, value]) => {

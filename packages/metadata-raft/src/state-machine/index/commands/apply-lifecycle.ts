@@ -25,7 +25,7 @@ export function applyLifecycle(state: IndexState, args: Args, entry: CommandCont
   const version = state.versions.find(at, versionId);
   if (
     version === null ||
-    args.dueMs > context.nowMs ||
+    args.dueMs > context.trustedMs ||
     !stillApplies(state.versions, at, version, args)
   ) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'lifecycle' });
@@ -82,13 +82,13 @@ export function replaceData(
   at: KeyAddress,
   head: VersionHead,
   data: CommittedData | null,
-  { index, nowMs }: CommandContext,
+  { index, nowMs, blobFenceMs }: CommandContext,
 ): VersionHead {
   if (data === null) return head;
   const { bodies, blobs, fences } = state;
   checkSize(head.sizeBytes, data);
   checkEncryption(head, data);
-  blobs.check(at, data.blobs, nowMs);
+  blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
   // The index of a log entry is below every sequence, and no other body of the key has it.

@@ -15,7 +15,7 @@ import { bodyOwner } from '../versions/version-bodies';
 export function moveBody(
   { bodies, blobs, fences }: IndexState,
   args: IndexCommands['MoveBody']['args'],
-  { nowMs }: CommandContext,
+  { nowMs, blobFenceMs }: CommandContext,
 ): void {
   const { sequence, data } = args;
   const at = addressOf(args);
@@ -25,7 +25,7 @@ export function moveBody(
   }
   if (data.blobs.length !== 1 || data.streams !== undefined) throw refused('not one plain blob');
   checkSize(body.inline.length, data);
-  blobs.check(at, data.blobs, nowMs);
+  blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   bodies.put(at, sequence, { ...body, inline: null, blobs: [...body.blobs, ...data.blobs] });
   blobs.add(data, bodyOwner(at, sequence), nowMs);

@@ -9,7 +9,11 @@ type Args = IndexCommands['ReplaceBlob']['args'];
 type Result = IndexCommands['ReplaceBlob']['result'];
 
 /** ReplaceBlob: a compare-and-set on the one record that references the old blob (B1). */
-export function replaceBlob(state: IndexState, args: Args, { nowMs }: CommandContext): Result {
+export function replaceBlob(
+  state: IndexState,
+  args: Args,
+  { nowMs, blobFenceMs }: CommandContext,
+): Result {
   const { oldBlobId, blob, missing } = args;
   const reference = state.blobs.find(oldBlobId);
   if (reference === null || reference.blob.sizeBytes !== blob.sizeBytes) {
@@ -18,7 +22,7 @@ export function replaceBlob(state: IndexState, args: Args, { nowMs }: CommandCon
   }
   const { owner } = reference;
   const at = addressOf(owner);
-  state.blobs.check(at, [blob], nowMs);
+  state.blobs.check(at, [blob], blobFenceMs);
   state.fences.check({ ...args, blobs: [blob] });
   const swap = (blobs: readonly BlobRef[]): BlobRef[] =>
     blobs.map((each) => (each.blobId === oldBlobId ? blob : each));

@@ -90,10 +90,10 @@ function changesAttributes({ tags, acl, retention, releasesEventHold, isHeld }: 
 function decideLock(
   head: VersionHead,
   { retention, releasesEventHold, isHeld, remoteLock, change }: Args,
-  { nowMs, actor }: CommandContext,
+  { nowMs, trustedMs, actor }: CommandContext,
 ): Pick<LockDecision, 'after' | 'isAllowed'> | null {
   if (remoteLock !== undefined) {
-    const after = mergeLocks(head, remoteLock, nowMs);
+    const after = mergeLocks(head, remoteLock, nowMs, trustedMs);
     if (isDeepStrictEqual(after, lockOf(head))) return null;
     // Each merge could add counters, and the head would grow without end.
     if (Object.keys(after.legalHold ?? {}).length > HOLD_REGIONS_MAX) {
@@ -112,8 +112,8 @@ function decideLock(
         : changeRetention(head.retention, retention, releasesEventHold === true, nowMs),
     legalHold: isHeld === undefined ? head.legalHold : changeHold(head, change, isHeld),
   };
-  const isAllowed = mayChangeRetention(head, after, nowMs, actor?.bypassesGovernance === true);
-  return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, nowMs) };
+  const isAllowed = mayChangeRetention(head, after, trustedMs, actor?.bypassesGovernance === true);
+  return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, trustedMs) };
 }
 
 /** Of a change from another region that comes too late, only the lock counts. */

@@ -38,7 +38,7 @@ export const UPLOAD_COMMANDS = {
     if ((data.inline === null ? 0 : 1) + data.blobs.length !== 1) {
       throw refused('a part is inline or one blob');
     }
-    state.blobs.check(at, data.blobs, nowMs);
+    state.blobs.check(at, data.blobs, context.blobFenceMs);
     state.fences.check(data);
     const replaced = state.uploads.part(at, uploadId, partNumber);
     state.uploads.putPart(at, uploadId, { ...part, lastModifiedMs: nowMs, ...data });

@@ -20,7 +20,7 @@ export const VERSION_COMMANDS = {
     state.region.check(draft.replica);
     checkSize(draft.sizeBytes, data);
     checkEncryption(draft, data);
-    state.blobs.check(at, data.blobs, context.nowMs);
+    state.blobs.check(at, data.blobs, context.blobFenceMs);
     state.fences.check(data);
     if (args.precondition !== null || args.decidedOn !== undefined) {
       const current = state.versions.current(at)?.head ?? null;

@@ -31,7 +31,7 @@ export const IMPORT_COMMANDS = {
     const after = { ...withoutField(before, 'retention', 'legalHold'), ...attributes };
     if (!isDeepStrictEqual(lockOf(before), lockOf(after))) {
       // The source has let somebody bypass GOVERNANCE. COMPLIANCE holds against the source too.
-      const isAllowed = mayChangeRetention(before, after, context.nowMs, true);
+      const isAllowed = mayChangeRetention(before, after, context.trustedMs, true);
       state.locks.enforce(at, { versionId, action: 'change', isAllowed, before, after }, context);
     }
     state.versions.replaceHead(at, version, after);

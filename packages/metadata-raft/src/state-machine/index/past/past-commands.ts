@@ -28,12 +28,12 @@ export const PAST_COMMANDS = {
     return { missed: args.keys.filter((each) => !rewindKey(state, args, each, context)).length };
   },
 
-  ExpireVersions(state, { bucketId, windowMs, versions }, { nowMs }) {
+  ExpireVersions(state, { bucketId, windowMs, versions }, { nowMs, trustedMs }) {
     let [expired, blobs] = [0, 0];
     for (const { key, sequence, serial } of versions) {
       const at = addressOf({ bucketId, key });
       const version = state.removed.find(at, sequence, serial);
-      if (version?.isKept !== true || version.removedMs + windowMs > nowMs) continue;
+      if (version?.isKept !== true || version.removedMs + windowMs > trustedMs) continue;
       blobs += release(state, at, version, nowMs);
       expired += 1;
       if (blobs >= BLOBS_PER_COMMAND) break;

@@ -123,10 +123,10 @@ export function nextOrder(
   bucketId: string,
   newest: VersionHead | undefined,
   deletedMs: number,
-  { index, nowMs }: CommandContext,
+  { index, orderMs }: Pick<CommandContext, 'index' | 'orderMs'>,
 ): { readonly parts: VersionIdParts; readonly sequence: number } {
   const afterMs = Math.max(newest === undefined ? 0 : orderTimeOf(newest), deletedMs);
-  const timeMs = Math.max(nowMs, afterMs + 1);
+  const timeMs = Math.max(orderMs, afterMs + 1);
   const parts = { timeMs, sequence: index * BUCKET_VALUES + bitsOf(bucketId) };
   return { parts, sequence: sequenceOf(parts) };
 }

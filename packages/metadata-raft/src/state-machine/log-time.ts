@@ -1,0 +1,93 @@
+/**
+ * The replicated time of a Raft group. Pure. See decision 43.
+ *
+ * T1 While the wall clock and the steady clock disagree, timestamps take the later of the two and
+ *    expiry the earlier. Whichever is right, nothing expires early.
+ * T2 A log without clock readings has the times that release 1.0 computed for it.
+ */
+import { BLOB_COMMIT_AGE_MAX_MS, CLOCK_TOLERANCE_MS, isFutureDated } from '@azimuth/records';
+
+/** The apply version from which log entries may carry a {@link ClockReading}. */
+export const CLOCK_READINGS_SINCE = 28;
+
+/** The leader's clocks when it proposed an entry, in ms since 1970. */
+export interface ClockReading {
+  /** The wall clock of the majority. */
+  readonly wallMs: number;
+  /** The last accepted wall time, carried forward by monotonic clocks. */
+  readonly steadyMs: number;
+  /** Counts the acceptances, from 1. Steady time never decreases within an epoch. */
+  readonly epoch: number;
+  /** True when a lead of the wall clock dates from the leader's startup, and is probably right. */
+  readonly isStarting: boolean;
+}
+
+/** The times of the last applied entry, in ms since 1970. */
+export interface LogTime {
+  /** The time for timestamps. It steps back when a clock that was ahead is corrected. */
+  readonly nowMs: number;
+  /** The time that has certainly been reached. Whatever destroys data compares with this. */
+  readonly trustedMs: number;
+  /** The time for version ids. Later ids inherit it, so it follows no jump of a running clock. */
+  readonly orderMs: number;
+  /** The clock of the deduplication table. It never decreases, and skips at most a minute. */
+  readonly dedupMs: number;
+  /** A blob that was created before this time may have been collected, and cannot be committed. */
+  readonly blobFenceMs: number;
+  readonly steadyMs: number;
+  /** 0 until an entry has carried a reading. */
+  readonly epoch: number;
+}
+
+/** Returns the times of a log that has no clock readings (T2). */
+export function plainLogTime(nowMs: number): LogTime {
+  const blobFenceMs = nowMs - BLOB_COMMIT_AGE_MAX_MS;
+  return {
+    nowMs,
+    trustedMs: nowMs,
+    orderMs: nowMs,
+    dedupMs: nowMs,
+    blobFenceMs,
+    steadyMs: nowMs,
+    epoch: 0,
+  };
+}
+
+/** Returns by how much the wall clock has jumped forwards; 0 within the tolerance. */
+export function jumpMsOf({ wallMs, steadyMs }: ClockReading): number {
+  return Math.abs(wallMs - steadyMs) > CLOCK_TOLERANCE_MS ? wallMs - steadyMs : 0;
+}
+
+/** Returns the time for timestamps (T1). */
+export function latestMsOf(reading: ClockReading): number {
+  return jumpMsOf(reading) < 0 ? reading.steadyMs : reading.wallMs;
+}
+
+/** Returns the times after an entry with the timestamp `entryMs`. */
+export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockReading): LogTime {
+  if (reading === undefined) {
+    const nowMs = Math.max(last.nowMs, entryMs);
+    // An offline recovery writes such an entry. No monotonic clock confirms its time.
+    return last.epoch === 0 ? plainLogTime(nowMs) : { ...last, nowMs };
+  }
+  // A leader that is still replaying `root` knows less than the log does.
+  const reachedMs = reading.epoch === last.epoch ? last.steadyMs : 0;
+  const steadyMs = Math.max(reading.steadyMs, reachedMs);
+  const isStepBack = isFutureDated(last.nowMs, Math.max(entryMs, reachedMs));
+  const nowMs = Math.max(entryMs, isStepBack ? reachedMs : last.nowMs);
+  const isAhead = isFutureDated(reading.wallMs, steadyMs);
+  const trustedMs = isAhead ? steadyMs : reading.wallMs;
+  return {
+    nowMs,
+    trustedMs,
+    orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
+    dedupMs: last.dedupMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
+    // The fence retreats only as far as new uploads need: their blob ids have the wall time.
+    blobFenceMs: Math.min(
+      Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),
+      reading.wallMs - CLOCK_TOLERANCE_MS,
+    ),
+    steadyMs: reading.epoch < last.epoch ? last.steadyMs : steadyMs,
+    epoch: Math.max(last.epoch, reading.epoch),
+  };
+}

@@ -1,0 +1,39 @@
+import { ORPHAN_AGE_MIN_MS } from '@azimuth/records';
+
+import type { RootKind, RootRecords, RootState } from './root-state';
+
+/**
+ * Moves the timestamps that a step back has left in the future to the present. Otherwise leases,
+ * grace periods and schedules would wait for as long as the clock was wrong.
+ */
+export function clampTimestamps(state: RootState, nowMs: number): void {
+  const isAhead = (value: unknown): boolean => typeof value === 'number' && value > nowMs;
+  const clamp = <Kind extends RootKind>(kind: Kind, ...fields: (keyof RootRecords[Kind])[]) => {
+    for (const [name, record] of state.entries(kind)) {
+      const ahead = fields.filter((field) => isAhead(record[field]));
+      const clamped = Object.fromEntries(ahead.map((field) => [field, nowMs]));
+      if (ahead.length > 0) state.put(kind, name, Object.assign({}, record, clamped));
+    }
+  };
+  clamp('lease', 'expiresMs');
+  clamp('node', 'downSinceMs');
+  clamp('disk', 'downSinceMs', 'drainedMs');
+  clamp('intent', 'sinceMs');
+  clamp('bucket', 'createdMs', 'deletingSinceMs');
+  clamp('deleted', 'createdMs', 'deletedMs');
+  clamp('region', 'changedMs');
+  clamp('repair', 'reportedMs', 'verificationRequestedMs');
+  clamp('scan', 'finishedMs');
+  for (const [name, scan] of state.entries('scan')) {
+    // A rewind recognizes its own versions by its start.
+    if (isAhead(scan.startedMs) && scan.purpose !== 'rewind')
+      state.put('scan', name, { ...scan, startedMs: nowMs });
+  }
+  clamp('check', 'doneMs');
+  for (const [name, check] of state.entries('check')) {
+    // The cursor is a blob time, and would skip the blobs that are written from now on.
+    const fromMs = Math.max(0, nowMs - ORPHAN_AGE_MIN_MS);
+    if (isAhead(check.fromMs))
+      state.put('check', name, { ...check, fromMs, revision: check.revision + 1 });
+  }
+}

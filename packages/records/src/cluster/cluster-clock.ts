@@ -1,0 +1,25 @@
+/** Clocks that differ by at most this much agree. A larger difference is a jump, or skew. */
+export const CLOCK_TOLERANCE_MS = 60_000;
+
+/** The clocks as one metadata node sees them. See docs/operations/clocks.md. */
+export interface ClockStatus {
+  /** The wall clock of this node minus that of the majority. */
+  readonly skewMs: number;
+  /** Null while the monotonic clock confirms the wall clock of the majority. */
+  readonly jump: ClockJump | null;
+}
+
+/** A change of the majority's wall clock that has not been accepted yet. */
+export interface ClockJump {
+  /** Positive for a jump forwards. */
+  readonly offsetMs: number;
+  /** True when the node found the clock ahead at startup, as it does after any long shutdown. */
+  readonly isDowntime: boolean;
+  /** Time until it is accepted automatically; null for an implausible date, which never is. */
+  readonly acceptedInMs: number | null;
+}
+
+/** True for a timestamp that a clock has left in the future before it was corrected. */
+export function isFutureDated(timeMs: number, nowMs: number): boolean {
+  return timeMs > nowMs + CLOCK_TOLERANCE_MS;
+}
