@@ -170,6 +170,6 @@ export class RewindStory {
       index: (group, name, args) => this.beforeCommand(name).then(() => index(group, name, args)),
     };
     const [throttle, { signal }] = [new Throttle(this.#clock, 0), new AbortController()];
-    return { metadata, view, throttle, signal, leaderNowMs: () => this.nowMs } as CuratorContext;
+    return { metadata, view, throttle, signal, trustedNowMs: () => this.nowMs } as CuratorContext;
   }
 }

@@ -24,6 +24,8 @@ export interface BackupEntry {
   readonly id: string;
   /** It has every change before this time. The time advances while nothing changes. */
   readonly asOfMs: number;
+  /** Set when it was taken by a clock that was ahead. `asOfMs` is then that of the correction. */
+  readonly isRedated?: boolean;
   /** Null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
   /** False when shards that it names may have been deleted since. */

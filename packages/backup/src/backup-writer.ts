@@ -78,6 +78,11 @@ export class BackupWriter {
     return this.#copies.map(({ store }) => store.name);
   }
 
+  /** The backups that the stores have, of any cluster, oldest first. */
+  get existing(): ReturnType<typeof backupsAmong> {
+    return backupsAmong(this.#copies.flatMap(({ present }) => [...present]));
+  }
+
   /** @throws StoreError STATE_CORRUPT for a damaged snapshot; the error of the last store */
   async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
     const errors: unknown[] = [];

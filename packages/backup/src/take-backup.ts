@@ -11,7 +11,7 @@ import { fingerprintOf, Keyring } from '@azimuth/encryption';
 
 import { BackupCatalog, BACKUPS_MAX } from './backup-catalog';
 import type { BackupEntry, CompleteBackup } from './backup-catalog';
-import { BackupKey, newBackupId } from './backup-format';
+import { BackupKey, backupTimeOf, newBackupId } from './backup-format';
 import type { BackupManifest } from './backup-format';
 import { BackupWriter } from './backup-writer';
 import { stateHashOf, withSnapshots } from './borrow-snapshots';
@@ -54,7 +54,13 @@ export async function takeBackup(
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
   const asOfMs = context.leaderNowMs();
-  const id = newBackupId(asOfMs, context.random);
+  // A restore takes the greatest id, so it must also exceed those from a clock that was ahead.
+  const earlier = [
+    ...catalog.current.backups,
+    ...writer.existing.filter((each) => each.clusterId === clusterId),
+  ];
+  const idMs = earlier.reduce((ms, each) => Math.max(ms, backupTimeOf(each.id) + 1 || 0), asOfMs);
+  const id = newBackupId(idMs, context.random);
   const entry = { id, asOfMs, elsewhere, keepsShards: true, result: null };
   const isAbandoned = (each: BackupEntry): boolean =>
     each.result === null && each.elsewhere?.place === elsewhere?.place;

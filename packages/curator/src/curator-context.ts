@@ -56,10 +56,12 @@ export interface CuratorContext {
   readonly rebuilds: FairSemaphore;
   readonly settings: CuratorSettings;
   /**
-   * The metadata leader's clock at the last renewal of the lease, so it is never ahead of the
-   * leader. Jobs compute the ages of blobs with this clock, because this machine's clock may jump.
+   * The metadata leader's clock at the last renewal of the lease. Jobs use it for timestamps and
+   * schedules, because this machine's clock may be wrong.
    */
   leaderNowMs(): number;
+  /** The time that has certainly been reached. Whatever destroys data compares with this. */
+  trustedNowMs(): number;
   /** Aborts when the lease is lost, the job is paused or the process stops. */
   readonly signal: AbortSignal;
 }

@@ -27,6 +27,7 @@ import type { CuratorContext } from './curator-context';
 import { collectGarbage } from './garbage/collect-garbage';
 import { findOrphans, OrphanCandidates, revisitOrphans } from './garbage/collect-orphans';
 import { StraySearch } from './garbage/collect-strays';
+import { GarbageAges } from './garbage/garbage-ages';
 import { PartialDeletions } from './garbage/partial-deletions';
 import { LifecyclePasses } from './lifecycle/lifecycle-passes';
 import { OldBodies } from './lifecycle/move-old-bodies';
@@ -99,6 +100,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const findings = new RetrySchedule(clock, FINDING_AGAIN_MS);
   const periodicChecks = new RetrySchedule(clock, PERIODIC_CHECKS_MS);
   const candidates = new OrphanCandidates();
+  const ages = new GarbageAges();
   const partial = new PartialDeletions();
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses(shared.metrics);
@@ -126,7 +128,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
     { ...job('reconcile', 60_000, (c) => reconcileGroups(c, periodicChecks)), wakesOnChange: true },
     job('restripe', 2_000, (c) => restripeOutbox(c, restripes)),
     job('empty', 2_000, (c) => emptyGroups(c, departures)),
-    job('garbage', 5_000, (c) => collectGarbage(c, partial)),
+    job('garbage', 5_000, (c) => collectGarbage(c, partial, ages)),
     job('orphans', 60_000, (c) => findOrphans(c, candidates)),
     job('orphans', 60_000, (c) => revisitOrphans(c, candidates)),
     job('findings', 5_000, (c) => reportFindings(c, findings)),
@@ -181,7 +183,7 @@ async function maintainKeys(context: CuratorContext): Promise<void> {
     0,
   );
   const destroyed = await keys.kms.keyring.maintain(
-    context.leaderNowMs(),
+    context.trustedNowMs(),
     (arn) => lockEndOfKey(context, arn),
     windowMs,
   );

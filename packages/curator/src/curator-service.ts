@@ -56,7 +56,7 @@ export async function startCurator(
     dataPath: createDataPath({
       ...parts,
       zone: config.zone,
-      blobTimeMs: () => Math.max(lease.leaderNowMs, onCall.leaderNowMs),
+      blobTimeMs: () => (lease.isHeld ? lease : onCall).leaderNowMs,
       codec: createCodec({ arenaBytes: TRANSITION_MEMORY_BYTES }),
     }),
     keys,
@@ -76,6 +76,7 @@ export async function startCurator(
     }),
     settings: config,
     leaderNowMs: () => lease.leaderNowMs,
+    trustedNowMs: () => lease.trustedNowMs,
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);
@@ -130,6 +131,7 @@ function helpOf(
     progress: new RepairProgress(),
     holds: new BackupHolds(leading),
     leaderNowMs: () => onCall.leaderNowMs,
+    trustedNowMs: () => onCall.trustedNowMs,
   };
   return {
     isLeader: () => lease.isHeld,

@@ -13,6 +13,7 @@ import type { CuratorContext } from '../src/curator-context';
 import { collectGarbage } from '../src/garbage/collect-garbage';
 import { collectOrphans, OrphanCandidates } from '../src/garbage/collect-orphans';
 import { collectStrays } from '../src/garbage/collect-strays';
+import { GarbageAges } from '../src/garbage/garbage-ages';
 import { FakeCluster, START_MS } from './fake-cluster';
 
 const SLOTS = ['n0d0', 'n2d0', 'n4d0', 'n1d0', 'n3d0', 'n5d0'];
@@ -90,6 +91,7 @@ async function begin() {
   const { rootKey } = context.keys.kms.keyring;
   await rootKey.change(() => ({ needed: rootKey.held.slice(0, 1) }));
   const deleting = { ...fake, holds };
+  const ages = new GarbageAges();
   let changes = 0;
   const change = () =>
     real.root('SetDocument', { name: `x/${(changes += 1)}`, document: '1', expected: null });
@@ -97,7 +99,7 @@ async function begin() {
   const after = async (minutes: number): Promise<void> => {
     cluster.nowMs += minutes * MINUTE_MS;
     await runBackups(context, START_MS);
-    await collectGarbage(deleting);
+    await collectGarbage(deleting, undefined, ages);
     await watchBackups(context, START_MS);
   };
   const remove = (blob: BlobRef): void => {
@@ -123,6 +125,50 @@ async function begin() {
     manifests,
   };
 }
+
+describe('a clock that jumps 30 days ahead', () => {
+  const JUMP_MS = 30 * 24 * 60 * MINUTE_MS;
+
+  it('prunes no backup, and the schedule continues after the correction', async () => {
+    const { cluster, catalog, change, after } = await begin();
+    await after(5);
+    await change();
+    cluster.jumpMs = JUMP_MS;
+    await after(1);
+    cluster.jumpMs = 0;
+    await after(1);
+    await after(1);
+    const { backups } = catalog.current;
+    expect(backups.map(({ asOfMs }) => (asOfMs - START_MS) / MINUTE_MS)).toEqual([5, 7, 8]);
+    expect(backups.map(({ id }) => id).sort()).toEqual(backups.map(({ id }) => id));
+  });
+
+  it('does not cost a backup of that time its shards', async () => {
+    const { cluster, after, remove } = await begin();
+    const blob = cluster.putBlob(BYTES, 1, { ageMs: -JUMP_MS });
+    cluster.jumpMs = JUMP_MS;
+    await after(0);
+    cluster.jumpMs = 0;
+    remove(blob);
+    await after(5);
+    await after(20);
+    expect(cluster.outbox).toHaveLength(1);
+  });
+
+  it('neither shortens the grace period of garbage nor blocks its queue', async () => {
+    const { cluster, catalog, after, remove } = await begin();
+    await catalog.change(({ settings }) => ({ settings: { ...settings, everyMinutes: 0 } }));
+    for (const jumpMs of [0, JUMP_MS, 0]) {
+      cluster.jumpMs = jumpMs;
+      remove(cluster.putBlob(BYTES, 1));
+      await after(1);
+    }
+    expect(cluster.outbox).toHaveLength(3);
+    await after(10);
+    await after(10);
+    expect(cluster.outbox).toEqual([]);
+  });
+});
 
 describe('the schedule', () => {
   it('puts a copy into each zone, takes none of an unchanged state, and removes old ones', async () => {

@@ -75,6 +75,8 @@ export class FakeCluster {
   nodesRebuild = true;
   readonly progress = new RepairProgress();
   nowMs = START_MS;
+  /** An unaccepted jump forwards of the leader's clock. */
+  jumpMs = 0;
   gate: Gate = () => undefined;
   readonly random = seededRandom(7);
   #nextEntry = 1;
@@ -173,7 +175,7 @@ export class FakeCluster {
   addEntry(kind: OutboxKind, blob: BlobRef, shardIndexes: readonly number[] = []): OutboxEntry {
     const id = this.#nextEntry.toString(16).padStart(8, '0');
     this.#nextEntry += 1;
-    const entry = { id, kind, blob, shardIndexes, createdMs: this.nowMs };
+    const entry = { id, kind, blob, shardIndexes, createdMs: this.nowMs + this.jumpMs };
     this.outbox.push(entry);
     return entry;
   }
@@ -251,7 +253,8 @@ export class FakeCluster {
         inlineBytesKept: 0,
         ...settings,
       },
-      leaderNowMs: () => this.nowMs,
+      leaderNowMs: () => this.nowMs + this.jumpMs,
+      trustedNowMs: () => this.nowMs,
       signal: signal ?? new AbortController().signal,
     };
   }

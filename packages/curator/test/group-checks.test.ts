@@ -110,6 +110,12 @@ describe('after an outage', () => {
     expect(await turn()).toMatchObject({ groupsUnverified: 1, verification: { shardsMissing: 1 } });
   });
 
+  it('a blob from a clock that was ahead is verified too', async () => {
+    cluster.shard('n1d0', cluster.putBlob(BYTES, 1, { ageMs: -DAY_MS }), 3)!.isCorrupt = true;
+    await root.restart('n1');
+    expect(await turn()).toMatchObject({ verification: { shardsMissing: 1 } });
+  });
+
   it('what nothing references does not count', async () => {
     cluster.dropShard(cluster.putBlob(BYTES, 1, { isReferenced: false }), 3);
     await root.restart('n1');

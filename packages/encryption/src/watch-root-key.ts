@@ -67,7 +67,7 @@ async function check(rootKey: RootKey, options: WatchOptions): Promise<void> {
   }
   const isSaid =
     last !== undefined && last.rollCall === rollCall && String(last.held) === String(held);
-  if (isSaid && (waitsFor === null || timeMs - last.timeMs < ROOT_KEY_REPORT_MS)) return;
+  if (isSaid && (waitsFor === null || Math.abs(timeMs - last.timeMs) < ROOT_KEY_REPORT_MS)) return;
   if (waitsFor !== null) logger.error({ held, waitsFor }, 'wrong root key');
   await reports.update(name, () => ({ held, rollCall, timeMs }));
 }

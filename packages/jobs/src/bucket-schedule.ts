@@ -1,4 +1,5 @@
 import { getOrAdd } from '@azimuth/common';
+import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { BucketChanges } from './bucket-changes';
@@ -21,6 +22,7 @@ export class BucketSchedule {
   readonly #entries = new Map<string, Entry>();
   /** The entries by `untilMs`. Most buckets share their time: midnight, or never. */
   readonly #queues = new Map<Entry['untilMs'], Set<Entry>>();
+  #lastMs = 0;
 
   /** @param stampOf returns what the job depends on. Stamps are compared with `===`. */
   constructor(
@@ -36,8 +38,11 @@ export class BucketSchedule {
       if (bucket === null) this.#forget(name);
       else this.#update(bucket);
     }
+    // After a step back, the postponements are from a clock that was ahead.
+    const dueMs = isFutureDated(this.#lastMs, nowMs) ? Infinity : nowMs;
+    this.#lastMs = nowMs;
     for (const [untilMs, entries] of this.#queues) {
-      if (untilMs !== null && untilMs <= nowMs) for (const each of entries) this.#move(each, null);
+      if (untilMs !== null && untilMs <= dueMs) for (const each of entries) this.#move(each, null);
     }
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }

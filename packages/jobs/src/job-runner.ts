@@ -164,7 +164,7 @@ class JobLoop {
       this.#running = Promise.resolve().then(async () => {
         const isDone = await this.#runOnce(signal);
         this.#running = null;
-        this.#doneMs = isDone && !this.#isWoken ? this.#host.clock.wallMs() : null;
+        this.#doneMs = isDone && !this.#isWoken ? this.#host.clock.monotonicMs() : null;
         this.#schedule(this.#isWoken ? 0 : this.#delayAfter(isDone));
       });
     });
@@ -175,7 +175,7 @@ class JobLoop {
     if (quiet === undefined || this.#doneMs === null || !quiet.isQuiet()) return false;
     // All jobs run in the same beat of the interval.
     const untilMs = untilBeatMs(clock, quiet.intervalMs);
-    return clock.wallMs() - this.#doneMs + untilMs <= quiet.intervalMs + QUIET_SLACK_MS;
+    return clock.monotonicMs() - this.#doneMs + untilMs <= quiet.intervalMs + QUIET_SLACK_MS;
   }
 
   #delayAfter(isDone: boolean): number {

@@ -37,6 +37,7 @@ export class Lease {
   readonly #isFit: () => boolean;
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #leaderNowMs = 0;
+  #trustedNowMs = 0;
   /** The current lease of another holder, and the time when we first saw it. */
   #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
 
@@ -53,9 +54,14 @@ export class Lease {
     return this.#clock.monotonicMs() < this.#validUntilMs;
   }
 
-  /** The metadata leader's clock at the last renewal. It is never ahead of the leader. */
+  /** The metadata leader's clock at the last renewal. It steps back when it is corrected. */
   get leaderNowMs(): number {
     return this.#leaderNowMs;
+  }
+
+  /** The leader's trusted time at the last renewal. It follows no unaccepted jump forwards. */
+  get trustedNowMs(): number {
+    return this.#trustedNowMs;
   }
 
   /**
@@ -75,8 +81,11 @@ export class Lease {
         this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
     };
     const run = async (running: AbortSignal): Promise<void> => {
+      const beforeMs = this.#leaderNowMs;
       try {
         if (isNeeded()) await this.renew(running);
+        // A new term discards the schedules that the work has computed from the wrong time.
+        if (this.#leaderNowMs < beforeMs) terms.follow(false);
       } finally {
         follow(this.isHeld);
       }
@@ -100,7 +109,8 @@ export class Lease {
       if (await this.#isKeptByAnother(options)) return;
       const sentMs = this.#clock.monotonicMs();
       const args = { name: this.#name, holder: this.#holder, ttlMs: LEASE_TTL_MS };
-      const { holder, expiresMs } = await this.#metadata.root('AcquireLease', args, options);
+      const lease = await this.#metadata.root('AcquireLease', args, options);
+      const { holder, expiresMs } = lease;
       if (holder !== this.#holder) {
         this.#validUntilMs = Number.NEGATIVE_INFINITY;
         this.#noteOthers(expiresMs);
@@ -108,7 +118,8 @@ export class Lease {
       }
       this.#others = null;
       this.#validUntilMs = sentMs + LEASE_TTL_MS;
-      this.#leaderNowMs = Math.max(this.#leaderNowMs, expiresMs - LEASE_TTL_MS);
+      this.#leaderNowMs = expiresMs - LEASE_TTL_MS;
+      this.#trustedNowMs = lease.trustedMs ?? this.#leaderNowMs;
     } catch (error) {
       this.#logger.debug({ lease: this.#name, error }, 'cannot renew the lease');
     }

@@ -71,6 +71,11 @@ export class OnCallGroup {
     return this.#group.leaderNowMs;
   }
 
+  /** See `Lease.trustedNowMs`. */
+  get trustedNowMs(): number {
+    return this.#group.trustedNowMs;
+  }
+
   /** Returns the job, but such that it calls for help when it is busy. */
   watch(job: Job): Job {
     let cancel: () => void = () => undefined;

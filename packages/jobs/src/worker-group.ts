@@ -65,6 +65,11 @@ export class WorkerGroup {
     return this.#lease.leaderNowMs;
   }
 
+  /** See `Lease.trustedNowMs`. */
+  get trustedNowMs(): number {
+    return this.#lease.trustedNowMs;
+  }
+
   owns(partitionId: string): boolean {
     if (!this.isMember) return false;
     if (this.#isOurs.size >= KNOWN_PARTITIONS_MAX) this.#isOurs.clear();

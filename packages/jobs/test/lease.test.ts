@@ -126,3 +126,23 @@ it('works only while the lease is held, and the terms never overlap', async () =
   await keeping;
   expect(events).toEqual(['begin', 'end', 'begin', 'end']);
 });
+
+it("begins a new term when the leader's clock steps back", async () => {
+  const clock = new VirtualClock();
+  let response: Answer & { trustedMs?: number } = {
+    holder: 'me',
+    expiresMs: 905_000,
+    trustedMs: 100_000,
+  };
+  const lease = leaseOver(clock, () => Promise.resolve(response));
+  const terms: number[][] = [];
+  const work = () => Promise.resolve(void terms.push([lease.leaderNowMs, lease.trustedNowMs]));
+  void lease.keep(work, { clock, logger: silentLogger }, signal);
+  await clock.runUntil(5_000);
+  response = { holder: 'me', expiresMs: 110_000 };
+  await clock.runUntil(10_000);
+  expect(terms).toEqual([
+    [900_000, 100_000],
+    [105_000, 105_000],
+  ]);
+});

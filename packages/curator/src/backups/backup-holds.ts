@@ -11,7 +11,7 @@ const LEADER_SKEW_MS = MINUTE_MS;
  * The id of a blob in a backup can look this much younger than the backup. The snapshots follow
  * within minutes, and a gateway whose clock is 15 minutes off accepts no signature.
  */
-const BLOB_SKEW_MS = 20 * MINUTE_MS;
+export const BLOB_SKEW_MS = 20 * MINUTE_MS;
 
 /** How far the garbage of an index group is known to be kept, so that it is not read again. */
 export interface KeptGarbage {
@@ -29,6 +29,8 @@ export interface KeptGarbage {
  * H1 A backup names a blob only if the blob was created before it, and lost its reference after it.
  *    So an object that lives between two backups gives its space back as if there were none.
  * H2 A backup looks for a shard on the disk that had the slot at its time.
+ * H3 A time from a clock that was ahead rules nothing out: that of a redated backup, or that of a
+ *    blob which seems to be created after it lost its reference.
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
@@ -72,9 +74,10 @@ export class BackupHolds {
     return (blobId, unreferencedMs) =>
       this.#note(
         backups.some(
-          ({ asOfMs }) =>
-            createdMsOfBlob(blobId) <= asOfMs + BLOB_SKEW_MS &&
-            unreferencedMs >= asOfMs - LEADER_SKEW_MS,
+          ({ asOfMs, isRedated }) =>
+            (createdMsOfBlob(blobId) <= asOfMs + BLOB_SKEW_MS ||
+              createdMsOfBlob(blobId) > unreferencedMs + BLOB_SKEW_MS) &&
+            (unreferencedMs >= asOfMs - LEADER_SKEW_MS || isRedated === true),
         ),
       );
   }
@@ -95,7 +98,7 @@ export class BackupHolds {
   /** Returns since when this curator has seen the group on its present disks. */
   placedSinceMs({ pgId, slots }: Pick<PlacementGroup, 'pgId' | 'slots'>, nowMs: number): number {
     const known = this.#placements.get(pgId);
-    if (known?.slots === slots.join()) return known.sinceMs;
+    if (known?.slots === slots.join() && known.sinceMs <= nowMs) return known.sinceMs;
     this.#placements.set(pgId, { slots: slots.join(), sinceMs: nowMs });
     return nowMs;
   }

@@ -3,6 +3,7 @@ import { BACKUPS_MAX, MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimut
 import type { BackupEntry, Catalog } from '@azimuth/backup';
 import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
+import { isFutureDated } from '@azimuth/records';
 
 /** The wait before the first backup, after a failure, and when the newest backup is not enough. */
 const SOON_MS = 5 * MINUTE_MS;
@@ -28,6 +29,7 @@ export function isBackupDue(
   if (nowMs < (catalog.failure?.timeMs ?? -Infinity) + soonMs) return false;
   const newest = newestOnDisks(catalog);
   if (newest === undefined) return nowMs >= sinceMs + soonMs;
+  if (newest.isRedated === true) return true;
   // After a rotation, the operator is about to discard the key of the newest backup.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const lacking = catalog.failure === null ? zonesWithoutCopy(map, newest) : [];
@@ -60,4 +62,19 @@ export function retainedBackups(catalog: Catalog, nowMs: number): readonly Backu
     if (!isLast) return [];
     return everyMinutes > 0 || !each.keepsShards ? each : { ...each, keepsShards: false };
   });
+}
+
+/** Moves the times that a corrected clock has left in the future to the present. */
+export function redateCatalog(catalog: Catalog, nowMs: number): Catalog {
+  const { failure } = catalog;
+  const backups = catalog.backups.map((each) => {
+    if (!isFutureDated(each.asOfMs, nowMs)) return each;
+    const elsewhere = each.elsewhere && {
+      ...each.elsewhere,
+      keepUntilMs: each.elsewhere.keepUntilMs - each.asOfMs + nowMs,
+    };
+    return { ...each, asOfMs: nowMs, elsewhere, isRedated: true };
+  });
+  const isAhead = failure !== null && isFutureDated(failure.timeMs, nowMs);
+  return { ...catalog, backups, failure: isAhead ? { ...failure, timeMs: nowMs } : failure };
 }

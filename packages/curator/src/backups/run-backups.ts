@@ -31,7 +31,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   const catalog = new BackupCatalog(context);
   const nowMs = context.leaderNowMs();
   const retained = (each: Catalog) =>
-    isDeletionHeld(context.view) ? each.backups : retainedBackups(each, nowMs);
+    isDeletionHeld(context.view) ? each.backups : retainedBackups(each, context.trustedNowMs());
   if (!isDeepStrictEqual(retained(catalog.current), catalog.current.backups)) {
     await catalog.change((each) => ({ backups: retained(each) }));
     await pruneDisks(context);
@@ -71,7 +71,8 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
     Number.parseInt(name.slice(-4), 16) % SCRUB_PARTS === before.rounds % SCRUB_PARTS;
   const isWhole = newest !== undefined && (await isWholeOn(backups, stores, newest, isInPart));
   const asOfMs = context.leaderNowMs();
-  const isReusable = isWhole && newest.keepsShards && !before.isSuspect;
+  const isReusable =
+    isWhole && newest.keepsShards && newest.isRedated !== true && !before.isSuspect;
   if (isReusable && (await stateHashOf(backups)) === newest.result.stateHash) {
     await new BackupCatalog(context).changeEntry(newest.id, { asOfMs });
     return [];

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import {
   BackupCatalog,
   findDisks,
@@ -9,6 +11,7 @@ import { isDeletionHeld } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
+import { redateCatalog } from './backup-plan';
 
 /** Each change of the catalog goes to all gateways, so a small one is not recorded. */
 const NOTABLE_SHARE = 0.05;
@@ -23,6 +26,9 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
+  // Here, because the holds depend on it and this job cannot be paused.
+  if (!isDeepStrictEqual(redateCatalog(current, context.leaderNowMs()), current))
+    await catalog.change((each) => redateCatalog(each, context.leaderNowMs()));
   const { keptBytes } = holds;
   const bytesMax = keptBytesMax(view.map(), current.settings);
   const newest = newestOnDisks(current);

@@ -9,14 +9,15 @@ import type { CuratorContext } from '../curator-context';
 import { acknowledge, isOurs, outboxPages, resolveBlobs } from '../outbox';
 import { addressOf } from '../shards/blob-shards';
 import { disksOfGroup } from '../shards/group-listing';
+import { GarbageAges } from './garbage-ages';
 import { PartialDeletions } from './partial-deletions';
 
 const DELETIONS_IN_PARALLEL = 8;
 
 /**
  * Deletes blobs that commits have left unreferenced, according to the rule for all deletions (R2):
- * a committed entry says that the blob is unreferenced, a grace period has passed by the leader's
- * clock, and a linearizable read confirms it just before the deletion. An entry is acknowledged
+ * a committed entry says that the blob is unreferenced, a grace period has passed by the trusted
+ * time, and a linearizable read confirms it just before the deletion. An entry is acknowledged
  * only when every slot of its group has answered. After a crash in between, the deletion is
  * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
  *
@@ -25,24 +26,27 @@ const DELETIONS_IN_PARALLEL = 8;
 export async function collectGarbage(
   context: CuratorContext,
   partial = new PartialDeletions(),
+  ages = new GarbageAges(),
 ): Promise<void> {
   partial.invalidate(context.view.map());
   // A group that has split has a new name. Its garbage must not count under both.
   context.holds.forgetGarbage(indexGroups(context));
-  await forEachIndexGroup(context, (indexGroup) => collectGroup(context, indexGroup, partial));
+  await forEachIndexGroup(context, (indexGroup) =>
+    collectGroup(context, indexGroup, partial, ages),
+  );
 }
 
 async function collectGroup(
   context: CuratorContext,
   indexGroup: string,
   partial: PartialDeletions,
+  ages: GarbageAges,
 ): Promise<void> {
   const kept = context.holds.garbageOf(indexGroup);
   let keptBytes = kept.settledBytes;
   let isSettled = true;
   for await (const entries of outboxPages(context, indexGroup, 'garbage', kept.afterId)) {
-    const dueMs = context.leaderNowMs() - context.settings.garbageGraceMs;
-    const due = entries.filter(({ createdMs }) => createdMs <= dueMs);
+    const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
     // The leader's position waits for the entries of others too, in case these go away.

@@ -61,7 +61,7 @@ export async function findOrphans(
   const due = await Promise.all(kinds.map(([kind, ms]) => dueChecks(context, [kind], ms)));
   const checks = due.flatMap((each) => each.checks);
   await runChecks(context, checks, 1, async (pass) => {
-    const untilMs = Math.max(0, Math.floor(context.leaderNowMs() - orphanAgeMinMs));
+    const untilMs = Math.max(0, Math.floor(context.trustedNowMs() - orphanAgeMinMs));
     const span = { fromMs: pass.fromMs, untilMs };
     await collectOrphans(context, pass.group, candidates, { span, reached: pass.reached });
     await pass.finish(pass.kind === 'new-orphans' ? untilMs : 0);
@@ -120,7 +120,7 @@ export async function collectOrphans(
   for await (const page of listGroup(context, group, disks, part.span)) {
     const ageMinMs = context.settings.orphanAgeMinMs;
     const old = page.filter(
-      ({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,
+      ({ blob }) => context.trustedNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,
     );
     const resolved = await context.throttle.run(() => resolveBlobs(context, old), context.signal);
     const isInBackup = context.holds.blobTest();

@@ -146,7 +146,7 @@ function deadBlobs(
   const old = page.filter(
     ({ blob: { blobId } }) =>
       isUnreferenced(resolved, blobId) &&
-      context.leaderNowMs() - createdMsOfBlob(blobId) > context.settings.orphanAgeMinMs,
+      context.trustedNowMs() - createdMsOfBlob(blobId) > context.settings.orphanAgeMinMs,
   );
   return withWitnesses(context, old);
 }

@@ -10,6 +10,7 @@ import { findScan } from '@azimuth/clients';
 import { getOrAdd } from '@azimuth/common';
 import { BucketSchedule, takeTurn } from '@azimuth/jobs';
 import type { Partition } from '@azimuth/jobs';
+import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord, LifecycleProgress, BucketScan } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -57,6 +58,8 @@ export class LifecyclePasses {
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
     // The owners of 256 parts are cheap to keep, and those of all buckets are not.
+    // During a clock jump, a pass would skip what is due and still count as the pass of its day.
+    if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;

@@ -19,7 +19,7 @@ import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
 import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import { groupBy, hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
 import type { ScanJob } from '@azimuth/jobs';
-import { indexGroupOfKey } from '@azimuth/records';
+import { indexGroupOfKey, isFutureDated } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
@@ -79,7 +79,8 @@ export class LifecycleTurn implements LifecycleJob {
 
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
     // The pass of a day must see that day, also when our last news of the leader's time is older.
-    const nowMs = Math.max(context.leaderNowMs(), startedMs);
+    const trustedMs = context.trustedNowMs();
+    const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
     const planned = await this.#slicer.collect(this.#planner.plan(page, nowMs));
     const progress = addToProgress(result ?? NO_PROGRESS, planned, nowMs);
     const actions = { ...progress.actions };

@@ -3,6 +3,7 @@ import { leavingIntent } from '@azimuth/placement';
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
+import { BLOB_SKEW_MS } from '../backups/backup-holds';
 import type { CuratorContext } from '../curator-context';
 import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
@@ -55,8 +56,12 @@ async function countUnverified(
 ): Promise<number> {
   const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
   const { leavingAgeMinMs } = context.settings;
-  const isYoung = (blobId: string): boolean =>
-    context.leaderNowMs() - createdMsOfBlob(blobId) < leavingAgeMinMs;
+  const isYoung = (blobId: string): boolean => {
+    const createdMs = createdMsOfBlob(blobId);
+    // An id from a clock that was ahead would keep the disk until that time comes.
+    if (createdMs > context.leaderNowMs() + BLOB_SKEW_MS) return false;
+    return context.trustedNowMs() - createdMs < leavingAgeMinMs;
+  };
   const unreferenced = page.filter(({ blob }) => isUnreferenced(resolved, blob.blobId));
   // A running write may still commit a blob that nothing references yet.
   const young = unreferenced.filter(({ blob }) => isYoung(blob.blobId));

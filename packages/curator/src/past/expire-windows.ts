@@ -23,7 +23,7 @@ export async function expireWindows(context: CuratorContext): Promise<void> {
 async function forgetBuckets(context: CuratorContext): Promise<void> {
   const { metadata, view, signal } = context;
   for (const bucket of await metadata.queryRoot('ListDeletedBuckets', {}, { signal })) {
-    if (bucket.deletedMs + windowMsOf(bucket, view) > context.leaderNowMs()) continue;
+    if (bucket.deletedMs + windowMsOf(bucket, view) > context.trustedNowMs()) continue;
     await metadata.root('ForgetBucket', { bucketId: bucket.bucketId }, { signal });
   }
 }
@@ -42,7 +42,7 @@ async function expireIn(context: CuratorContext, group: string): Promise<boolean
     if (bucketIds.length === 0) return hasMore;
     const windowsMs = await metadata.queryRoot('GetRecoveryWindows', { bucketIds }, { signal });
     for (const [index, { bucketId, oldestMs }] of buckets.entries()) {
-      const isDue = oldestMs + (windowsMs[index] ?? Infinity) <= context.leaderNowMs();
+      const isDue = oldestMs + (windowsMs[index] ?? Infinity) <= context.trustedNowMs();
       if (isDue) hasMore = (await expireBucket(context, group, bucketId)) || hasMore;
     }
     after = bucketIds.at(-1) ?? null;
@@ -62,7 +62,7 @@ async function expireBucket(
     { signal },
   );
   if (windowMs == null) return false;
-  const query = { bucketId, untilMs: Math.max(0, context.leaderNowMs() - windowMs) };
+  const query = { bucketId, untilMs: Math.max(0, context.trustedNowMs() - windowMs) };
   for (let commands = 0; commands < COMMANDS_PER_BUCKET; commands += 1) {
     const versions = await metadata.queryIndex(group, 'ListKeptVersions', query, { signal });
     if (versions.length === 0) return false;

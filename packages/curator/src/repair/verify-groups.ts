@@ -1,6 +1,7 @@
 import { inBatches, sumOf } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { PlacementGroup } from '@azimuth/placement';
+import { createdMsOfBlob } from '@azimuth/records';
 import type { MissingShards } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
@@ -9,7 +10,7 @@ import { dueChecks, runChecks } from '../schedules/group-checks';
 import type { CheckPass } from '../schedules/group-checks';
 import { attributesOf, readableNodeOf } from '../shards/blob-shards';
 import type { BlobShape } from '../shards/blob-shards';
-import { lastMsOf, listGroup } from '../shards/group-listing';
+import { ALL_BLOBS, lastMsOf, listGroup } from '../shards/group-listing';
 import { recheckLost } from '../shards/recheck-lost';
 import { reportMissing } from '../shards/report-missing';
 import type { ShardVerdict } from '../storage-control';
@@ -79,10 +80,16 @@ function isUnchanged({ view }: CuratorContext, group: PlacementGroup): boolean {
 
 async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<void> {
   const { group } = pass;
-  const span = { fromMs: pass.fromMs, untilMs: context.leaderNowMs() + GATEWAY_SKEW_MS };
+  const span = { ...ALL_BLOBS, fromMs: pass.fromMs };
+  const newestMs = (): number => context.leaderNowMs() + GATEWAY_SKEW_MS;
+  const untilMs = newestMs();
+  // Skips what was written during the pass, so that it ends. Later ids are from a wrong clock.
+  const isCovered = (createdMs: number): boolean => createdMs < untilMs || createdMs > newestMs();
   let { fromMs } = span;
   let isIntact = true;
-  for await (const page of listGroup(context, group, group.slots, span)) {
+  for await (const listed of listGroup(context, group, group.slots, span)) {
+    const page = listed.filter(({ blob }) => isCovered(createdMsOfBlob(blob.blobId)));
+    if (page.length === 0) continue;
     const resolved = await resolveBlobs(context, page);
     const lost = await recheckLost(context, resolved);
     const blobs = page

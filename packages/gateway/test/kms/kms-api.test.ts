@@ -171,6 +171,16 @@ it.each([true, false])(
   },
 );
 
+it('a gateway whose clock is behind the cluster does not shorten the wait of a key', async () => {
+  const { expiresMs } = await gateway.metadata.root('AcquireLease', {
+    name: 'curator',
+    holder: 'c',
+    ttlMs: 3_600_000,
+  });
+  const { DeletionDate } = await kms.scheduleKeyDeletion({ KeyId, PendingWindowInDays: 7 });
+  expect(DeletionDate!.getTime()).toBe(expiresMs + 7 * 86_400_000);
+});
+
 describe('E-12: the key of a locked version', () => {
   const RetainUntilDate = new Date('2126-01-01T00:00:00Z');
   const retain = (Mode: 'COMPLIANCE' | 'GOVERNANCE') =>

@@ -2,6 +2,7 @@ import { DAY_MS, HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { PENDING_DAYS_MIN, requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { S3Error } from '@azimuth/messages';
+import { isFutureDated } from '@azimuth/records';
 import * as z from 'zod';
 
 import {
@@ -115,7 +116,10 @@ export const KEY_ACTIONS: KmsActions = {
       const { PendingWindowInDays } = input;
       const { arn } = await ownKey(call, input.KeyId);
       await requireUnlocked(arn, call);
-      const deletionMs = call.nowMs + PendingWindowInDays * DAY_MS;
+      // A clock that is behind must not shorten the waiting period.
+      const clusterMs = await call.clusterTimeMs();
+      const fromMs = isFutureDated(clusterMs, call.nowMs) ? clusterMs : call.nowMs;
+      const deletionMs = fromMs + PendingWindowInDays * DAY_MS;
       await changeKey(call, arn, () => ({ state: 'PendingDeletion', deletionMs }));
       return {
         KeyId: arn,

@@ -24,6 +24,8 @@ export interface KmsCall {
   readonly kms: Kms;
   /** See `lockEndOfKey`. */
   readonly lockEndOf: (keyArn: string) => Promise<number>;
+  /** The time of the cluster to within seconds; 0 when it is unknown. */
+  readonly clusterTimeMs: () => Promise<number>;
   readonly ids: PrincipalIds;
   /** True for the account of the cluster's root credentials. */
   readonly isOperator: boolean;

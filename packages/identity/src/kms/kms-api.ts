@@ -41,7 +41,7 @@ interface KmsApiOptions {
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
   readonly kms: Kms;
-  readonly metadata: Pick<MetadataClient, 'queryIndex'>;
+  readonly metadata: Pick<MetadataClient, 'queryIndex' | 'queryRoot'>;
   readonly view: Pick<ClusterView, 'identities' | 'ageMs' | 'map' | 'waitForChange'>;
   readonly operatorAccountId: string;
   readonly logger: Logger;
@@ -99,6 +99,9 @@ async function run(
     access: accessOf(authorizer, principal, facts),
     kms,
     lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
+    // The curator renews its lease every two seconds.
+    clusterTimeMs: async () =>
+      (await metadata.queryRoot('GetLease', { name: 'curator' }))?.expiresMs ?? 0,
     ids: principalIds(view.identities()),
     isOperator: principal.accountId === operatorAccountId,
     nowMs: facts.nowMs,

@@ -7,6 +7,7 @@ import { BucketSchedule } from '@azimuth/jobs';
 import type { Partition } from '@azimuth/jobs';
 import { toS3Error } from '@azimuth/messages';
 import { changeDocument } from '@azimuth/objects';
+import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { reasonOf } from '../report-context';
@@ -38,11 +39,12 @@ export function lastRunOf({ id, delivery }: Inventory): InventoryRun | null {
 }
 
 /** The time from which the inventory is due; Infinity for one that is disabled. */
-function inventoryDueMs(inventory: Inventory, dayMs: number): number {
+function inventoryDueMs(inventory: Inventory, dayMs: number, nowMs: number): number {
   const run = lastRunOf(inventory);
   if (!inventory.isEnabled) return Infinity;
   if (run?.stamp !== stampOf(inventory)) return 0;
   const { written, failure } = run;
+  if (isFutureDated(failure?.atMs ?? written?.startedMs ?? 0, nowMs)) return 0;
   if (failure !== undefined)
     return failure.atMs + Math.min(RETRY_MS.first * 4 ** (failure.count - 1), RETRY_MS.max);
   const days = inventory.isWeekly ? 7 : 1;
@@ -70,7 +72,8 @@ export class InventorySchedule {
   readonly #reports: ReportContext;
   readonly #buckets = new BucketSchedule((bucket) => bucket);
   /** The due times by id. They are computed once for each state of a bucket. */
-  readonly #dueTimes = new WeakMap<BucketRecord, Map<string, number>>();
+  #dueTimes = new WeakMap<BucketRecord, Map<string, number>>();
+  #lastMs = 0;
 
   constructor(reports: ReportContext) {
     this.#reports = reports;
@@ -79,6 +82,8 @@ export class InventorySchedule {
   due(): readonly Partition[] {
     const { view, clock } = this.#reports.context;
     const nowMs = clock.wallMs();
+    if (isFutureDated(this.#lastMs, nowMs)) this.#dueTimes = new WeakMap();
+    this.#lastMs = nowMs;
     return this.#buckets.due(view, nowMs).flatMap((bucket) => {
       const { name, owner } = bucket;
       const times = this.#dueTimesOf(bucket);
@@ -100,7 +105,8 @@ export class InventorySchedule {
       const dayMs = dayMsOf(this.#reports.context.view.map().settings);
       const runs = Object.keys(bucket.configurations).filter((name) => name.startsWith(RUN_PREFIX));
       times = new Map(runs.map((name) => [name.slice(RUN_PREFIX.length), 0]));
-      for (const each of inventoriesOf(bucket)) times.set(each.id, inventoryDueMs(each, dayMs));
+      for (const each of inventoriesOf(bucket))
+        times.set(each.id, inventoryDueMs(each, dayMs, this.#reports.context.clock.wallMs()));
       this.#dueTimes.set(bucket, times);
     }
     return times;

@@ -32,6 +32,7 @@ interface LogFile {
   readonly firstMs: number;
   readonly lines: string[];
   sizeBytes: number;
+  /** By the monotonic clock. */
   dueMs: number;
   /** Set at the first attempt. Then the file takes no more lines, so a retry makes no duplicate. */
   key?: string;
@@ -80,7 +81,7 @@ export class AccessLogs {
 
   /** The deliveries of the files that are due, or of all. */
   due(isAll = false): readonly Partition[] {
-    const nowMs = this.#reports.context.clock.wallMs();
+    const nowMs = this.#reports.context.clock.monotonicMs();
     return [...this.#files.values()]
       .flat()
       .filter(({ dueMs }) => isAll || dueMs <= nowMs)
@@ -124,7 +125,7 @@ export class AccessLogs {
         firstMs: timeMs,
         lines: [],
         sizeBytes: 0,
-        dueMs: timeMs + this.#intervalMs,
+        dueMs: this.#reports.context.clock.monotonicMs() + this.#intervalMs,
       };
       this.#files.set(source.bucketId, [...files, file]);
     }
@@ -149,7 +150,7 @@ export class AccessLogs {
         { bucket: source.name, target: logging.bucket, reason: reasonOf(error, this.#reports) },
         'cannot deliver an access log',
       );
-      file.dueMs = nowMs + RETRY_MS;
+      file.dueMs = context.clock.monotonicMs() + RETRY_MS;
       // The logs for a target that refuses them must not take the memory of other buckets.
       const isTemporary = signal.aborted || toS3Error(error).status >= 500;
       if (isTemporary && nowMs - file.firstMs < KEPT_MS_MAX) return;

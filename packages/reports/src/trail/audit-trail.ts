@@ -57,6 +57,7 @@ export class AuditTrail {
   readonly #waiting: { readonly accountId: string; readonly text: string }[] = [];
   readonly #room = new SharedRoom(WAITING_LENGTH_MAX);
   #droppedEvents = 0;
+  /** By the monotonic clock. */
   #dueMs = Infinity;
   /** The last ones that were seen, so that turning the trail off loses none. */
   #settings: TrailSettings | null = null;
@@ -100,7 +101,7 @@ export class AuditTrail {
     this.#dueMs =
       isChange || this.#room.used > FILE_LENGTH
         ? 0
-        : Math.min(this.#dueMs, timeMs + this.#intervalMs);
+        : Math.min(this.#dueMs, clock.monotonicMs() + this.#intervalMs);
   }
 
   /** Delivers the events when they are due, or when the gateway stops. Answers a probe. */
@@ -109,7 +110,8 @@ export class AuditTrail {
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
     if (settings === null) return;
     this.#settings = settings;
-    const isDue = this.#waiting.length > 0 && (isLast || context.clock.wallMs() >= this.#dueMs);
+    const isDue =
+      this.#waiting.length > 0 && (isLast || context.clock.monotonicMs() >= this.#dueMs);
     const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
     if (!isDue && !isProbed && !(isLast && this.#chain !== null)) return;
     try {

@@ -1,0 +1,58 @@
+import { isFutureDated } from '@azimuth/records';
+import type { OutboxEntry } from '@azimuth/records';
+
+import type { CuratorContext } from '../curator-context';
+import { outboxPages } from '../outbox';
+
+/** For each index group. Dropping a watermark only makes its entries look younger. */
+const WATERMARKS_MAX = 32;
+
+/** The entries up to `lastId` existed at these times. */
+interface Watermark {
+  readonly lastId: string;
+  readonly monotonicMs: number;
+  readonly leaderMs: number;
+}
+
+/**
+ * Tells the age of garbage. An entry from a clock that was ahead would block its queue until that
+ * time comes, so such entries age by this curator's monotonic clock instead.
+ */
+export class GarbageAges {
+  readonly #watermarks = new Map<string, readonly Watermark[]>();
+
+  /** Returns the leading entries whose grace period has passed, with a corrected `createdMs`. */
+  async due(
+    context: CuratorContext,
+    group: string,
+    entries: readonly OutboxEntry[],
+  ): Promise<readonly OutboxEntry[]> {
+    const [trustedMs, monotonicMs] = [context.trustedNowMs(), context.clock.monotonicMs()];
+    const due: OutboxEntry[] = [];
+    for (const entry of entries) {
+      const { id, createdMs } = entry;
+      const mark = this.#watermarks.get(group)?.find(({ lastId }) => id <= lastId);
+      const ageMs = Math.max(trustedMs - createdMs, monotonicMs - (mark?.monotonicMs ?? Infinity));
+      if (ageMs < context.settings.garbageGraceMs) {
+        if (mark === undefined && isFutureDated(createdMs, trustedMs))
+          await this.#markEnd(context, group, id);
+        break;
+      }
+      due.push({ ...entry, createdMs: Math.min(createdMs, mark?.leaderMs ?? Infinity) });
+    }
+    return due;
+  }
+
+  async #markEnd(context: CuratorContext, group: string, fromId: string): Promise<void> {
+    let lastId = fromId;
+    for await (const page of outboxPages(context, group, 'garbage', fromId))
+      lastId = page.at(-1)?.id ?? lastId;
+    const mark = {
+      lastId,
+      monotonicMs: context.clock.monotonicMs(),
+      leaderMs: context.leaderNowMs(),
+    };
+    const marks = [...(this.#watermarks.get(group) ?? []), mark];
+    this.#watermarks.set(group, marks.slice(-WATERMARKS_MAX));
+  }
+}
