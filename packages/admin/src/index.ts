@@ -44,3 +44,4 @@ export type { TopologyProgress } from './topology/topology-change';
 export type { TopologyStep } from './topology/topology-operations';
 export type { LeaderMove } from './topology/zone-leaders';
 export type { HaltedGroup } from './metadata-answers';
+export { downtimeNotice } from './status/clock-status';

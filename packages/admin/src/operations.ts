@@ -8,6 +8,7 @@ import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
 import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
 import { LIMIT_OPERATIONS } from './buckets/limit-operations';
 import { NOTIFICATION_OPERATIONS } from './buckets/notification-operations';
+import { CLOCK_OPERATIONS } from './clock-operations';
 import { requireMap } from './cluster-access';
 import type { ClusterAccess } from './cluster-access';
 import { EXPLAIN_OPERATIONS } from './explain/explain-operations';
@@ -55,6 +56,7 @@ const TABLE = {
   ...TRAIL_OPERATIONS,
   ...KEY_OPERATIONS,
   ...JOB_OPERATIONS,
+  ...CLOCK_OPERATIONS,
   ...BACKUP_OPERATIONS,
 };
 

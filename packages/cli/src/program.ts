@@ -18,6 +18,7 @@ import { inventoryCommand } from './commands/buckets/inventory';
 import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
 import { recoveryWindowCommand } from './commands/buckets/rewind';
 import { notificationCommand } from './commands/buckets/notification';
+import { clockCommand } from './commands/clock';
 import { completionCommand } from './commands/completion';
 import { devCommand } from './commands/dev/dev';
 import { explainCommand } from './commands/explain';
@@ -81,6 +82,7 @@ export function createProgram(context: CliContext): Command {
     profileCommand(context),
     storageClassCommand(context),
     jobsCommand(context),
+    clockCommand(context),
     recoveryCommand(context),
     lossCommand(context),
   );

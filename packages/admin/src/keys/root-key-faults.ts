@@ -6,7 +6,7 @@ export function rootKeyFaults(cluster: DocumentAccess, nowMs: number): readonly 
   const rootKey = new RootKey(cluster, null);
   return [...rootKey.reports.all()].flatMap(([node, { held, timeMs }]) => {
     const missing = rootKey.missing(held);
-    if (missing.length === 0 || nowMs - timeMs > 3 * ROOT_KEY_REPORT_MS) return [];
+    if (missing.length === 0 || Math.abs(nowMs - timeMs) > 3 * ROOT_KEY_REPORT_MS) return [];
     return `WRONG ROOT KEY: ${node} cannot read encrypted data without the root key ${missing.join()}; restart it with that key too`;
   });
 }

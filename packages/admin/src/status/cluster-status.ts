@@ -22,6 +22,7 @@ import {
   votersOf,
 } from '../metadata-answers';
 import type { MetadataAnswers } from '../metadata-answers';
+import { summarizeClocks } from './clock-status';
 import { durabilityStatement, isOfOneZoneClass } from './durability-statement';
 import type { RepairAnswers } from './durability-statement';
 import { blobsBeyondRepair, outagesOf, waitingShare } from './outages';
@@ -125,6 +126,7 @@ export function summarizeCluster(answers: ClusterAnswers) {
       groups.filter(({ integrity }) => integrity.isDamaged).map(({ group }) => ({ nodeId, group })),
     ),
     haltedGroups: haltedGroups(statuses),
+    clock: summarizeClocks(statuses),
     repair: answers.repair,
     scrub: map === null ? [] : summarizeScrub(map, answers.scrubs),
     /** Shards to rebuild, corrupt shards, and shards on unreadable disks; null when unknown. */

@@ -4,6 +4,7 @@ import { isIndexHost } from '@azimuth/records';
 import { describeSurvival } from '@azimuth/placement';
 
 import type { BackupStatus } from '../backups/backup-operations';
+import { clockProblems } from './clock-status';
 import type { ClusterStatus } from './cluster-status';
 import type { DurabilityStatement } from './durability-statement';
 import type { OutageStatus } from './outages';
@@ -178,6 +179,7 @@ function faultsOf(status: CheckedStatus): Problem[] {
   const { keyFaults, serverFaults, metadata, backup, isDeletionHeld, pausedJobs } = status;
   const failure = backup?.failure?.reason;
   return [
+    ...clockProblems(status.clock),
     ...[...keyFaults, ...serverFaults].map((fault) => {
       const [reason = '', advice = ''] = fault.split(/; (.*)/);
       return { reason, advice };

@@ -1,14 +1,17 @@
 import type { BackupStatus } from '@azimuth/admin';
 import type { BackupEntry, BackupSettings, CompleteBackup, Verification } from '@azimuth/backup';
 import { counted } from '@azimuth/common';
+import { isFutureDated } from '@azimuth/records';
 
 import { renderBytes, renderColumns, renderTime } from './table';
 
 export function renderBackupStatus(status: BackupStatus, nowMs: number): string[] {
   const { newest, settings, failure, keptBytes, keptBytesMax } = status;
   const age = (timeMs: number): string =>
-    counted(Math.max(0, Math.floor((nowMs - timeMs) / 60_000)), 'minute');
-  const last = newest === null ? 'none' : `${age(newest.asOfMs)} old, ${onDisks(newest)}`;
+    isFutureDated(timeMs, nowMs) || newest?.isRedated === true
+      ? 'of unknown age (a clock was wrong)'
+      : `${counted(Math.max(0, Math.floor((nowMs - timeMs) / 60_000)), 'minute')} old`;
+  const last = newest === null ? 'none' : `${age(newest.asOfMs)}, ${onDisks(newest)}`;
   return [
     `last verified backup: ${last}${settings.everyMinutes === 0 ? '; the schedule is off' : ''}`,
     ...renderFaults({ ...status, failure: failure?.reason ?? null }),

@@ -1,3 +1,4 @@
+import { downtimeNotice } from '@azimuth/admin';
 import type { BackupStatus, ClusterStatus, LifecycleStatus, ResultOf } from '@azimuth/admin';
 import { counted } from '@azimuth/common';
 import { OUTBOX_KIND_NAMES, OUTBOX_KINDS } from '@azimuth/records';
@@ -27,6 +28,7 @@ export function renderSummary(
     `${level}: ${summary}${why}; ${advice}`,
     ...problems.slice(1).map((problem) => `also: ${problem.reason}; ${problem.advice}`),
     ...(status.isDeletionHeld ? [HOLD_LINE] : []),
+    ...downtimeNotice(status.clock),
     ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
   ];
   if (isVerbose) return [...head, '', ...renderStatus(status, nowMs, lifecycle, backup)];
