@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 
+import type { ClusterStatus } from '@azimuth/admin';
 import { assert, NO_FAULTS, required, StoreError } from '@azimuth/common';
 import type { Faults, Random } from '@azimuth/common';
 import { liveNodes, readClusterDocument, sendControl } from '@azimuth/dev-cluster';
@@ -124,6 +125,22 @@ export class ClusterUnderTest implements TestedCluster {
   /** The nodes with a role. */
   nodes(role: string): readonly string[] {
     return this.#all.filter((each) => each.role === role).map(({ node }) => node);
+  }
+
+  /** The nodes of all roles in these zones. */
+  nodesIn(zones: readonly string[]): readonly string[] {
+    return this.#all.filter(({ zone }) => zones.includes(zone)).map(({ node }) => node);
+  }
+
+  /** @throws StoreError UNAVAILABLE when the status does not report `what` within 15 s */
+  async waitForStatus(what: string, isReported: (status: ClusterStatus) => boolean): Promise<void> {
+    const { clock, inspector } = this.#options;
+    const deadlineMs = clock.monotonicMs() + LEADER_TIMEOUT_MS;
+    while (!isReported(await inspector.status())) {
+      if (clock.monotonicMs() > deadlineMs)
+        throw new StoreError('UNAVAILABLE', { reason: `the status does not report ${what}` });
+      await clock.sleep(STATUS_PAUSE_MS);
+    }
   }
 
   /** A random node with the role. */

@@ -1,3 +1,4 @@
+import { CLOCK_SCENARIOS } from './clock-scenarios';
 import type { ClusterUnderTest } from './cluster-under-test';
 import { FULL_DISKS_IN_OUTAGE, LOSS_BEYOND_PARITY } from './exit-drills';
 import { FLAPPING_ZONE } from './flapping-zone';
@@ -128,6 +129,7 @@ export const SCENARIOS: readonly Scenario[] = [
   LOSS_BEYOND_PARITY,
   ...LINK_SCENARIOS,
   ...NODE_FAULT_SCENARIOS,
+  ...CLOCK_SCENARIOS,
 ];
 
 /** Pairs of simultaneous faults. `keepsService` tells whether P3 applies as for a single fault. */
