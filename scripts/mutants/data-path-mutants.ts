@@ -81,9 +81,9 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'garbage is deleted under the readers',
-    file: `${CURATOR}/garbage/collect-garbage.ts`,
-    find: 'createdMs <= dueMs',
-    replace: 'createdMs <= dueMs + context.settings.garbageGraceMs',
+    file: `${CURATOR}/garbage/garbage-ages.ts`,
+    find: 'ageMs < context.settings.garbageGraceMs',
+    replace: 'ageMs < 0',
     by: [unit('curator/test')],
   },
   {
@@ -96,9 +96,9 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a young blob is an orphan (PUT against collector)',
     file: `${CURATOR}/garbage/collect-orphans.ts`,
-    find: '({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,',
+    find: '({ blob }) => context.trustedNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs,',
     replace:
-      '({ blob }) => context.leaderNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs - 1e12,',
+      '({ blob }) => context.trustedNowMs() - createdMsOfBlob(blob.blobId) > ageMinMs - 1e12,',
     by: [unit('curator/test')],
   },
   {
@@ -165,8 +165,8 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an old blob may be committed (the collector has been there)',
     file: `${STATE_MACHINE}/index/blob-ledger.ts`,
-    find: '      if (createdMsOfBlob(blobId) + BLOB_COMMIT_AGE_MAX_MS < nowMs) {',
-    replace: '      if (createdMsOfBlob(blobId) + 100 * BLOB_COMMIT_AGE_MAX_MS < nowMs) {',
+    find: '      if (createdMsOfBlob(blobId) < blobFenceMs) {',
+    replace: '      if (createdMsOfBlob(blobId) + 1e12 < blobFenceMs) {',
     by: [unit('metadata-raft/test/state-machine'), crashes('slow-put-and-collectors')],
   },
   {

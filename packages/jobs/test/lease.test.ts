@@ -87,14 +87,14 @@ describe('Lease', () => {
     expect(lease.isHeld).toBe(true);
   });
 
-  it("knows the leader's clock, which never goes back here", async () => {
+  it("knows the leader's clock, also after it has stepped back", async () => {
     let expiresMs = 105_000;
     const lease = leaseOver(new VirtualClock(), () => Promise.resolve({ holder: 'me', expiresMs }));
     await lease.renew(signal);
     expect(lease.leaderNowMs).toBe(100_000);
     expiresMs = 90_000;
     await lease.renew(signal);
-    expect(lease.leaderNowMs).toBe(100_000);
+    expect(lease.leaderNowMs).toBe(85_000);
   });
 });
 

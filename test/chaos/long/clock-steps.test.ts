@@ -1,5 +1,5 @@
 /**
- * Steps the wall clock of real servers. A preloaded script shifts `Date.now`. With `LIBFAKETIME`,
+ * Steps the wall clock of real servers. A preloaded script shifts `Date`. With `LIBFAKETIME`,
  * the path of that library, TLS sees the steps too. `OLDER_PROGRAM` names the real release 1.0.
  */
 import { randomBytes } from 'node:crypto';
@@ -23,7 +23,10 @@ const now = Date.now;
 const read = () => 1000 * require('fs').readFileSync(process.env.FAKETIME_TIMESTAMP_FILE, 'utf8');
 let offsetMs = read();
 setInterval(() => (offsetMs = read()), 200).unref();
-Date.now = () => now() + offsetMs;`;
+Date.now = () => now() + offsetMs;
+Date = new Proxy(Date, {
+  construct: (real, args, as) => Reflect.construct(real, args.length ? args : [Date.now()], as),
+});`;
 let directory: string;
 let servers: readonly ServerProcess[];
 let env: Record<string, string>;
