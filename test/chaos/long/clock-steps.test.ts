@@ -30,7 +30,8 @@ Date = new Proxy(Date, {
 let directory: string;
 let servers: readonly ServerProcess[];
 let env: Record<string, string>;
-let s3: S3;
+/** A new client each time: one follows the `Date` header, which the preload cannot shift. */
+let s3: () => S3;
 
 async function begin(count: number, program = PROGRAM): Promise<void> {
   const [port, library] = [await freePort(18), process.env['LIBFAKETIME']];
@@ -51,14 +52,14 @@ async function begin(count: number, program = PROGRAM): Promise<void> {
   };
   setClock(0);
   await start(program);
-  await s3.createBucket({ Bucket, ObjectLockEnabledForBucket: true });
+  await s3().createBucket({ Bucket, ObjectLockEnabledForBucket: true });
 }
 
 /** Sets the error of all clocks, also that of the client, which never retries. */
 function setClock(days: number): void {
   writeFileSync(join(directory, 'next'), `${days < 0 ? '' : '+'}${days * 86_400}`);
   renameSync(join(directory, 'next'), join(directory, 'offset'));
-  s3 = new S3({
+  s3 = () => new S3({
     endpoint: `http://${servers[0]!.address}`,
     region: 'us-east-1',
     credentials: { ...credentials },
@@ -85,7 +86,7 @@ async function put(Key: string, isLocked = false) {
     ObjectLockMode: 'COMPLIANCE',
     ObjectLockRetainUntilDate: new Date(Date.now() + DAY_MS / 2),
   } as const;
-  const { VersionId } = await s3.putObject({
+  const { VersionId } = await s3().putObject({
     Bucket,
     Key,
     Body: randomBytes(2_000_000),
@@ -97,8 +98,8 @@ async function put(Key: string, isLocked = false) {
 async function expectWorkingStore(): Promise<void> {
   await statusSays(/^healthy/);
   const locked = await put('after', true);
-  await expect(s3.deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
-  const { LastModified } = await s3.headObject(locked);
+  await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
+  const { LastModified } = await s3().headObject(locked);
   expect(Math.abs(LastModified!.getTime() - Date.now())).toBeLessThan(60_000);
   // The schedule replaces the backup that was taken during the step.
   await statusSays(/last verified backup: \d minutes? old/);
@@ -122,7 +123,7 @@ it.each([1, 3])(
     await statusSays(/^healthy/);
     await azimuth('recovery-window', 'set', Bucket, '--days', '14');
     const locked = await put('locked', true);
-    await s3.deleteObject(await put('deleted'));
+    await s3().deleteObject(await put('deleted'));
     const kept = await azimuth('recovery-window', 'list');
     for (const days of [30, -30]) {
       setClock(days);
@@ -130,7 +131,7 @@ it.each([1, 3])(
         days > 0 ? /^degraded.*forwards by 30 days/ : /^degraded.*backwards by 30 days/,
       );
       await put('during');
-      await expect(s3.deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
+      await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
       // Long enough for a round of the job that ends recovery windows.
       if (days > 0) await pause(15_000);
       setClock(0);
@@ -149,10 +150,10 @@ it('a boot after a long shutdown serves at once, and expires locks unattended', 
   env['AZIMUTH_CLOCK_HOLD_MS'] = '25000';
   await start();
   await put('after');
-  await expect(s3.deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
+  await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
   await statusSays(/^healthy.*\nthe clock advanced by 90 days/);
   await soon(60_000, async () => {
-    await s3.deleteObject(locked);
+    await s3().deleteObject(locked);
   });
 }, 200_000);
 
@@ -164,7 +165,7 @@ it('one command recovers a cluster that release 1.0 has left in the future', asy
   const first = await put('first');
   setClock(30);
   await pause(15_000);
-  await s3.deleteObject(first);
+  await s3().deleteObject(first);
   setClock(0);
   await pause(3_000);
   await expect(put('broken')).rejects.toMatchObject({ name: 'InternalError' });
@@ -172,7 +173,7 @@ it('one command recovers a cluster that release 1.0 has left in the future', asy
   await start();
   await statusSays(/^degraded.*backwards by 30 days/);
   const locked = await put('early', true);
-  await expect(s3.deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
+  await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
   await azimuth('clock', 'accept');
   await expectWorkingStore();
 }, 200_000);
