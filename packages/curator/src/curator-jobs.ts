@@ -100,8 +100,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const findings = new RetrySchedule(clock, FINDING_AGAIN_MS);
   const periodicChecks = new RetrySchedule(clock, PERIODIC_CHECKS_MS);
   const candidates = new OrphanCandidates();
-  const ages = new GarbageAges();
-  const partial = new PartialDeletions();
+  const [partial, ages] = [new PartialDeletions(), new GarbageAges()];
   const sealed = new SealedGroups();
   const passes = new LifecyclePasses(shared.metrics);
   const unmetered = new BucketSchedule(({ bucketId }) => bucketId);

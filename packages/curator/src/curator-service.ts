@@ -48,7 +48,6 @@ export async function startCurator(
   // Transitions need the root key. Repair does not, so a curator without it may still lead.
   const isFit = (): boolean => rootKey.isComplete || lease.isHeld;
   const onCall = new OnCallGroup({ ...parts, name: 'curator', nodeId: config.nodeId, isFit });
-  const rebuildBytes = WINDOW_BYTES * WINDOWS_PER_REBUILD;
   const shared: Omit<CuratorContext, 'signal'> = {
     ...parts,
     metrics,
@@ -71,7 +70,7 @@ export async function startCurator(
     zone: config.zone,
     holder: config.nodeId,
     rebuilds: new FairSemaphore({
-      permits: Math.max(1, Math.floor(config.arenaBytes / rebuildBytes)),
+      permits: Math.max(1, Math.floor(config.arenaBytes / (WINDOW_BYTES * WINDOWS_PER_REBUILD))),
       waitingMax: REBUILDS_WAITING_MAX,
     }),
     settings: config,

@@ -58,7 +58,7 @@ const closing = new Map<string, Promise<void>>();
  * @throws StoreError for a disk of another owner or process, and for a new one that does not open
  */
 export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
-  const { nodeHost, secret, clock, random, logger } = wiring;
+  const { nodeHost, secret, random, logger } = wiring;
   const disks = new Map<string, ServedDisk>();
   const stores = new Map<string, SegmentStore>();
   const metrics = createStorageMetrics(disks);

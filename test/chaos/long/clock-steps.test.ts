@@ -59,13 +59,14 @@ async function begin(count: number, program = PROGRAM): Promise<void> {
 function setClock(days: number): void {
   writeFileSync(join(directory, 'next'), `${days < 0 ? '' : '+'}${days * 86_400}`);
   renameSync(join(directory, 'next'), join(directory, 'offset'));
-  s3 = () => new S3({
-    endpoint: `http://${servers[0]!.address}`,
-    region: 'us-east-1',
-    credentials: { ...credentials },
-    maxAttempts: 1,
-    systemClockOffset: days * DAY_MS,
-  });
+  s3 = () =>
+    new S3({
+      endpoint: `http://${servers[0]!.address}`,
+      region: 'us-east-1',
+      credentials: { ...credentials },
+      maxAttempts: 1,
+      systemClockOffset: days * DAY_MS,
+    });
 }
 
 async function start(program = PROGRAM): Promise<void> {

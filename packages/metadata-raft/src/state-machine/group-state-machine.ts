@@ -280,7 +280,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         assert(entry.index === index + 1, 'entry does not follow the last applied');
         try {
           const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
-          const time = advanceLogTime(this.#time, decoded?.nowMs ?? 0, decoded?.reading);
+          const time = this.#timeAfter(decoded);
           const isScanDue = this.stateScan.isDue(this.nowMs, time.nowMs);
           if (isScanDue && answers.length > 0) break;
           if (isScanDue) this.stateScan.begin();
@@ -362,6 +362,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   async close(): Promise<void> {
     await this.stateScan.discard();
     await this.#store.close();
+  }
+
+  #timeAfter(decoded: DecodedEntry | null): LogTime {
+    return advanceLogTime(this.#time, decoded?.nowMs ?? 0, decoded?.reading);
   }
 
   #enter(entry: CommittedEntry, decoded: DecodedEntry | null, time: LogTime): void {
