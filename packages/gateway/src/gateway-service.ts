@@ -237,7 +237,7 @@ async function startServers(
 }
 
 function operationContextOf(
-  { region, encryptByDefault, rootKey, allowLockWithoutDigest }: GatewayConfig,
+  { region, encryptByDefault, rootKey, allowLockWithoutDigest, replicaHorizons }: GatewayConfig,
   { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
@@ -256,6 +256,7 @@ function operationContextOf(
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),
     allowLockWithoutDigest,
+    replicaHorizons,
   };
 }
 

@@ -86,6 +86,11 @@ export interface ReplicaOrigin {
    * time, and travels like them.
    */
   readonly revokedMs?: number;
+  /**
+   * The replica horizon of the bucket: the time up to which the operator of this region accepts
+   * future-dated replicas. Only the receiving gateway sets it. It is not stored with the version.
+   */
+  readonly horizonMs?: number;
   /** True when the copy brings back a version that was deleted here by its id. It is not stored. */
   readonly isRepair?: true;
 }
@@ -150,16 +155,16 @@ function isTime(value: unknown): boolean {
 }
 
 function isReplicaOrigin(value: unknown): boolean {
-  const times = ['lastModifiedMs', 'receivedMs', 'completeMs', 'revokedMs'];
+  const times = ['lastModifiedMs', 'receivedMs', 'completeMs', 'revokedMs', 'horizonMs'];
   if (!hasOnly(value, ['region', 'versionId', 'sequence', 'isRepair', ...times])) return false;
   const { region, versionId, sequence, lastModifiedMs } = value;
-  const { receivedMs = 0, completeMs = 0, revokedMs = 0, isRepair = true } = value;
+  const { receivedMs = 0, completeMs = 0, revokedMs = 0, horizonMs = 0, isRepair = true } = value;
   return (
     isName(region) &&
     isName(versionId) &&
     isCount(sequence) &&
     isRepair === true &&
-    [lastModifiedMs, receivedMs, completeMs, revokedMs].every(isTime)
+    [lastModifiedMs, receivedMs, completeMs, revokedMs, horizonMs].every(isTime)
   );
 }
 

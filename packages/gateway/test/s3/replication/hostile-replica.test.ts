@@ -90,6 +90,7 @@ describe('a tenant that sends replicas to its own bucket', () => {
     ['an unknown field of the origin', { replica: { ...originAt(1.5e12), future: 1 } }],
     ['an unknown field of the retention', { retention: { mode: 'GOVERNANCE', untilMs: 1, a: 1 } }],
     ['the last time that a Date has', { replica: { ...originAt(1.5e12), completeMs: 8.64e15 } }],
+    ['a horizon of its own', { replica: { ...originAt(4e12), horizonMs: 4e12 } }],
     ['a change in the future', { changed: { timeMs: 2e14, region: 'far' } }],
     ['copies that are to be made', { replication: { to: { rule: 'r', status: 'PENDING' } } }],
     ['an unknown storage class', { storageClass: 'constructor' }],

@@ -11,6 +11,7 @@ import {
 } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
+import { gatewayConfigSchema } from '../../../src/gateway-config';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from '../harness';
 import type { Call, Reply } from '../harness';
 
@@ -238,5 +239,56 @@ describe('replicas from another region', () => {
     for (const principal of [OWNER, STRANGER]) {
       expect((await list(principal, asked)).status).toBe(403);
     }
+  });
+});
+
+describe('replicas from a region whose clock was 30 days ahead', () => {
+  const DAY_MS = 86_400_000;
+  const setting = gatewayConfigSchema.shape.replicaHorizons;
+
+  async function begin({ bucket = BUCKET, days = 30, applyVersion = 28 } = {}) {
+    const [one, two] = [await region('one'), await region('two')];
+    const date = new Date(two.clock.wallMs() + days * DAY_MS).toISOString().slice(0, 10);
+    Object.assign(two.context, { replicaHorizons: setting.parse(`{"${bucket}": "${date}"}`) });
+    await two.metadata.root('RaiseApplyVersion', { applyVersion });
+    one.clock.advance(30 * DAY_MS);
+    const copy = async (body: string, change = {}): Promise<number> => {
+      await one.put(KEY, body);
+      const header = encodeReplicaHeader({ ...(await headOf(one, null)), ...change }, 'one');
+      const call = { principal: SENDER, headers: { [REPLICA_HEADER]: header } };
+      return (await two.put(KEY, body, call)).status;
+    };
+    return { one, two, copy };
+  }
+
+  it('arrive up to the horizon of the bucket, with their ids and in order', async () => {
+    const { one, two, copy } = await begin();
+    const changed = { timeMs: one.clock.wallMs(), region: 'one' };
+    expect(await copy('future-dated', { changed })).toBe(200);
+    expect(await copy('inherited id', { lastModifiedMs: two.clock.wallMs() })).toBe(200);
+    const { versionId, replica } = await headOf(two, null);
+    expect(versionId).toBe((await headOf(one, null)).versionId);
+    expect(replica).not.toHaveProperty('horizonMs');
+    await one.send('DeleteObject', { key: KEY });
+    await two.send('DeleteObject', await replicaOf(one));
+    expect(await two.get(KEY)).toMatchObject({ status: 404 });
+  });
+
+  it.each([
+    ['beyond the horizon', { days: 28 }],
+    ['with the horizon of another bucket', { bucket: 'other' }],
+    ['until all metadata nodes are upgraded', { applyVersion: 27 }],
+  ])('are refused %s', async (_, options) => {
+    const { copy } = await begin(options);
+    expect(await copy('text')).toBe(412);
+  });
+
+  it('bring no recovery point from the future', async () => {
+    const { one, copy } = await begin();
+    expect(await copy('text', { completeMs: one.clock.wallMs() })).toBe(400);
+  });
+
+  it.each(['2100-01-01', 'tomorrow'])('get no horizon of %s', (photos) => {
+    expect(setting.safeParse({ photos }).success).toBe(false);
   });
 });

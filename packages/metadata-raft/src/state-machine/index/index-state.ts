@@ -233,7 +233,7 @@ export class IndexState {
     context: CommandContext,
   ) {
     const { versionId, lastModifiedMs } = replica;
-    const place = placeOfReplica(replica, context.nowMs);
+    const place = placeOfReplica(replica, Math.max(context.nowMs, replica.horizonMs ?? 0));
     if (versioning !== 'enabled' || place === null) {
       const condition = place === null ? 'replica: its version id' : 'replica: versioning';
       throw new StoreError('PRECONDITION_FAILED', { condition });
@@ -243,7 +243,7 @@ export class IndexState {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: its place is taken' });
     }
     if (versionId === NULL_VERSION_ID) this.removeVersion(at, NULL_VERSION_ID, context);
-    const stored = withoutField(replica, 'completeMs', 'revokedMs', 'isRepair');
+    const stored = withoutField(replica, 'completeMs', 'revokedMs', 'horizonMs', 'isRepair');
     const origin = { replica: { ...stored, receivedMs: context.nowMs } };
     return { identity: { versionId, sequence, lastModifiedMs }, origin };
   }

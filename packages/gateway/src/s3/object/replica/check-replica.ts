@@ -29,15 +29,16 @@ const aclSchema = jsonOf(z.strictObject({ grants: z.array(grant).max(GRANTS_MAX)
  *
  * @throws S3Error as `checkedTags`
  */
-export function invalidAttributeOf(sent: ReplicaAttributes, nowMs: number): string | null {
+export function invalidAttributeOf(
+  sent: ReplicaAttributes,
+  nowMs: number,
+  horizonMs = 0,
+): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  const timeMs = Math.max(
-    replica.completeMs ?? 0,
-    replica.revokedMs ?? 0,
-    changed?.timeMs ?? 0,
-    sent.retention?.eventHold?.changedMs ?? 0,
-  );
+  // The horizon excuses no recovery point: one in the future would vouch for unwritten versions.
+  const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
+  const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);
   const validities = {
     'storage class': STORAGE_CLASSES.has(storageClass),
@@ -50,7 +51,9 @@ export function invalidAttributeOf(sent: ReplicaAttributes, nowMs: number): stri
       metadata.every(([name, value]) => isHeader(name, value)) &&
       metadata.flat().join('').length <= USER_METADATA_BYTES_MAX,
     regions: [replica.region, changed?.region ?? replica.region].every((name) => ID.test(name)),
-    times: timeMs <= nowMs + REPLICA_AHEAD_MS_MAX,
+    times: changedMs <= Math.max(nowMs, horizonMs) + REPLICA_AHEAD_MS_MAX,
+    'recovery point': pointMs <= nowMs + REPLICA_AHEAD_MS_MAX,
+    horizon: replica.horizonMs === undefined,
   };
   return Object.entries(validities).find(([, isValid]) => !isValid)?.[0] ?? null;
 }

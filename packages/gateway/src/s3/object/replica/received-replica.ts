@@ -1,6 +1,7 @@
 import { isReplicationUser, lockConditions } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
 import { hasLock, ownershipOf } from '@azimuth/bucket-rules';
+import { lookUp } from '@azimuth/common';
 import { invalidArgument, S3Error } from '@azimuth/messages';
 import { newObjectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
@@ -25,6 +26,9 @@ import type { S3Request } from '../../request';
 import { refuseLockHeaders, requireLockBucket } from '../lock/version-lock';
 import { invalidAttributeOf } from './check-replica';
 
+/** Metadata nodes with an earlier apply version do not know `ReplicaOrigin.horizonMs`. */
+const HORIZON_APPLY_VERSION = 28;
+
 /**
  * The attributes of a replica that another region sends; null for an ordinary request. A replica
  * says itself which id, time and owner it has. So a permission is not enough: `s3:*` is common in
@@ -38,7 +42,7 @@ export async function receivedReplica(
   { headers, principal, access }: S3Request,
   location: ObjectLocation,
   action: 's3:ReplicateObject' | 's3:ReplicateDelete' | 's3:ReplicateTags',
-  { clock }: OperationContext,
+  context: OperationContext,
 ): Promise<ReplicaAttributes | null> {
   const text = headers.get(REPLICA_HEADER);
   if (text === undefined) return null;
@@ -54,18 +58,33 @@ export async function receivedReplica(
   if (sent === null) {
     throw invalidArgument('The description of the replica is not valid', REPLICA_HEADER, text);
   }
-  const invalid = invalidAttributeOf(sent, clock.wallMs());
+  const nowMs = context.clock.wallMs();
+  const horizonMs = horizonOf(bucket, context);
+  const invalid = invalidAttributeOf(sent, nowMs, horizonMs);
   if (invalid !== null) {
     throw invalidArgument(`The replica has invalid attributes: ${invalid}`, REPLICA_HEADER, text);
   }
-  const attributes = fieldsExcept(sent, TIERING_ATTRIBUTES) as unknown as ReplicaAttributes;
-  if (hasLock(attributes)) await requireLocking(attributes, location, access, clock.wallMs());
+  const replica = { ...sent.replica, ...(horizonMs !== undefined && { horizonMs }) };
+  const attributes = fieldsExcept(
+    { ...sent, replica },
+    TIERING_ATTRIBUTES,
+  ) as unknown as ReplicaAttributes;
+  if (hasLock(attributes)) await requireLocking(attributes, location, access, nowMs);
   const overridesOwner = attributes.owner === BUCKET_OWNER;
   if (overridesOwner) {
     await access.require('s3:ObjectOwnerOverrideToBucketOwner', newObjectTarget(location));
   }
   const isOwnedByBucket = overridesOwner || ownershipOf(bucket) === 'BucketOwnerEnforced';
   return isOwnedByBucket ? { ...attributes, owner: bucket.owner, acl: null } : attributes;
+}
+
+function horizonOf(
+  { name }: BucketRecord,
+  { replicaHorizons, view }: OperationContext,
+): number | undefined {
+  if ((view.map().settings.applyVersion ?? 0) < HORIZON_APPLY_VERSION) return undefined;
+  const date = lookUp(replicaHorizons, name);
+  return date === undefined ? undefined : Date.parse(date);
 }
 
 /** O-20, O-25: a replica gets a lock under the same conditions as any other version. */
