@@ -3,7 +3,7 @@ import { EventConsumer, findScan, readReplicationBacklog, recoveryPointOf } from
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode, isNoQuorum } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
-import { REPLICATION_CONSUMER } from '@azimuth/records';
+import { isFutureDated, REPLICATION_CONSUMER } from '@azimuth/records';
 
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';
@@ -115,7 +115,7 @@ export class ReplicationStream {
       contentOf: (version) => contentOf(source.bucket, version),
       memory,
       signal: this.#signal,
-      recoveryPoint: () => ({ completeMs: this.#completeMs, revokedMs: this.#revokedMs }),
+      recoveryPoint: () => this.#recoveryPoint(),
     };
     this.#share = logs.size / indexGroups.length;
     this.#window = new CongestionWindow(Math.ceil(context.copiesMax * this.#share), context.random);
@@ -402,6 +402,14 @@ export class ReplicationStream {
       });
     }
     this.#progress = 'stored';
+  }
+
+  /** A time from a clock that was ahead proves nothing, and would get every copy refused. */
+  #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
+    const nowMs = Math.floor(this.#context.clock.wallMs());
+    if (isFutureDated(this.#completeMs, nowMs)) this.#completeMs = 0;
+    if (isFutureDated(this.#revokedMs, nowMs)) this.#revokedMs = nowMs;
+    return { completeMs: this.#completeMs, revokedMs: this.#revokedMs };
   }
 
   async #advanceRecoveryPoint(): Promise<void> {

@@ -127,7 +127,7 @@ class MortalProcess {
   #callsLeft: number;
 
   constructor(region: Region, nodeId: string, callsLeft: number) {
-    const { clock, random, other, metadata: real } = region;
+    const { random, other, metadata: real } = region;
     this.#random = random;
     this.#callsLeft = callsLeft;
     const calls = real as unknown as Readonly<Record<string, Call>>;
@@ -150,7 +150,7 @@ class MortalProcess {
         close: () => undefined,
       };
     };
-    const shared = { metadata, clock: withEarlyTimers(clock), random, logger: silentLogger };
+    const shared = { metadata, clock: workerClockOf(region), random, logger: silentLogger };
     const isFit = (): boolean => !region.unfit.has(nodeId);
     const worker: ReplicationWorker = new ReplicationWorker(
       {
@@ -200,10 +200,11 @@ class MortalProcess {
 }
 
 /** Node.js drops the fraction of a delay, so a timer can end before the clock shows its time. */
-function withEarlyTimers(clock: Clock): Clock {
+function workerClockOf(region: Region): Clock {
+  const { clock } = region;
   const early = (delayMs: number): number => Math.max(1, Math.trunc(delayMs));
   return {
-    wallMs: () => clock.wallMs(),
+    wallMs: () => clock.wallMs() + region.workerSkewMs,
     monotonicMs: () => clock.monotonicMs(),
     schedule: (delayMs, callback) => clock.schedule(early(delayMs), callback),
     sleep: (delayMs, signal) => clock.sleep(early(delayMs), signal),
@@ -224,6 +225,8 @@ export class Region {
   readonly unfit = new Set<string>();
   /** An index group that answers no worker. */
   leaderless: string | null = null;
+  /** How far the wall clock of the workers is ahead. */
+  workerSkewMs = 0;
   #written = 0;
 
   private constructor(clock: VirtualClock, random: Random, metadata: MemoryMetadataClient) {

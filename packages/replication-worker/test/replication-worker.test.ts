@@ -270,3 +270,18 @@ describe('replication workers', () => {
     expect(await eventsAfter(60)).toEqual(['a copy-arrived-late', 'b copy-failed']);
   });
 });
+
+it('a worker sends no recovery point from before the correction of its clock', async () => {
+  const region = await Region.open(1);
+  const worker = region.start('a');
+  await region.pass(10);
+  region.workerSkewMs = 30 * 86_400_000;
+  await region.put('a');
+  await region.pass(10);
+  region.workerSkewMs = 0;
+  await region.put('b');
+  await region.pass(10);
+  await region.expectEqual();
+  expect(region.other.completeMs).toBeLessThan(region.clock.wallMs());
+  worker.stop();
+});
