@@ -6,6 +6,11 @@ import type { ClusterMap } from '@azimuth/placement';
 import { BACKUP_DOCUMENT } from '@azimuth/records';
 
 export const MINUTE_MS = 60_000;
+/**
+ * The id of a blob in a backup can look this much younger than the backup. The snapshots follow
+ * within minutes, and a gateway whose clock is 15 minutes off accepts no signature.
+ */
+export const BLOB_SKEW_MS = 20 * MINUTE_MS;
 /** The catalog is one document. It refuses more, so that no backup loses its shards unnoticed. */
 export const BACKUPS_MAX = 200;
 const CATALOG = 'catalog';
@@ -26,6 +31,8 @@ export interface BackupEntry {
   readonly asOfMs: number;
   /** Set when it was taken by a clock that was ahead. `asOfMs` is then that of the correction. */
   readonly isRedated?: boolean;
+  /** The earliest creation time of its future-dated blobs, if it may have any. */
+  readonly futureBlobsFromMs?: number;
   /** Null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
   /** False when shards that it names may have been deleted since. */

@@ -1,6 +1,7 @@
 export {
   BackupCatalog,
   BACKUPS_MAX,
+  BLOB_SKEW_MS,
   keptBytesMax,
   MINUTE_MS,
   newestOnDisks,

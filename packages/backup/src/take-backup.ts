@@ -1,3 +1,4 @@
+import { indexGroupsOf } from '@azimuth/clients';
 import {
   hasCode,
   invalidArgument,
@@ -9,7 +10,7 @@ import {
 import type { StoreError } from '@azimuth/common';
 import { fingerprintOf, Keyring } from '@azimuth/encryption';
 
-import { BackupCatalog, BACKUPS_MAX } from './backup-catalog';
+import { BackupCatalog, BACKUPS_MAX, BLOB_SKEW_MS } from './backup-catalog';
 import type { BackupEntry, CompleteBackup } from './backup-catalog';
 import { BackupKey, backupTimeOf, newBackupId } from './backup-format';
 import type { BackupManifest } from './backup-format';
@@ -53,6 +54,7 @@ export async function takeBackup(
   const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
+  const future = await findFutureBlobs(context);
   const asOfMs = context.leaderNowMs();
   // A restore takes the greatest id, so it must also exceed those from a clock that was ahead.
   const earlier = [
@@ -61,7 +63,7 @@ export async function takeBackup(
   ];
   const idMs = earlier.reduce((ms, each) => Math.max(ms, backupTimeOf(each.id) + 1 || 0), asOfMs);
   const id = newBackupId(idMs, context.random);
-  const entry = { id, asOfMs, elsewhere, keepsShards: true, result: null };
+  const entry = { id, asOfMs, ...future, elsewhere, keepsShards: true, result: null };
   const isAbandoned = (each: BackupEntry): boolean =>
     each.result === null && each.elsewhere?.place === elsewhere?.place;
   await catalog.change((before) => {
@@ -100,6 +102,26 @@ export async function takeBackup(
       .catch(() => null);
     throw error;
   }
+}
+
+/** Finds blobs from a clock that was ahead. By their ids, they are too young to be in the backup. */
+async function findFutureBlobs(
+  context: BackupContext,
+): Promise<Pick<BackupEntry, 'futureBlobsFromMs'>> {
+  const { metadata, view, signal } = context;
+  const fromMs = Math.floor(context.leaderNowMs()) + BLOB_SKEW_MS;
+  const times: number[] = [];
+  for (const group of indexGroupsOf(view.map())) {
+    const firstMs = await metadata
+      .queryIndex(group, 'FirstBlobTime', { fromMs }, { signal })
+      .catch((error: unknown) => {
+        // A node of release 1.0 lacks the query, so it rules nothing out.
+        if (hasCode(error, 'INVALID_ARGUMENT')) return fromMs;
+        throw error;
+      });
+    if (firstMs !== null) times.push(firstMs);
+  }
+  return times.length === 0 ? {} : { futureBlobsFromMs: Math.min(...times) };
 }
 
 async function addressesOf({ metadata, view }: BackupContext): Promise<BackupManifest['nodes']> {

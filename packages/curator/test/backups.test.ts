@@ -2,7 +2,13 @@ import { BackupCatalog, BACKUPS_MAX, MINUTE_MS, newestOnDisks } from '@azimuth/b
 import type { DiskStore } from '@azimuth/backup';
 import { seededRandom, StoreError } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
-import { fieldsExcept } from '@azimuth/records';
+import {
+  fieldsExcept,
+  indexGroupOfKey,
+  indexSlotOfKey,
+  newBlobId,
+  plainAttributes,
+} from '@azimuth/records';
 import type { BlobRef, SnapshotRequest } from '@azimuth/records';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
@@ -153,6 +159,33 @@ describe('a clock that jumps 30 days ahead', () => {
     await after(5);
     await after(20);
     expect(cluster.outbox).toHaveLength(1);
+  });
+
+  it('does not cost a later backup an object that is deleted just after its date', async () => {
+    const { cluster, real, deleting, after } = await begin();
+    const dateMs = START_MS + JUMP_MS;
+    const at = { bucketId: 'ab'.repeat(16), key: 'a' };
+    const idAt = (ms: number) =>
+      newBlobId(indexSlotOfKey(at.bucketId, at.key), ms, seededRandom(1));
+    const blob = { ...cluster.putBlob(BYTES, 1), blobId: idAt(dateMs) };
+    const blobs = [{ ...blob, blobId: idAt(START_MS) }, blob];
+    await real.index(indexGroupOfKey(at, cluster.map.settings.indexGroups), 'CommitVersion', {
+      ...at,
+      versioning: 'enabled',
+      precondition: null,
+      draft: {
+        ...plainAttributes('me'),
+        key: 'a',
+        sizeBytes: 2 * BYTES.length,
+        etag: 'e',
+        checksum: null,
+      },
+      data: { inline: null, blobs, missing: [] },
+    });
+    await after(JUMP_MS / MINUTE_MS - 40);
+    const isKept = deleting.holds.blobTest();
+    expect(isKept(blob.blobId, dateMs + MINUTE_MS)).toBe(true);
+    expect(isKept(idAt(dateMs - 1), dateMs + MINUTE_MS)).toBe(false);
   });
 
   it('neither shortens the grace period of garbage nor blocks its queue', async () => {

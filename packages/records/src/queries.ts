@@ -316,6 +316,8 @@ export interface IndexQueries {
     { readonly pgIds: readonly number[]; readonly after: string | null },
     { readonly blobs: readonly BlobReference[]; readonly next: string | null }
   >;
+  /** The earliest creation time, from `fromMs` on, of a referenced blob; null when there is none. */
+  readonly FirstBlobTime: Of<{ readonly fromMs: number }, number | null>;
   /** The versions that have a body. `kept` ones are in a recovery window. */
   readonly ListBodyHolders: Of<
     ObjectAddress & { readonly bodyId: number },

@@ -1,4 +1,4 @@
-import { BackupCatalog, MINUTE_MS } from '@azimuth/backup';
+import { BackupCatalog, BLOB_SKEW_MS, MINUTE_MS } from '@azimuth/backup';
 import type { BackupEntry } from '@azimuth/backup';
 import type { DocumentAccess } from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
@@ -7,11 +7,6 @@ import { createdMsOfBlob } from '@azimuth/records';
 
 /** The clocks of the leaders of two groups differ by less than this. */
 const LEADER_SKEW_MS = MINUTE_MS;
-/**
- * The id of a blob in a backup can look this much younger than the backup. The snapshots follow
- * within minutes, and a gateway whose clock is 15 minutes off accepts no signature.
- */
-export const BLOB_SKEW_MS = 20 * MINUTE_MS;
 
 /** How far the garbage of an index group is known to be kept, so that it is not read again. */
 export interface KeptGarbage {
@@ -30,7 +25,7 @@ export interface KeptGarbage {
  *    So an object that lives between two backups gives its space back as if there were none.
  * H2 A backup looks for a shard on the disk that had the slot at its time.
  * H3 A time from a clock that was ahead rules nothing out: that of a redated backup, or that of a
- *    blob which seems to be created after it lost its reference.
+ *    blob which seems to be created after it lost its reference, or was future-dated at the backup.
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
@@ -73,12 +68,7 @@ export class BackupHolds {
     const { backups } = this;
     return (blobId, unreferencedMs) =>
       this.#note(
-        backups.some(
-          ({ asOfMs, isRedated }) =>
-            (createdMsOfBlob(blobId) <= asOfMs + BLOB_SKEW_MS ||
-              createdMsOfBlob(blobId) > unreferencedMs + BLOB_SKEW_MS) &&
-            (unreferencedMs >= asOfMs - LEADER_SKEW_MS || isRedated === true),
-        ),
+        backups.some((backup) => mayName(backup, createdMsOfBlob(blobId), unreferencedMs)),
       );
   }
 
@@ -124,4 +114,13 @@ export class BackupHolds {
     this.#hasKept ||= isKept;
     return isKept;
   }
+}
+
+/** H1 and H3 for one backup. */
+function mayName(backup: BackupEntry, createdMs: number, unreferencedMs: number): boolean {
+  const { asOfMs, isRedated, futureBlobsFromMs = Infinity } = backup;
+  if (isRedated === true) return true;
+  const isFuture = createdMs >= futureBlobsFromMs || createdMs > unreferencedMs + BLOB_SKEW_MS;
+  const mayBeOlder = createdMs <= asOfMs + BLOB_SKEW_MS || isFuture;
+  return mayBeOlder && unreferencedMs >= asOfMs - LEADER_SKEW_MS;
 }

@@ -1,9 +1,9 @@
+import { BLOB_SKEW_MS } from '@azimuth/backup';
 import { isUnreferenced } from '@azimuth/clients';
 import { leavingIntent } from '@azimuth/placement';
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
-import { BLOB_SKEW_MS } from '../backups/backup-holds';
 import type { CuratorContext } from '../curator-context';
 import { disksOfGroup, listGroup, readableDisks } from '../shards/group-listing';
 import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';

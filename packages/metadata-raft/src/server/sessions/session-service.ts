@@ -102,6 +102,7 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListKeptVersions',
   'ListKeptOfKey',
   'ScanBlobs',
+  'FirstBlobTime',
   'ListBodyHolders',
   'ListImportedKeys',
 ]);

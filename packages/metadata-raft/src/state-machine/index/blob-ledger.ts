@@ -1,5 +1,12 @@
 import { StoreError, sumOf } from '@azimuth/common';
-import { createdMsOfBlob, encryptedSize, indexSlotOfBlob, indexSlotOfKey } from '@azimuth/records';
+import { INDEX_SLOT_COUNT } from '@azimuth/placement';
+import {
+  blobIdBefore,
+  createdMsOfBlob,
+  encryptedSize,
+  indexSlotOfBlob,
+  indexSlotOfKey,
+} from '@azimuth/records';
 import type {
   BlobOwner,
   BlobRef,
@@ -116,6 +123,24 @@ export class BlobLedger {
       blobs: all.filter(({ blob, isLost }) => isLost === true || pgIds.has(blob.pgId)),
       next: all[SCAN_PAGE_BLOBS - 1]?.blob.blobId ?? null,
     };
+  }
+
+  /** The query `FirstBlobTime`. It costs about one seek for each index slot that has blobs. */
+  async firstCreatedMs(fromMs: number): Promise<number | null> {
+    let firstMs: number | null = null;
+    let slot = 0;
+    while (slot < INDEX_SLOT_COUNT) {
+      const from = blobKey(blobIdBefore(slot, fromMs));
+      const [pair] = await this.#records.readPage({ from, to: Buffer.from('c') }, 1);
+      if (pair === undefined) break;
+      const { blobId } = decodeBlobReference(pair[1]).blob;
+      slot = indexSlotOfBlob(blobId);
+      // The seek ran into the old blobs of a later slot.
+      if (createdMsOfBlob(blobId) < fromMs) continue;
+      firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));
+      slot += 1;
+    }
+    return firstMs;
   }
 
   release(blobs: readonly BlobRef[], nowMs: number): void {

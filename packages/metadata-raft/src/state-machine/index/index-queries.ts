@@ -69,6 +69,7 @@ const HANDLERS: Handlers = {
   ListParts: listParts,
   ListUploads: listUploads,
   ResolveBlobs: (state, { blobIds }) => blobIds.map((blobId) => state.blobs.find(blobId)),
+  FirstBlobTime: ({ blobs }, { fromMs }) => blobs.firstCreatedMs(fromMs),
   ScanBlobs: ({ blobs }, args) => blobs.scan(args),
   ListBodyHolders: listBodyHolders,
   ListOutbox: listOutbox,
