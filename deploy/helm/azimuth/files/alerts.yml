@@ -265,25 +265,7 @@ groups:
         labels: { severity: critical }
         annotations:
           runbook_url: docs/operations/clocks.md
-          summary: The clock of the cluster has jumped, or the cluster was down
-          action: Correct a wrong time before data expires by it. If it is right, run `azimuth clock accept`.
-
-      - alert: AzimuthClockSkew
-        expr: abs(azimuth_clock_skew_seconds) > 60
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          runbook_url: docs/operations/clocks.md
-          summary: The clock of a metadata node differs from the majority by over a minute
-          action: Check the time synchronization of the server that `azimuth status` names.
-
-      - alert: AzimuthClockJump
-        expr: azimuth_clock_jump_seconds != 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          runbook_url: docs/operations/clocks.md
-          summary: The clock of the cluster has jumped, or the cluster was down
+          summary: The clock of the cluster has jumped
           action: Correct a wrong time before data expires by it. If it is right, run `azimuth clock accept`.
 
       - alert: AzimuthClockSkew

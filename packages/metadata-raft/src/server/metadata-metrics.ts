@@ -87,8 +87,12 @@ const GAUGES: Readonly<Record<string, Reading>> = {
     ({ skewMs }) => skewMs,
   ),
   azimuth_clock_jump_seconds: ofClock(
-    'Jump of the wall clock, or downtime, that is not accepted yet; negative for backwards',
-    ({ jump }) => jump?.offsetMs ?? 0,
+    'Jump of the wall clock that is not accepted yet; negative for backwards',
+    ({ jump }) => (jump?.isDowntime === false ? jump.offsetMs : 0),
+  ),
+  azimuth_clock_downtime_seconds: ofClock(
+    'Advance of the wall clock during a shutdown that is not accepted yet',
+    ({ jump }) => (jump?.isDowntime === true ? jump.offsetMs : 0),
   ),
   azimuth_metadata_volume_capacity_bytes: ofVolume(
     'Size of the volume with log, state and snapshots',

@@ -4,6 +4,7 @@ import { decodeRecord, indexSlotOfKey, newBlobId } from '@azimuth/records';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { ClusterClock } from '../../src/server/cluster-clock';
 import { GroupEndpoint } from '../../src/server/group-endpoint';
+import { createMetadataMetrics } from '../../src/server/metadata-metrics';
 import { MemoryKeyValueStore } from '../../src/state-machine/engine/memory-key-value-store';
 import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
 import { timeOfSequence } from '../../src/state-machine/index/versions/version-order';
@@ -240,6 +241,17 @@ it('a log that release 1.0 has left in the future works after the upgrade', asyn
   expect(story.jump()).toBeNull();
   expect(await story.put()).toMatchObject({ lastModifiedMs: story.world.realMs });
   expect(await story.lease('c2')).toMatchObject({ holder: 'c2' });
+});
+
+it('the metric of the alert reports a jump, but no ordinary shutdown', async () => {
+  const story = await begin();
+  const registry = createMetadataMetrics(() => ({ node: story.node }) as never);
+  const seconds = async (name: string) =>
+    (await registry.getSingleMetric(`azimuth_clock_${name}_seconds`)!.get()).values[0]?.value;
+  await story.restart(HOUR_MS);
+  expect([await seconds('jump'), await seconds('downtime')]).toEqual([0, 3_600]);
+  await story.setError(HOUR_MS);
+  expect([await seconds('jump'), await seconds('downtime')]).toEqual([7_200, 0]);
 });
 
 describe('the time of a log', () => {
