@@ -1,5 +1,6 @@
 import { dayMsOf, idleSinceMs, isMonitored } from '@azimuth/bucket-rules';
-import { required, StoreError } from '@azimuth/common';
+import { resolveBlobs } from '@azimuth/clients';
+import { hasCode, required, StoreError } from '@azimuth/common';
 import type { RangeReader } from '@azimuth/data-path';
 import { S3Error } from '@azimuth/messages';
 import type { VersionHead } from '@azimuth/records';
@@ -13,7 +14,8 @@ const NOTE_TIMEOUT_MS = 1_000;
 
 /**
  * Opens the plain bytes of a version or part that was found with its body. The reader pushes a
- * range of them into a sink, and rejects as `DataPath.read`.
+ * range of them into a sink, and rejects as `DataPath.read`, or with InvalidObjectState for data
+ * whose loss was accepted.
  *
  * @throws as `openVersionKey`
  */
@@ -30,7 +32,21 @@ export async function openContent(
   return (range, sink) =>
     range.from === range.to
       ? Promise.resolve()
-      : dataPath.read(required(body, 'version body'), range, sink, caller.signal);
+      : dataPath
+          .read(required(body, 'version body'), range, sink, caller.signal)
+          .catch(async (error: unknown) => {
+            throw await explainLoss(error, context);
+          });
+}
+
+/** Replaces the 503 for a blob whose loss an operator has accepted: no retry would succeed. */
+async function explainLoss(error: unknown, { metadata, view }: ObjectContext): Promise<unknown> {
+  const blobId = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT') ? error.detail['blobId'] : null;
+  if (typeof blobId !== 'string') return error;
+  const resolved = await resolveBlobs(metadata, view.map().settings.indexGroups, [blobId], {});
+  if (resolved.get(blobId)?.isLost !== true) return error;
+  const message = 'Data of this version was lost with its disks. Upload it again, or delete it.';
+  return new S3Error('InvalidObjectState', {}, { message, cause: error });
 }
 
 /** The error for the read of an archived version (S-5). */

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { indexGroupOfBlob } from '@azimuth/clients';
 
 import type { Call } from '../harness';
-import { Harness, OWNER, STRANGER } from '../harness';
+import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from '../harness';
 
 const BODY = Buffer.from(Array.from({ length: 5000 }, (_, index) => index % 251));
 const UPLOAD_MAX = 5 * 1024 ** 3;
@@ -239,7 +239,13 @@ describe('PutObject and GetObject', () => {
     await harness.metadata.index(group, 'MarkBlobsLost', { blobIds });
     expect(await harness.get('k')).toMatchObject({ status: 200 });
     harness.dataPath.blobs.clear();
-    expect(await harness.get('k')).toMatchObject({ status: 403, code: 'InvalidObjectState' });
+    const lost = { status: 403, code: 'InvalidObjectState' };
+    expect(await harness.get('k')).toMatchObject(lost);
+    const copy = { key: 'copy', headers: { 'x-amz-copy-source': `${BUCKET}/k` } };
+    expect(await harness.send('CopyObject', copy)).toMatchObject(lost);
+    const upload = documentOf(await harness.send('CreateMultipartUpload', { key: 'copy' }));
+    const query = { uploadId: text(upload, 'UploadId')!, partNumber: '1' };
+    expect(await harness.send('UploadPartCopy', { ...copy, query })).toMatchObject(lost);
   });
 });
 

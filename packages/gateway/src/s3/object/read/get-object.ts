@@ -1,9 +1,8 @@
 import { isMonitored, needsRestore } from '@azimuth/bucket-rules';
-import { resolveBlobs } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import type { RangeReader } from '@azimuth/data-path';
-import { S3Error, versionIdOf } from '@azimuth/messages';
+import { versionIdOf } from '@azimuth/messages';
 import type { ByteRange, ResponseBody, S3Response } from '@azimuth/messages';
 import { noteRead, notRestored, openContent, requireVersion } from '@azimuth/objects';
 import type { FoundVersion } from '@azimuth/objects';
@@ -42,22 +41,12 @@ export const getObject: Operation = {
         const mayBeGone = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT', 'SHARD_NOT_FOUND');
         if (lookups === LOOKUPS_MAX || !mayBeGone) throw error;
         const newer = await requireVersion(location, query, request, context);
-        if (newer.head.sequence === version.head.sequence) throw await explainLoss(error, context);
+        if (newer.head.sequence === version.head.sequence) throw error;
         version = newer;
       }
     }
   },
 };
-
-/** Replaces the 503 for a blob whose loss an operator has accepted: no retry would succeed. */
-async function explainLoss(error: unknown, { metadata, view }: OperationContext): Promise<unknown> {
-  const blobId = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT') ? error.detail['blobId'] : null;
-  if (typeof blobId !== 'string') return error;
-  const resolved = await resolveBlobs(metadata, view.map().settings.indexGroups, [blobId], {});
-  if (resolved.get(blobId)?.isLost !== true) return error;
-  const message = 'Data of this version was lost with its disks. Upload it again, or delete it.';
-  return new S3Error('InvalidObjectState', {}, { message, cause: error });
-}
 
 async function answer(
   version: FoundVersion,
