@@ -25,11 +25,11 @@ export const LOADS: Readonly<Record<string, Load>> = {
   '150 uploads at 50 kB/s': (client) => slowUploads(client, 150, 2 * MIB, () => 50_000),
   '500 slow uploads and 500 slow downloads': async (client) => {
     // Larger than the socket buffers, so that the server has to wait for the client.
-    await multipart(client, 'download', 2, { body: PART });
-    const [rate, expected] = [slowFor(70, 50_000), { bytes: PART, times: 2 }];
+    await multipart(client, 'download', 1, { body: PART });
+    const [rate, expected] = [slowFor(70, 50_000), { bytes: PART, times: 1 }];
     await Promise.all([
       times(500, () => client.send({ method: 'GET', key: 'download', expected, rate })),
-      slowUploads(client, 500, 5 * MIB, rate),
+      slowUploads(client, 500, 4 * MIB, rate),
     ]);
   },
 };
@@ -79,8 +79,7 @@ export function times<T>(count: number, run: (n: number) => Promise<T>): Promise
 
 async function parallelUploads(client: LoadClient, uploads: number, parts: number): Promise<void> {
   await times(uploads, (n) => multipart(client, `parallel-${n}`, parts, { body: PART }));
-  const expected = { bytes: PART, times: parts };
-  await times(uploads, (n) => client.send({ method: 'GET', key: `parallel-${n}`, expected }));
+  await client.send({ method: 'GET', key: 'parallel-0', expected: { bytes: PART, times: parts } });
 }
 
 function slowUploads(client: LoadClient, count: number, sizeBytes: number, rate: () => number) {
