@@ -41,8 +41,8 @@ export function downtimeNotice(summary: ClockSummary | undefined): string[] {
 }
 
 function adviceFor({ acceptedInMs }: ClockJump): string {
-  if (acceptedInMs === null) return 'correct the clock';
-  return `correct it if it is wrong, otherwise wait ${durationOf(acceptedInMs)} or run \`azimuth clock accept\``;
+  const wait = acceptedInMs === null ? '' : `wait ${durationOf(acceptedInMs)} or `;
+  return `correct it if it is wrong, otherwise ${wait}run \`azimuth clock accept\``;
 }
 
 function durationOf(signedMs: number): string {

@@ -101,9 +101,11 @@ export class SteadyClock {
     this.#offsetMs = wallMs - this.#options.clock.monotonicMs();
   }
 
-  #acceptedInMs({ wallMs }: ClockReading): number | null {
+  #acceptedInMs({ wallMs, steadyMs }: ClockReading): number | null {
     const { clock, holdMs } = this.#options;
     if (this.#held === null || wallMs < PLAUSIBLE_SINCE_MS) return null;
+    // A wrong step back would backdate new versions, and cut their default retention short.
+    if (steadyMs - wallMs > holdMs) return null;
     return Math.max(0, Math.ceil(this.#held.sinceMs + holdMs - clock.monotonicMs()));
   }
 }

@@ -13,6 +13,7 @@ import {
   CLOCK_READINGS_SINCE,
   plainLogTime,
 } from '../../src/state-machine/log-time';
+import { clampTimestamps } from '../../src/state-machine/root/clamp-timestamps';
 import {
   blobData,
   blobOf,
@@ -192,6 +193,22 @@ describe('acceptance', () => {
       await story.pass(HOUR_MS / 2);
     }
     expect(story.jump()).toMatchObject({ offsetMs: 250_000, isDowntime: false });
+  });
+
+  it('of a large step back is never unattended, so no version is backdated', async () => {
+    const story = await begin();
+    await story.setError(-30 * DAY_MS);
+    await story.pass(2 * HOUR_MS);
+    expect(story.jump()).toMatchObject({ acceptedInMs: null });
+    expect(await story.put()).toMatchObject({ lastModifiedMs: story.world.realMs });
+  });
+
+  it('of a step back does not shorten the recovery window of a deleted bucket', () => {
+    const bucket = { createdMs: START_MS, deletedMs: START_MS };
+    const entries = (kind: string) => (kind === 'deleted' ? [['photos', bucket]] : []);
+    const put = jest.fn();
+    clampTimestamps({ entries, put } as never, START_MS - DAY_MS);
+    expect(put.mock.calls).toMatchObject([['deleted', 'photos', { deletedMs: START_MS }]]);
   });
 
   it('is not needed after many quick restarts', async () => {

@@ -15,7 +15,7 @@ export interface ClockJump {
   readonly offsetMs: number;
   /** True when the node found the clock ahead at startup, as it does after any long shutdown. */
   readonly isDowntime: boolean;
-  /** Time until it is accepted automatically; null for an implausible date, which never is. */
+  /** Time until it is accepted automatically; null for an implausible date or a large step back. */
   readonly acceptedInMs: number | null;
 }
 

@@ -20,7 +20,8 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  clamp('deleted', 'createdMs', 'deletedMs');
+  // Not `deletedMs`: if the step back is the error, that would cut the recovery window short.
+  clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
   clamp('scan', 'finishedMs');
