@@ -18,7 +18,10 @@ const IO_BYTES_MAX = 48 * MIB;
 const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
-const SMALL = 'small ';
+/** Marks the queues of small and of anonymous uploads, which get half of what the others leave. */
+const HALF_SHARE = 'half ';
+/** Large uploads of an account leave this many. Its two other queues then still leave one. */
+const UPLOADS_LEFT_MIN = 4;
 
 type Direction = 'writing' | 'reading';
 
@@ -47,10 +50,13 @@ export class BodyMemory {
     const shared = { arena, clock, share: 3 / 4 };
     // Slow clients must not fragment the memory that I/O buffers need (B3).
     const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
+    const budgetBytes = arena.freeBytes - ioBytes - readAheadBytes;
+    const uploadsMax = Math.min(transfersMax, budgetBytes / MIB);
+    const share = Math.max(1 / 2, Math.min(15 / 16, 1 - UPLOADS_LEFT_MIN / uploadsMax));
     this.uploads = new StripePool({
       ...ofClients,
-      budgetBytes: arena.freeBytes - ioBytes - readAheadBytes,
-      share: (account) => (account.startsWith(SMALL) ? 1 / 2 : 15 / 16),
+      budgetBytes,
+      share: (account) => (account.startsWith(HALF_SHARE) ? 1 / 2 : share),
     });
     this.#readAhead = new StripePool({ ...ofClients, budgetBytes: readAheadBytes, share: 7 / 8 });
     const allocationsMax = Math.min(IO_ALLOCATIONS_MAX, transfersMax);
@@ -77,8 +83,9 @@ export class BodyMemory {
   /** Waits for the buffer of an upload (B1). @throws StoreError OVERLOADED, CANCELLED */
   admit(bufferBytes: number, upload: WriteOptions): Promise<Allocation> {
     const { sizeBytes, sender, signal, admission } = upload;
-    const isSmall = sender !== undefined && sizeBytes <= SMALL_UPLOAD_BYTES_MAX;
-    return this.uploads.allocate(bufferBytes, isSmall ? SMALL + sender : sender, signal, admission);
+    const hasHalf = upload.isAnonymous === true || sizeBytes <= SMALL_UPLOAD_BYTES_MAX;
+    const account = sender !== undefined && hasHalf ? HALF_SHARE + sender : sender;
+    return this.uploads.allocate(bufferBytes, account, signal, admission);
   }
 
   /**

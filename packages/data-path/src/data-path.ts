@@ -38,6 +38,8 @@ export interface WriteOptions {
   readonly isBlob?: boolean;
   /** Whose share of the memory the body uses. Without it, the body may use all. */
   readonly sender?: string | undefined;
+  /** True gives the sender a smaller share, because it comes on top of the bucket owner's. */
+  readonly isAnonymous?: boolean;
   /** Limits the wait for memory, which comes before the first byte is read. Default: no limit. */
   readonly admission?: QueueTimeout | undefined;
   readonly signal?: AbortSignal | undefined;

@@ -85,6 +85,17 @@ describe('uploads', () => {
     expect(md5(await fixture.read(body, 0, BODY.length))).toBe(md5(BODY));
   });
 
+  it('of one tenant leave memory for another, whichever queues they fill', async () => {
+    for (const sizeBytes of [100_000, BODY.length]) {
+      for (const from of [{}, { sender: 'anonymous/tenant', isAnonymous: true }])
+        await stallClients((signal) =>
+          upload({ readInto: () => stall }, { ...from, sizeBytes, signal }),
+        );
+    }
+    await fixture.settle(upload(sourceOf(BODY, 50_000), { sender: 'other' }));
+    expect(fixture.clock.monotonicMs()).toBeLessThan(5_000);
+  });
+
   it.each([
     ['another account', 'other', BODY],
     ['a small body of their own account', 'tenant', BODY.subarray(0, 50_000)],

@@ -70,6 +70,10 @@ export class FairSemaphore {
     return sumOf(Array.from(this.#waiting.values(), ({ size }) => size));
   }
 
+  hasWaiting(account: string): boolean {
+    return this.#waiting.has(account);
+  }
+
   /**
    * Resolves with a function that gives the permits back. A caller that needs more than all permits
    * runs alone.

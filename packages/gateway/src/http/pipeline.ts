@@ -534,7 +534,7 @@ export class Pipeline {
     const { clock } = this.#options;
     exchange.answer = answer;
     exchange.answeredMs = clock.monotonicMs();
-    return writeResponse(response, answer, { isHead, baseHeaders, clock });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, place });
   }
 
   /**

@@ -25,6 +25,9 @@ const JOINED_WRITE_BYTES_MAX = 16 * 1024;
  * is.
  */
 const WRITE_TIMEOUT_MS = 10 * 60_000;
+/** The same while other downloads wait for its admission. They give up a little later. */
+const CONTENDED_WRITE_TIMEOUT_MS = 40_000;
+const CONTENTION_CHECK_MS = 2_000;
 const READ_GRACE_MS = 30_000;
 
 export interface ResponseOptions {
@@ -32,6 +35,7 @@ export interface ResponseOptions {
   /** Headers of every answer: ids and server. */
   readonly baseHeaders: Readonly<Record<string, string>>;
   readonly clock: Clock;
+  readonly place: { readonly isBlockingOthers: boolean };
 }
 
 /**
@@ -131,11 +135,7 @@ async function collect(body: Extract<ResponseBody, { kind: 'bytes' }>): Promise<
 }
 
 /** Sends the headers with the first byte, so that a failure before it can still be answered. */
-function socketSink(
-  target: ServerResponse,
-  start: () => void,
-  { clock }: ResponseOptions,
-): ByteSink {
+function socketSink(target: ServerResponse, start: () => void, options: ResponseOptions): ByteSink {
   let isStarted = false;
   return (chunk, hasMore) => {
     if (!isStarted) {
@@ -152,7 +152,7 @@ function socketSink(
         reject(clientGone());
         return;
       }
-      const stopWaiting = clock.schedule(WRITE_TIMEOUT_MS, () => target.destroy());
+      const stopWaiting = watchWrite(options, () => target.destroy());
       const onClose = (): void => {
         stopWaiting();
         reject(clientGone());
@@ -167,6 +167,20 @@ function socketSink(
       });
     });
   };
+}
+
+/** Calls `onTimeout` for a write that stalls. Returns the function that ends the watch. */
+export function watchWrite(
+  { clock, place }: Pick<ResponseOptions, 'clock' | 'place'>,
+  onTimeout: () => void,
+): () => void {
+  const deadlineMs = clock.monotonicMs() + WRITE_TIMEOUT_MS;
+  const check = (): void => {
+    if (place.isBlockingOthers || clock.monotonicMs() >= deadlineMs) onTimeout();
+    else cancel = clock.schedule(CONTENTION_CHECK_MS, check);
+  };
+  let cancel = clock.schedule(CONTENDED_WRITE_TIMEOUT_MS, check);
+  return () => cancel();
 }
 
 export function clientGone(cause?: unknown): StoreError {

@@ -284,7 +284,7 @@ export class WebsiteEndpoint {
     // Nobody reads the body, and its bytes must not be taken for the next request.
     if (!request.complete) baseHeaders['connection'] = 'close';
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, place });
   }
 }
 

@@ -55,6 +55,10 @@ export interface RequestPlacesOptions {
   readonly clock: Clock;
 }
 
+function shareOf(sender: string): number {
+  return sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX;
+}
+
 function senderOf(principal: Principal, bucket: BucketRecord | null): string {
   return principal.kind === 'anonymous'
     ? ANONYMOUS_SENDER + (bucket?.owner ?? '')
@@ -80,12 +84,11 @@ export class RequestPlaces {
   constructor(options: RequestPlacesOptions) {
     this.options = options;
     this.slices = new TimeSlices(options.clock);
-    this.downloads = new FairSemaphore({ permits: options.downloadsMax, share: ACCOUNT_SHARE_MAX });
+    this.downloads = new FairSemaphore({ permits: options.downloadsMax, share: shareOf });
     this.shared = new SharedPlaces({
       limit: 'requestsInFlightMax',
       placesMax: options.requestsInFlightMax,
-      share: (sender) =>
-        sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX,
+      share: shareOf,
     });
     this.#awaitedBodies = new WaitingRoom({
       placesMax: AWAITED_BODIES_MAX,
@@ -137,6 +140,11 @@ export class RequestPlace {
   /** The name under which the request shares places, turns and memory. */
   get sender(): string {
     return this.#sender ?? ANONYMOUS_SENDER;
+  }
+
+  /** True for an admitted download while others of its sender wait for admission. */
+  get isBlockingOthers(): boolean {
+    return this.#endDownload !== null && this.#places.downloads.hasWaiting(this.sender);
   }
 
   /** Waits for a body that tells who the sender is. */
@@ -217,9 +225,13 @@ export class RequestPlace {
     const metered: DataPath = {
       write: (source, options) => {
         if (options.sizeBytes > WRITE_IN_TURN_BYTES_MAX) this.endTurn();
+        const isAnonymous = this.#principal.kind === 'anonymous';
         return dataPath.write(
           { readInto: (sink) => source.readInto(this.#paced(sink)) },
-          Object.assign({ sender: this.sender, admission: this.#beginTransfer() }, options),
+          Object.assign(
+            { sender: this.sender, isAnonymous, admission: this.#beginTransfer() },
+            options,
+          ),
         );
       },
       read: async (body, range, sink, signal) => {

@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
 import { RequestPlace, RequestPlaces } from '../../../src/http/limits/request-place';
+import { watchWrite } from '../../../src/http/response-writer';
 import { ManualClock } from '../../support/manual-clock';
 import { codeOf, operation, send, sendSigned, startTestGateway } from '../../support/test-gateway';
 import type { TestGateway } from '../../support/test-gateway';
@@ -123,12 +124,26 @@ it('admits a download once for all its parts, and lets the next one wait for its
       .dataPath.read({} as never, { from: 0, to }, () => undefined);
   const first = begin();
   await read(first);
+  expect(first.isBlockingOthers).toBe(false);
   const [second, third] = [read(begin()), read(begin())];
   await read(first);
   await read(begin(), 1_000);
+  expect(first.isBlockingOthers).toBe(true);
   clock.advance(49_000);
   first.leave();
   await second;
   clock.advance(50_000);
   await expect(third).rejects.toMatchObject({ code: 'OVERLOADED' });
+});
+
+it.each([
+  [40, 'others wait for its admission', true],
+  [600, 'nobody waits', false],
+])('disconnects a stalled download after %i s while %s', (seconds, _when, isBlockingOthers) => {
+  const [clock, disconnect] = [new ManualClock(), jest.fn()];
+  watchWrite({ clock, place: { isBlockingOthers } }, disconnect);
+  for (let second = 1; second < seconds; second += 1) clock.advance(1_000);
+  expect(disconnect).not.toHaveBeenCalled();
+  clock.advance(1_000);
+  expect(disconnect).toHaveBeenCalledTimes(1);
 });
