@@ -31,6 +31,7 @@ export class LifecycleStory {
       dataPath,
       logger,
       leaderNowMs,
+      trustedNowMs: leaderNowMs,
     };
   }
 

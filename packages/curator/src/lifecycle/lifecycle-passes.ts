@@ -57,9 +57,9 @@ export class LifecyclePasses {
   /** Lists one turn for each bucket with work. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
-    // The owners of 256 parts are cheap to keep, and those of all buckets are not.
     // During a clock jump, a pass would skip what is due and still count as the pass of its day.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
+    // The owners of 256 parts are cheap to keep, and those of all buckets are not.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;
