@@ -40,7 +40,7 @@ const WRITE_IN_TURN_BYTES_MAX = 128 * 1024;
 /** A smaller read holds no more memory than its connection, and needs no admission. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
 /** A transfer takes a turn after this many bytes. TLS delivers them in chunks of 16 KiB. */
-const BYTES_PER_TURN = 128 * 1024;
+const BYTES_PER_TURN = 48 * 1024;
 /** A larger body may take long to parse. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
 /** A body costs time for each piece, however small. */
