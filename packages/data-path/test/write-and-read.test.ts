@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
-import type { StoreErrorCode } from '@azimuth/common';
+import type { ByteSource, StoreErrorCode } from '@azimuth/common';
 import { isZoneSafe } from '@azimuth/placement';
 import fc from 'fast-check';
 
@@ -259,6 +259,40 @@ describe('the acknowledgement rule', () => {
     });
     const { data } = await fixture.write(makeBody(4 * STRIPE));
     expect(data).toMatchObject({ blobs: [{ isReduced: false }], missing: [] });
+  });
+
+  it('W3: a slow client is not taken for stalled shards', async () => {
+    const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
+    const { clock, view, dataPath } = fixture;
+    clock.schedule(800, () => {
+      view.current = withoutZoneC(view.current);
+    });
+    const source: ByteSource = {
+      async readInto(sink) {
+        for (let stripe = 0; stripe < 4; stripe += 1) {
+          await sink(makeBody(STRIPE));
+          await clock.sleep(4_000);
+        }
+      },
+    };
+    const options = { sizeBytes: 4 * STRIPE, indexSlot: 3, digests: [] };
+    const { data } = await fixture.settle(dataPath.write(source, options));
+    expect(data).toMatchObject({ blobs: [{ isReduced: false }], missing: [] });
+  });
+
+  it('W3: a streamed body waits for a stalled shard that it cannot be decoded without', async () => {
+    const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
+    const { clock, view, storage } = fixture;
+    for (const disk of ['c0', 'c1']) storage.faults.set(disk, { kind: 'slow', delayMs: 4_000 });
+    storage.faults.set('a0', { kind: 'refuse', code: 'OVERLOADED' });
+    clock.schedule(800, () => {
+      view.current = withoutZoneC(view.current);
+      storage.faults.delete('a0');
+    });
+    clock.schedule(3_500, () => storage.faults.clear());
+    const body = makeBody(4 * STRIPE);
+    const written = await fixture.write(body);
+    expect((await fixture.read(bodyOf(written), 0, body.length)).equals(body)).toBe(true);
   });
 
   it('a buffered body moves to a reduced group once the leader opens one', async () => {

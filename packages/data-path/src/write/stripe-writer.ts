@@ -78,8 +78,8 @@ export interface Stripe {
  *     body exists nowhere else, so its writer goes on while k shards are left: see `salvage`.
  * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
  *     reset its connections, and the time-outs are longer than the leader needs to open groups
- *     without it. A streamed write first gives the shard some time to make progress, because a
- *     short stall is enough to be marked down, and a node that stops waits for its uploads.
+ *     without it. A short stall is enough to be marked down, and a node that stops waits for its
+ *     uploads. So a streamed write drops only a shard that keeps it waiting, and none of its last k.
  * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
  *     look for it there. A shard whose slot is moving is reported as missing, because the move may
  *     have copied the slot before the shard was there. For the same reason no shard counts in a
@@ -103,6 +103,11 @@ export class StripeWriter {
   #ending: Promise<void> | null = null;
   /** When each shard last took a block. */
   readonly #progressMs: number[] = [];
+  /**
+   * How long the pending call of each shard has taken. It advances with the node checks, so that a
+   * stall of this process is not blamed on the shard.
+   */
+  readonly #waitedMs = new Map<number, number>();
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
   #cancelNodeCheck: (() => void) | null = null;
   #failure: StoreError | null = null;
@@ -246,7 +251,9 @@ export class StripeWriter {
   async #send(shardIndex: number, writer: ShardWriter, blocks: Uint8Array[]): Promise<void> {
     if (!this.#writers.has(shardIndex)) return;
     try {
+      this.#waitedMs.set(shardIndex, 0);
       await writer.write(...blocks);
+      this.#waitedMs.delete(shardIndex);
       this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
     } catch (error) {
       this.#drop(shardIndex, error);
@@ -280,6 +287,7 @@ export class StripeWriter {
             cancelWait = clock.schedule(waitMs, end);
           }
         };
+        this.#waitedMs.set(shardIndex, 0);
         endShard(writer).then(
           () => {
             acked.add(shardIndex);
@@ -310,6 +318,8 @@ export class StripeWriter {
   #scheduleNodeCheck(): void {
     if (this.#failure !== null) return;
     this.#cancelNodeCheck = this.#context.clock.schedule(NODE_CHECK_INTERVAL_MS, () => {
+      for (const [shardIndex, waitedMs] of this.#waitedMs)
+        this.#waitedMs.set(shardIndex, waitedMs + NODE_CHECK_INTERVAL_MS);
       this.#dropShardsOfDownNodes();
       this.#scheduleNodeCheck();
     });
@@ -321,9 +331,9 @@ export class StripeWriter {
     for (const shardIndex of [...this.#writers.keys()]) {
       const diskId = required(this.#chosen.group.slots[shardIndex], 'disk of the slot');
       if (this.#acked.has(shardIndex) || isDiskReadable(map, diskId)) continue;
-      const progressMs = required(this.#progressMs[shardIndex], 'progress of the shard');
-      const stalledMs = this.#context.clock.monotonicMs() - progressMs;
-      if (this.#isStreamed && stalledMs < STREAM_PATIENCE_MS) continue;
+      const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= STREAM_PATIENCE_MS;
+      const isSpare = this.#writers.size > this.blob.profile.k;
+      if (this.#isStreamed && !(isStalled && isSpare)) continue;
       this.#drop(shardIndex, new StoreError('UNAVAILABLE', { diskId, reason: 'its node is down' }));
     }
   }

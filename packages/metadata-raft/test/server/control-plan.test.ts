@@ -210,6 +210,24 @@ describe('plan of the root leader for nodes', () => {
     ])('stays up when %s', (_, story) => {
       expect(planAfterProbe(story)).toEqual([]);
     });
+
+    it('is back with its next heartbeat, however late', () => {
+      const monitor = heard({ ...everyone(10_000), 'a-1': [8_000] });
+      monitor.noteDown('a-1', 9_000, { isOnlySuspected: true });
+      const known = input({ map: mapOf({ 'a-1': 'down' }), sightings: monitor.sightings });
+      expect(planNodes(known)).toEqual([]);
+      monitor.hear({ nodeId: 'a-1', incarnation: 'i1', disks: [] }, 10_000);
+      expect(planNodes(known)).toMatchObject([{ args: { nodeId: 'a-1', state: 'up' } }]);
+    });
+
+    it('counts as flapping after stalls too short to interrupt its heartbeats', () => {
+      const monitor = heard({ 'a-1': [0] });
+      for (const nowMs of [1_000, 2_000]) {
+        monitor.noteDown('a-1', nowMs - 100, { isOnlySuspected: true });
+        monitor.hear({ nodeId: 'a-1', incarnation: 'i1', disks: [] }, nowMs);
+      }
+      expect(monitor.sightings.get('a-1')?.downs).toBe(2);
+    });
   });
 
   it('C1: a node that has just registered has the whole time-out for its first heartbeat', () => {

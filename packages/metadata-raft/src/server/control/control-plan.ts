@@ -33,6 +33,9 @@ export interface ControlInput {
   readonly steadyMs: number;
 }
 
+/** The reason of a command that follows from C5. */
+export const FAILED_PROBE = 'it does not answer a probe';
+
 /** The longest hold-down of a node that goes up and down, counted from its last gap. */
 const HOLD_DOWN_MAX_MS = 60_000;
 /** This many restarts cause no hold-down, for example one restart by an operator. */
@@ -56,7 +59,8 @@ const WRITE_ZONES_MIN = 2;
  *    time on.
  * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
  * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
- *    may only be overloaded, so this rule does not apply to a node that flaps.
+ *    may only be overloaded, so its next heartbeat brings it back without a hold-down, and this rule
+ *    does not apply to a node that flaps.
  * C6 A node that announces its stop is down at once, so that requests leave it while it still
  *    serves them.
  * C7 C3, C5 and C6 take out a node that may be able to serve. They apply only while the cluster can
@@ -119,7 +123,7 @@ const reasonToAvoid: NodeRule = (input, node, sighting) => {
 
 const reasonToSuspect: NodeRule = (input, node, sighting) => {
   if (isStopping(sighting)) return 'it stops';
-  if (isFrozen(input, node, sighting)) return 'it does not answer a probe';
+  if (isFrozen(input, node, sighting)) return FAILED_PROBE;
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
 };
 
@@ -162,9 +166,10 @@ function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
 
 /** C3: the remaining time that a node must send steady heartbeats before it counts as up. */
 export function holdDownLeftMs(
-  { downs, lastSeenMs, steadySinceMs }: NodeSighting,
+  { downs, lastSeenMs, steadySinceMs, isOnlySuspected }: NodeSighting,
   steadyMs: number,
 ): number {
+  if (isOnlySuspected === true) return 0;
   const holdDownMs = Math.min(HOLD_DOWN_MAX_MS, steadyMs * 2 ** Math.max(0, downs - 1));
   return Math.max(0, holdDownMs - (lastSeenMs - steadySinceMs));
 }

@@ -6,7 +6,7 @@ import type { PortState } from '@azimuth/rpc';
 
 import type { RootCommandSet } from '../../state-machine/root/root-commands';
 import type { GroupEndpoint } from '../group-endpoint';
-import { planNodes } from './control-plan';
+import { FAILED_PROBE, planNodes } from './control-plan';
 import type { ControlInput, PlannedCommand } from './control-plan';
 import type { NodeMonitor } from './node-monitor';
 import { PlacementControl } from './placement-control';
@@ -235,7 +235,9 @@ export class Controller {
     this.#options.logger.info({ command: name, args, reason }, 'controller proposes a command');
     await this.#options.root.propose(name, args);
     if (name === 'SetNodeState' && args.state === 'down') {
-      this.#options.monitor.noteDown(args.nodeId, this.#options.clock.monotonicMs());
+      const { monitor, clock } = this.#options;
+      const isOnlySuspected = reason === FAILED_PROBE;
+      monitor.noteDown(args.nodeId, clock.monotonicMs(), { isOnlySuspected });
     }
   }
 

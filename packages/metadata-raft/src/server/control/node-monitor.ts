@@ -11,6 +11,8 @@ export interface NodeSighting {
   /** How often the node was marked down recently, or restarted before that happened. */
   readonly downs: number;
   readonly lastDownMs: number;
+  /** True when this incarnation was last marked down for a failed probe alone. */
+  readonly isOnlySuspected?: boolean;
 }
 
 /** True when the node has announced its stop. A planned stop does not count as a flap. */
@@ -56,6 +58,7 @@ export class NodeMonitor {
       ...heard,
       steadySinceMs: isSteady ? previous.steadySinceMs : nowMs,
       restartedMs: isRestart ? nowMs : previous.restartedMs,
+      isOnlySuspected: !isRestart && previous.isOnlySuspected === true,
     });
   }
 
@@ -63,14 +66,14 @@ export class NodeMonitor {
    * Counts that a node was marked down. The higher the count, the longer it must be steady to come
    * back.
    */
-  noteDown(nodeId: string, nowMs: number): void {
+  noteDown(nodeId: string, nowMs: number, { isOnlySuspected = false } = {}): void {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return;
     // A restart has been counted already.
-    const isCounted = sighting.lastDownMs >= sighting.steadySinceMs;
+    const isCounted = !isOnlySuspected && sighting.lastDownMs >= sighting.steadySinceMs;
     const count =
       isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);
-    this.#sightings.set(nodeId, { ...sighting, ...count });
+    this.#sightings.set(nodeId, { ...sighting, ...count, isOnlySuspected });
   }
 
   /** Forgets the heartbeats from an earlier leadership. */
