@@ -249,3 +249,58 @@ describe('without any event', () => {
     expect(cluster.shards.size).toBe(6);
   });
 });
+
+describe('while index-0 has no leader', () => {
+  let hasLeader: boolean;
+
+  beforeEach(async () => {
+    hasLeader = false;
+    cluster = new FakeCluster([]);
+    const context = cluster.context();
+    const queryIndex: typeof context.metadata.queryIndex = (group, name, args) =>
+      group === 'index-0' && !hasLeader
+        ? Promise.reject(new StoreError('UNAVAILABLE'))
+        : context.metadata.queryIndex(group, name, args);
+    const metadata = { ...context.metadata, queryIndex };
+    root = await RealRoot.begin(cluster, [WIDE], { ...context, metadata });
+  });
+
+  const corrupt = (blob: BlobRef) => void (cluster.shard('n1d0', blob, 3)!.isCorrupt = true);
+  const scrub = (blob: BlobRef) => {
+    corrupt(blob);
+    cluster.findings.push({ blobId: blob.blobId, pgId: 1, diskId: 'n1d0', shardIndex: 3 });
+  };
+
+  it.each([
+    ['reconcile', DAY_MS, (blob: BlobRef) => cluster.dropShard(blob, 3)],
+    ['verify', 0, corrupt],
+    ['findings', DAY_MS, scrub],
+  ])('%s serves the other index groups now, and index-0 later', async (job, ageMs, damage) => {
+    const blobs = [0, 1].map((slot) => cluster.putBlob(BYTES, 1, { slot, ageMs }));
+    const intact = () => blobs.map((blob) => cluster.intactSlots(blob, BYTES).length);
+    blobs.forEach(damage);
+    await root.restart('n1');
+    await root.run('repair', job, 'repair');
+    expect(intact()).toEqual([5, 6]);
+    hasLeader = true;
+    await root.run('repair', job, 'repair');
+    expect(intact()).toEqual([6, 6]);
+  });
+
+  it('a verification neither ends nor reads the same shards again', async () => {
+    for (const slot of [0, 1]) cluster.putBlob(BYTES, 1, { slot });
+    hasLeader = true;
+    await turn();
+    hasLeader = false;
+    await root.restart('n1');
+    const reads = countCalls('verifyShards');
+    await turn();
+    expect(await turn()).toMatchObject({ groupsUnverified: 1, verification: { finishedMs: null } });
+    expect(reads.count).toBe(6);
+    hasLeader = true;
+    expect(await turn()).toMatchObject({
+      groupsUnverified: 0,
+      verification: { groupsDone: 1, groupsTotal: 1, blobs: 2 },
+    });
+  });
+});

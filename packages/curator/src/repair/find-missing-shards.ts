@@ -15,6 +15,7 @@ export async function findMissingShards(
   context: CuratorContext,
   group: PlacementGroup,
   span = ALL_BLOBS,
+  skips: (blobId: string) => boolean = () => false,
 ): Promise<{ readonly blobs: number; readonly reportedShards: number }> {
   const map = context.view.map();
   const readable = new Set(readableDisks(map, disksOfGroup(group)));
@@ -23,7 +24,9 @@ export async function findMissingShards(
   let reportedShards = 0;
   for await (const page of listGroup(context, group, [...readable], span)) {
     blobs += page.length;
-    const short = page.filter(({ present }) => slots.some((slot) => !present.has(slot)));
+    const short = page.filter(
+      ({ blob, present }) => slots.some((slot) => !present.has(slot)) && !skips(blob.blobId),
+    );
     const resolved = await resolveBlobs(context, short);
     const missing = short.flatMap(({ blob: { blobId }, present }) => {
       const shardIndexes = slots.filter((slot) => !present.has(slot));

@@ -56,7 +56,7 @@ async function reconcileGroup(context: CuratorContext, pass: CheckPass): Promise
       limit = Math.max(Math.floor(limit / NARROWING), DIGEST_SHARDS_MIN);
       continue;
     } else {
-      const found = await findMissingShards(context, group, { fromMs, untilMs });
+      const found = await findMissingShards(context, group, { fromMs, untilMs }, pass.skips);
       reportedShards += found.reportedShards;
     }
     fromMs = untilMs;

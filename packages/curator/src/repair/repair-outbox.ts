@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { indexGroupsOf, isUnreferenced } from '@azimuth/clients';
 import { groupBy, hasCode, isBug, mapLimited } from '@azimuth/common';
 import { isDiskWritable, isLostInZone, isToBeEmptied } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
@@ -96,11 +96,12 @@ export async function readRepairs(
       for await (const page of repairPages(context, [indexGroup])) add(page);
       answered.push(indexGroup);
     });
-    context.progress.setBacklog(backlog);
   } catch (error) {
     if (answered.length === 0 || isBug(error) || context.signal.aborted) throw error;
     context.logger.warn({ error }, 'cannot read the repairs of an index group; the others go on');
   }
+  const unavailable = indexGroupsOf(map).filter((indexGroup) => !answered.includes(indexGroup));
+  context.progress.setBacklog(backlog, unavailable);
   return { fresh, failed, entries, answered };
 }
 

@@ -1,6 +1,7 @@
 import type { Verification, RepairRecord, RepairReport } from '@azimuth/records';
 
 import { RebuildRate } from '../shards/rebuild-rate';
+import { IndexOutage } from './index-outage';
 
 const LEVELS_MAX = 32;
 
@@ -28,6 +29,9 @@ export class RepairBacklog {
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
+  /** The result of the last scan, even if it lacks the index groups of `#indexOutage`. */
+  #scanned: RepairBacklog | null = null;
+  #indexOutage = new IndexOutage([]);
   /** The backlog of the running scan of the outboxes. */
   #nextBacklog = new RepairBacklog();
   #unverified: readonly number[] | null = null;
@@ -50,6 +54,15 @@ export class RepairProgress {
     return this.#backlog;
   }
 
+  get indexOutage(): IndexOutage {
+    return this.#indexOutage;
+  }
+
+  /** True when an available index group may have repair work for the placement group. */
+  awaitsRepair(pgId: number): boolean {
+    return this.#scanned?.groups.has(pgId) ?? true;
+  }
+
   get verification(): Verification | null {
     return this.#verification;
   }
@@ -58,6 +71,8 @@ export class RepairProgress {
   forget(): void {
     this.#isRestored = false;
     this.#backlog = null;
+    this.#scanned = null;
+    this.#indexOutage = new IndexOutage([]);
     this.#unverified = null;
   }
 
@@ -77,13 +92,18 @@ export class RepairProgress {
     return this.#nextBacklog;
   }
 
-  setBacklog(backlog: RepairBacklog): void {
-    this.#backlog = backlog;
+  /** A backlog that lacks `unavailable` index groups is never reported: it would be too small. */
+  setBacklog(backlog: RepairBacklog, unavailable: readonly string[] = []): void {
+    this.#scanned = backlog;
+    if (unavailable.length === 0) this.#backlog = backlog;
+    if (unavailable.join() !== this.#indexOutage.groups.join())
+      this.#indexOutage = new IndexOutage(unavailable);
   }
 
   /** Counts a group with new repair work, which the running scan may have passed. */
   noteMissing(pgId: number): void {
     this.#backlog?.groups.add(pgId);
+    this.#scanned?.groups.add(pgId);
     this.#nextBacklog.groups.add(pgId);
   }
 

@@ -2,7 +2,7 @@ import { groupBy } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
-import { resolveBlobs } from '../outbox';
+import { indexGroupOfBlob, resolveBlobs } from '../outbox';
 import type { RetrySchedule } from '../schedules/retry-schedule';
 import { readableNodeOf } from '../shards/blob-shards';
 import { reportMissing } from '../shards/report-missing';
@@ -32,7 +32,10 @@ export async function reportFindings(
       );
       return [];
     });
-    const fresh = all.filter((shard) => reported.isDue(shardKey(shard)));
+    const { groups: unavailable } = context.progress.indexOutage;
+    const fresh = all
+      .filter(({ blobId }) => !unavailable.includes(indexGroupOfBlob(context, blobId)))
+      .filter((shard) => reported.isDue(shardKey(shard)));
     await reportReferenced(context, fresh);
     for (const shard of fresh) reported.postpone(shardKey(shard));
   }

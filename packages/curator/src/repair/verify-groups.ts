@@ -30,23 +30,27 @@ const GATEWAY_SKEW_MS = 15 * 60_000;
  * reads back the shards of the blobs since then. `reconcileGroups` proves that the older ones are
  * there, and the scrubbers find their rot. It starts when all disks of the group are readable and
  * no repair waits for the group. Damage that it finds becomes repair work, and the group is read
- * again from there.
+ * again from there. The blobs of an unavailable index group keep their placement groups unverified.
  */
 export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, metadata, signal } = context;
   if (!progress.isRestored) progress.restore(await metadata.queryRoot('GetRepair', {}, { signal }));
   const startMs = context.leaderNowMs();
   const { checks, verificationRequestedMs } = await readUnverified(context);
-  const wanted = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
+  const ready = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
+  const wanted = ready.filter((check) => !progress.indexOutage.isDeferred(check));
   // A verification that was cut off after its last group must still end.
   const isCutOff = progress.verification?.finishedMs === null && checks.length === 0;
   if (wanted.length === 0 && !isCutOff) return;
-  progress.beginVerification(wanted.length, startMs, verificationRequestedMs);
+  progress.beginVerification(ready.length, startMs, verificationRequestedMs);
+  let partialGroups = checks.filter((check) => progress.indexOutage.isDeferred(check)).length;
   await runChecks(context, wanted, GROUPS_IN_PARALLEL, async (pass) => {
     await verifyGroup(context, pass);
-    progress.groupDone();
+    if (pass.isPartial) partialGroups += 1;
+    else progress.groupDone();
   });
   await readUnverified(context);
+  if (partialGroups > 0) return;
   progress.endVerification(context.leaderNowMs());
   const { blobs, shards, shardsMissing } = progress.verification ?? {};
   context.logger.info(
@@ -62,12 +66,11 @@ async function readUnverified(context: CuratorContext) {
 }
 
 /** Wait until repair has finished. An earlier verification would only find known problems. */
-function isReady({ progress: { backlog }, view }: CuratorContext, pgId: number): boolean {
+function isReady({ progress, view }: CuratorContext, pgId: number): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);
-  const isWaiting = backlog === null || backlog.groups.has(pgId);
   return (
-    !isWaiting &&
+    !progress.awaitsRepair(pgId) &&
     group?.backfill === null &&
     group.slots.every((diskId) => isDiskReadable(map, diskId))
   );
@@ -88,7 +91,9 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   let { fromMs } = span;
   let isIntact = true;
   for await (const listed of listGroup(context, group, group.slots, span)) {
-    const page = listed.filter(({ blob }) => isCovered(createdMsOfBlob(blob.blobId)));
+    const page = listed.filter(
+      ({ blob: { blobId } }) => isCovered(createdMsOfBlob(blobId)) && !pass.skips(blobId),
+    );
     if (page.length === 0) continue;
     const resolved = await resolveBlobs(context, page);
     const lost = await recheckLost(context, resolved);
@@ -97,20 +102,24 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
     const shardsMissing = await reportMissing(context, group.pgId, short, 'verify');
-    const shards = blobs.length * group.slots.length;
-    context.progress.counted({ blobs: blobs.length, shards, shardsMissing });
+    // A partial pass is repeated, and its blobs count then.
+    const count = pass.isPartial ? 0 : blobs.length;
+    context.progress.counted({ blobs: count, shards: count * group.slots.length, shardsMissing });
     isIntact &&= shardsMissing === 0 && isUnchanged(context, group);
     if (isIntact) fromMs = lastMsOf(page);
     await pass.reached(fromMs);
   }
-  if (isIntact && (await reportKnownDamage(context, group)) === 0) await pass.finish();
+  if (isIntact && (await reportKnownDamage(context, pass)) === 0) await pass.finish();
   else await pass.interrupt(fromMs);
 }
 
 /** A disk may have found older shards damaged at its start. Returns their number. */
-async function reportKnownDamage(context: CuratorContext, group: PlacementGroup): Promise<number> {
+async function reportKnownDamage(
+  context: CuratorContext,
+  { group, skips }: CheckPass,
+): Promise<number> {
   const all = await Promise.all(group.slots.map((id) => findingsOf(context, id, FINDINGS_MAX)));
-  const findings = all.flat().filter(({ pgId }) => pgId === group.pgId);
+  const findings = all.flat().filter(({ pgId, blobId }) => pgId === group.pgId && !skips(blobId));
   let shardsMissing = 0;
   for (const batch of inBatches(findings, VERIFY_SHARDS_MAX))
     shardsMissing += await reportReferenced(context, batch);

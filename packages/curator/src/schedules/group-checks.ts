@@ -3,6 +3,8 @@ import type { PlacementGroup } from '@azimuth/placement';
 import type { CheckKind, GroupCheck } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
+import { indexGroupOfBlob } from '../outbox';
+import type { IndexOutage } from '../repair/index-outage';
 
 /** A new curator repeats at most this much work on each group. */
 const SAVE_INTERVAL_MS = 10_000;
@@ -12,12 +14,15 @@ export class CheckPass {
   readonly group: PlacementGroup;
   readonly #context: CuratorContext;
   readonly #check: GroupCheck;
+  readonly #outage: IndexOutage;
   #savedMs: number;
+  #isPartial = false;
 
   constructor(context: CuratorContext, group: PlacementGroup, check: GroupCheck) {
     this.group = group;
     this.#context = context;
     this.#check = check;
+    this.#outage = context.progress.indexOutage;
     this.#savedMs = context.clock.monotonicMs();
   }
 
@@ -29,6 +34,18 @@ export class CheckPass {
   get fromMs(): number {
     return this.#check.fromMs;
   }
+
+  /** True once a blob was skipped. The pass then stores no progress, so its check stays due. */
+  get isPartial(): boolean {
+    return this.#isPartial;
+  }
+
+  /** True for a blob whose index group is unavailable. That makes the pass partial. */
+  readonly skips = (blobId: string): boolean => {
+    const isSkipped = this.#outage.groups.includes(indexGroupOfBlob(this.#context, blobId));
+    this.#isPartial ||= isSkipped;
+    return isSkipped;
+  };
 
   /** Notes that all blobs before `fromMs` are checked. Stores that from time to time. */
   readonly reached = async (fromMs: number): Promise<void> => {
@@ -47,6 +64,7 @@ export class CheckPass {
   }
 
   async #save(check: GroupCheck): Promise<void> {
+    if (this.#isPartial) return;
     const { metadata, clock, signal } = this.#context;
     await metadata.root('SaveGroupCheck', check, { signal });
     this.#savedMs = clock.monotonicMs();
@@ -77,8 +95,12 @@ export async function runChecks(
     const { version, groups } = context.view.map();
     const group = groups.get(check.pgId);
     if (group === undefined || version < check.mapVersion || context.signal.aborted) return;
-    await run(new CheckPass(context, group, check)).catch((error: unknown) => {
+    const { indexOutage } = context.progress;
+    if (indexOutage.isDeferred(check)) return;
+    const pass = new CheckPass(context, group, check);
+    await run(pass).catch((error: unknown) => {
       if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
     });
+    if (pass.isPartial) indexOutage.defer(check);
   }).finally(() => context.signal.throwIfAborted());
 }

@@ -1,0 +1,23 @@
+import type { GroupCheck } from '@azimuth/records';
+
+/**
+ * The index groups that did not respond to the last scan of the repair outboxes, and the checks
+ * that have only their blobs left. Those checks stay due, but a repeat would find nothing new.
+ */
+export class IndexOutage {
+  readonly groups: readonly string[];
+  /** The revision of each deferred check, by placement group and kind. */
+  readonly #deferred = new Map<string, number>();
+
+  constructor(groups: readonly string[]) {
+    this.groups = groups;
+  }
+
+  defer({ pgId, kind, revision }: GroupCheck): void {
+    this.#deferred.set(`${pgId}/${kind}`, revision);
+  }
+
+  isDeferred({ pgId, kind, revision }: GroupCheck): boolean {
+    return this.#deferred.get(`${pgId}/${kind}`) === revision;
+  }
+}
