@@ -11,7 +11,7 @@ export type { BucketExplanation } from './explain/bucket-explanation';
 export type { BlobExplanation, Explanation } from './explain/object-explanation';
 export type { TraceStep } from './gateways/gateway-operations';
 export { listGatewayJob } from './gateways/gateway-peers';
-export { RequestLog } from './gateways/request-log';
+export { ADMISSION_LIMITS, RequestLog } from './gateways/request-log';
 export { callOperation, OPERATIONS } from './operations';
 export type { InputOf, OperationName, ResultOf, StepOf } from './operations';
 export { ClusterRegion } from './regions/cluster-region';

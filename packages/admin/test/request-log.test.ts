@@ -1,8 +1,9 @@
 import { makeSiblings, VirtualClock } from '@azimuth/testkit';
 
+import { describeRejections } from '../src/gateways/admission-faults';
 import { seriesOf } from '../src/gateways/gateway-operations';
 import { RequestLog, SLOT_MS, SLOTS_KEPT } from '../src/gateways/request-log';
-import type { TracedRequest } from '../src/gateways/request-log';
+import type { ActivitySlot, TracedRequest } from '../src/gateways/request-log';
 import { shareRequestLog } from '../src/gateways/request-questions';
 import type { TraceCursor } from '../src/gateways/request-questions';
 
@@ -86,5 +87,18 @@ it('answers for all workers of a gateway, each from its own cursor', async () =>
   expect(await trace([0, 1])).toEqual({ requests: [REQUEST, REQUEST], skipped: 0, next: [1, 2] });
   expect(await ask!({ kind: 'activity', fromSlot: 0 })).toMatchObject([
     { requests: 2, sentBytes: 20 },
+  ]);
+});
+
+it('names the gateway, the limit and the remedy when any worker rejects clients', async () => {
+  const clock = new VirtualClock();
+  const logs = [new RequestLog(clock), new RequestLog(clock)];
+  const [ask] = makeSiblings(2).map((siblings, at) => shareRequestLog(logs[at]!, siblings));
+  logs[0]!.count(503, 1, 0, 0);
+  logs[1]!.noteRejection('bodyMemoryBytes');
+  const busy = (await ask!({ kind: 'activity', fromSlot: 0 })) as ActivitySlot[];
+  const activity = Object.entries({ busy, calm: logs[0]!.slotsFrom(0), silent: null });
+  expect(describeRejections(activity)).toEqual([
+    expect.stringContaining('of busy rejects clients at bodyMemoryBytes; raise `bodyMemoryBytes`'),
   ]);
 });

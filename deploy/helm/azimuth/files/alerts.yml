@@ -47,6 +47,14 @@ groups:
           summary: 'gateway {{ $labels.node }} does not reach a metadata leader that other nodes reach'
           action: Its log names the leader. Heal the network between them, or move the leader.
 
+      - alert: AzimuthAdmissionRejectsClients
+        expr: increase(azimuth_s3_admission_rejections_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/overload.md#when-a-queue-rejects-clients
+          summary: 'gateway {{ $labels.node }} rejects clients with SlowDown at {{ $labels.limit }}'
+          action: Raise that setting or the descriptor limit, add gateways, or reduce the load.
+
       - alert: AzimuthS3Errors
         expr: |
           sum by (region) (rate(azimuth_s3_requests_total{status=~"5.."}[2m]))

@@ -95,7 +95,7 @@ export async function readActivity(cluster: ClusterAccess) {
 export function seriesOf(slots: readonly ActivitySlot[], first: number) {
   const bySlot = groupBy(slots, ({ slot }) => slot);
   const steps = Array.from({ length: SLOTS_KEPT }, (_, at) => bySlot.get(first + at) ?? []);
-  const perSecond = (name: Exclude<keyof ActivitySlot, 'latencies'>): number[] =>
+  const perSecond = (name: Exclude<keyof ActivitySlot, 'latencies' | 'limitsReached'>): number[] =>
     steps.map((ofStep) => sumOf(ofStep.map((each) => each[name])) / (SLOT_MS / 1_000));
   return {
     startMs: first * SLOT_MS,

@@ -15,6 +15,10 @@ const TRACED_MS = 5_000;
 const TRACED_MAX = 4_096;
 const TRACED_PER_ANSWER_MAX = 500;
 
+/** The settings that bound the admission queues of a gateway. */
+export const ADMISSION_LIMITS = ['bodyMemoryBytes', 'requestsInFlightMax'] as const;
+export type AdmissionLimit = (typeof ADMISSION_LIMITS)[number];
+
 /** The S3 requests of ten seconds. */
 export interface ActivitySlot {
   /** The time of its start, divided by `SLOT_MS`. */
@@ -26,6 +30,8 @@ export interface ActivitySlot {
   sentBytes: number;
   /** The number of requests in each class of the time to the first byte. */
   readonly latencies: number[];
+  /** The limits that have rejected a request. A gateway of 1.0 reports none. */
+  limitsReached?: readonly AdmissionLimit[];
 }
 
 export interface TracedRequest {
@@ -89,6 +95,12 @@ export class RequestLog {
     const exact = 2 * Math.log2(Math.max(1, latencyMs / FIRST_CLASS_MS));
     const latencyClass = Math.min(Math.ceil(exact), LATENCY_CLASSES - 1);
     slot.latencies[latencyClass] = (slot.latencies[latencyClass] ?? 0) + 1;
+  }
+
+  noteRejection(limit: AdmissionLimit): void {
+    const slot = this.#currentSlot();
+    const { limitsReached = [] } = slot;
+    if (!limitsReached.includes(limit)) slot.limitsReached = [...limitsReached, limit];
   }
 
   trace(request: TracedRequest): void {

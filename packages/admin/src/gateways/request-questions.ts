@@ -47,6 +47,7 @@ function addSlots(slots: readonly ActivitySlot[]): ActivitySlot[] {
     receivedBytes: a.receivedBytes + b.receivedBytes,
     sentBytes: a.sentBytes + b.sentBytes,
     latencies: a.latencies.map((count, latencyClass) => count + (b.latencies[latencyClass] ?? 0)),
+    limitsReached: [...new Set([a, b].flatMap(({ limitsReached = [] }) => limitsReached))],
   });
   const ofEachTime = [...groupBy(slots, ({ slot }) => slot).values()];
   return ofEachTime.map((same) => same.reduce(add)).sort((a, b) => a.slot - b.slot);

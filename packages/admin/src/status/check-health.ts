@@ -1,6 +1,7 @@
 import { isDeletionHeld } from '@azimuth/jobs';
 
 import { backupStatusOf } from '../backups/backup-operations';
+import { admissionFaults } from '../gateways/admission-faults';
 import { jobsOf } from '../job-operations';
 import { rootKeyFaults } from '../keys/root-key-faults';
 import type { Call } from '../operation';
@@ -10,13 +11,14 @@ import { healthOf } from './health';
 /** The status of the cluster with all that an operator must know besides, and its verdict. */
 export async function checkHealth(call: Call) {
   const collected = await collectStatus(call);
+  const overloads = collected.clusterId === null ? [] : await admissionFaults(call);
   const status = {
     ...collected,
     backup: collected.clusterId === null ? null : backupStatusOf(call),
     pausedJobs: jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name)),
     isDeletionHeld: isDeletionHeld(call.view),
     keyFaults: rootKeyFaults(call, call.clock.wallMs()),
-    serverFaults: call.serverFaults(),
+    serverFaults: [...call.serverFaults(), ...overloads],
   };
   return { health: healthOf(status), ...status };
 }

@@ -1,6 +1,9 @@
+import { ADMISSION_LIMITS } from '@azimuth/admin';
 import type { RequestLog } from '@azimuth/admin';
+import type { StoreError } from '@azimuth/common';
 import type { ServedRequest } from '@azimuth/reports';
 
+import type { RequestMetrics } from './request-metrics';
 import type { RequestSpans } from './request-spans';
 
 /** Counts an S3 request for the charts of the console, and traces it while somebody watches. */
@@ -29,4 +32,16 @@ export function logRequest(
     durationMs,
     spans: [...spans.durations],
   });
+}
+
+/** Counts a rejection by an admission queue, for `status` and the alert. Rate limits do not count. */
+export function countRejection(
+  { requestLog, metrics }: { readonly requestLog: RequestLog; readonly metrics: RequestMetrics },
+  { detail }: StoreError,
+): void {
+  // The share of one sender has a suffix.
+  const limit = ADMISSION_LIMITS.find((name) => String(detail['limit']).startsWith(name));
+  if (limit === undefined) return;
+  requestLog.noteRejection(limit);
+  metrics.rejections.inc({ limit });
 }

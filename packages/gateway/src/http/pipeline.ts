@@ -50,7 +50,7 @@ import type { MinimumProgress } from './incoming-body';
 import { Listeners } from './limits/listeners';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
-import { logRequest } from './log-request';
+import { countRejection, logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
 import { concealMissing, requireOperationAccess, requireSameAccess } from './request-access';
@@ -585,6 +585,7 @@ export class Pipeline {
       exchange.notes.internalError = cause;
     } else if (hasCode(cause, 'OVERLOADED')) {
       logger.warn({ requestId, operation, ...cause.detail }, 'request refused');
+      countRejection(this.#options, cause);
     } else {
       logger.warn(fields, 'request failed');
     }

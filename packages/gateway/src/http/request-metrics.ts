@@ -1,3 +1,4 @@
+import { ADMISSION_LIMITS } from '@azimuth/admin';
 import { getOrAdd, metricsIn } from '@azimuth/common';
 import { Histogram } from 'prom-client';
 import type { Registry } from 'prom-client';
@@ -45,7 +46,15 @@ export function createRequestMetrics(registry: Registry) {
     sent: sent.labels(operation),
     withStatus: memoized((status: number) => requests.labels(operation, String(status))),
   }));
+  const rejections = counter(
+    'admission_rejections_total',
+    'Requests that got SlowDown from an admission queue, by the setting that bounds it.',
+    'limit',
+  );
+  // `increase()` misses the first burst of a series that did not exist before it.
+  for (const limit of ADMISSION_LIMITS) rejections.inc({ limit }, 0);
   return {
+    rejections,
     inFlight: gauge('requests_in_flight', 'Requests being served.'),
     ignoredHeaders: counter(
       'ignored_headers_total',
