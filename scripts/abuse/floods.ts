@@ -19,7 +19,7 @@ const DOCUMENT_BYTES = 2 * 1024 * 1024;
 const SLOW_KEYS = 20;
 const KEY_CHARACTERS = 1_000;
 
-/** Kinds of requests that blocked a gateway for other clients, from issue reports and reviews. */
+/** Kinds of requests that blocked a gateway for other clients. */
 export const FLOODS: readonly Attack[] = [
   {
     name: 'refused-uploads',

@@ -81,7 +81,7 @@ describe('forecastLayout', () => {
   });
 
   it.each([
-    // Partial sums at 4+2: two instead of three, the third that issue 3 asks for.
+    // Partial sums at 4+2: two instead of three.
     [profile(4, 2), 3, { write: 1, read: 2 / 3, rebuild: 3, rebuildWithPartialSums: 2 }],
     [profile(5, 4), 3, { write: 1.2, read: 2 / 3, rebuild: 3, rebuildWithPartialSums: 1 }],
     [profile(1, 2), 3, { write: 2, read: 0, rebuild: 1, rebuildWithPartialSums: 1 }],
