@@ -1,7 +1,15 @@
 /** A loss beyond the parity. See docs/operations/data-loss.md. */
 import { indexGroupsOf } from '@azimuth/clients';
 import { mapLimited, StoreError } from '@azimuth/common';
-import { isBeyondParity, isDiskGone, isLossAccepted } from '@azimuth/placement';
+import {
+  hasSources,
+  isBeyondParity,
+  isDiskGone,
+  isDiskReadable,
+  isLossAccepted,
+  isVacant,
+} from '@azimuth/placement';
+import type { ClusterMap } from '@azimuth/placement';
 
 import { PARALLEL_MAX } from '../cluster-access';
 import { flag, reads, writes } from '../operation';
@@ -72,5 +80,24 @@ async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
     if (isAccepting && !undecided.has(pgId) && view.map().groups.has(pgId))
       await metadata.root('AcceptGroupLoss', { pgId, diskIds }, { signal });
   }
-  return { ...totals, placementGroups: blocked.length, isAccepted: isAccepting };
+  return {
+    ...totals,
+    placementGroups: blocked.length,
+    awaitedDisks: awaitedDisks(view.map()),
+    isAccepted: isAccepting,
+  };
+}
+
+/** The disks that are down but not declared lost, and without which some group cannot be read. */
+function awaitedDisks(map: ClusterMap) {
+  const unreadable = [...map.groups.values()].filter(
+    (group) => !hasSources(map, group) && !isBeyondParity(map, group) && !isVacant(map, group),
+  );
+  const needed = new Set(unreadable.flatMap(({ slots }) => slots));
+  return [...map.disks.values()]
+    .filter(
+      ({ diskId }) =>
+        needed.has(diskId) && !isDiskReadable(map, diskId) && !isDiskGone(map, diskId),
+    )
+    .map(({ diskId, nodeId }) => ({ diskId, nodeId }));
 }

@@ -29,8 +29,8 @@ export function lossCommand(context: CliContext): CliCommand {
     .json(JSON_LINES)
     .calls('AcceptLoss', {
       ...OUTPUT,
-      exitCode: ({ isAccepted, unreachableBlobs }) =>
-        isAccepted && unreachableBlobs === 0 ? 0 : 2,
+      exitCode: ({ isAccepted, unreachableBlobs, awaitedDisks }) =>
+        isAccepted && unreachableBlobs === 0 && awaitedDisks.length === 0 ? 0 : 2,
     });
   return command.summary('list and accept a loss of data beyond the parity');
 }
@@ -60,6 +60,15 @@ function renderTotals(totals: Totals): string[] {
     lines.push(
       `skipped ${counted(unreachableBlobs, 'blob')} that unreachable disks may still save; start ` +
         'their servers, or give them up with `azimuth disk replace`, and run this again',
+    );
+  if (totals.awaitedDisks.length > 0)
+    lines.push(
+      'not listed: data that cannot be read while these disks are down, but not declared lost:',
+      ...totals.awaitedDisks.map(
+        ({ diskId, nodeId }) => `  disk ${diskId.slice(0, 8)} of ${nodeId}`,
+      ),
+      'bring them back; if they are dead, run `azimuth server declare-lost PATH` on the stopped ' +
+        'server, or `azimuth node replace NODE` for a dead server, and run this again',
     );
   if (versions === acceptedBefore && placementGroups === 0) return lines;
   return [

@@ -59,7 +59,7 @@ function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined)
   const { groupsWithoutSources: count = 0 } = slots ?? {};
   if (count > 0) {
     lines.push(
-      `  ${counted(count, 'placement group')} cannot be rebuilt until disks return, or their loss is accepted`,
+      `  ${counted(count, 'placement group')} cannot be rebuilt until disks return, or their loss is accepted; see \`azimuth loss list\``,
     );
   }
   return lines;
