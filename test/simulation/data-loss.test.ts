@@ -12,10 +12,12 @@ import { accessTo, BUCKET_ID as bucketId } from '../../packages/admin/test/memor
 import { collectGarbage } from '../../packages/curator/src/garbage/collect-garbage';
 import { collectStrays } from '../../packages/curator/src/garbage/collect-strays';
 import { backfillGroup } from '../../packages/curator/src/moves/backfill';
+import { resolveBlobs } from '../../packages/curator/src/outbox';
 import { findMissingShards } from '../../packages/curator/src/repair/find-missing-shards';
 import { repairOutbox } from '../../packages/curator/src/repair/repair-outbox';
 import { verifyGroups } from '../../packages/curator/src/repair/verify-groups';
 import { RetrySchedule } from '../../packages/curator/src/schedules/retry-schedule';
+import { recheckLost } from '../../packages/curator/src/shards/recheck-lost';
 import { FakeCluster } from '../../packages/curator/test/fake-cluster';
 
 const BYTES = seededRandom(5).bytes(3_000);
@@ -228,14 +230,37 @@ describe('accepting a loss', () => {
     await story.put('cat');
     await story.start('a', 'a2');
     await story.stop('b');
-    expect(await story.accept()).toMatchObject({ versions: 0, placementGroups: 0 });
+    expect(await story.accept()).toMatchObject({
+      versions: 0,
+      placementGroups: 0,
+      awaitedDisks: [{ diskId: 'b1', nodeId: 'b' }],
+    });
     await story.metadata.root('SetIntent', {
       scope: 'node',
       name: 'b',
       kind: 'replace',
       others: [],
     });
-    expect(await story.accept()).toMatchObject({ versions: 1, placementGroups: 1 });
+    expect(await story.accept()).toMatchObject({
+      versions: 1,
+      placementGroups: 1,
+      awaitedDisks: [],
+    });
+  });
+
+  it('is revoked when a node that was only cut off returns without a restart', async () => {
+    await story.start('a', 'a2');
+    await story.stop('b');
+    await story.metadata.root('SetIntent', {
+      scope: 'node',
+      name: 'b',
+      kind: 'replace',
+      others: [],
+    });
+    await story.accept();
+    expect(story.group.acceptedLoss).toEqual(['a1', 'b1']);
+    await story.metadata.root('SetNodeState', { nodeId: 'b', incarnation: 'i', state: 'up' });
+    expect(story.group.acceptedLoss).toBeUndefined();
   });
 
   it('keeps what an interrupted rebuild has saved, also while its target is unreachable', async () => {
@@ -282,6 +307,17 @@ describe('a disk that returns after its loss was accepted', () => {
     await collectStrays(story.context, story.group, 'a1');
     expect([await story.heal(), await story.isMarked(blob)]).toEqual([0, false]);
     expect(story.disks.intactSlots(blob, BYTES)).toEqual([0, 1, 2]);
+  });
+
+  it('has its blobs moved out of a group that was emptied without them', async () => {
+    await story.start('a', 'a1');
+    const { context, group, disks, metadata } = story;
+    const emptied = { ...group, zone: 'a', state: 'sealed', interim: 'emptied' } as const;
+    const view = { map: () => ({ ...disks.map, groups: new Map([[1, emptied]]) }) } as never;
+    await recheckLost({ ...context, view }, await resolveBlobs(context, [{ blob }]));
+    expect(await metadata.queryIndex(INDEX, 'CountOutbox', {})).toMatchObject({
+      restripeEntries: 1,
+    });
   });
 
   it('clears the marks also when no shard is missing, and its next loss needs a new acceptance', async () => {

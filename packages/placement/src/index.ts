@@ -77,7 +77,14 @@ export {
 } from './plan-groups';
 export { isBeyondParity, isDiskGone, isLossAccepted, isVacant } from './accepted-loss';
 export { isGivenUp, isLostInZone, isToBeEmptied } from './plan-one-zone';
-export { hasSources, graceLeftMs, isUnfitTarget, pastGrace, reasonToLeave } from './plan-moves';
+export {
+  canMove,
+  hasSources,
+  graceLeftMs,
+  isUnfitTarget,
+  pastGrace,
+  reasonToLeave,
+} from './plan-moves';
 export type { MoveOptions } from './plan-moves';
 export type { SlotMove } from './move-draft';
 export {

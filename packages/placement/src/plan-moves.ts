@@ -98,7 +98,8 @@ function kindOf(leave: Leave | null): MoveKind {
   return leave !== null && leave.urgency < 2 ? 'urgent' : 'voluntary';
 }
 
-function canMove(map: ClusterMap, group: PlacementGroup): boolean {
+/** True when the group's slots can be rebuilt, or an operator has accepted that they cannot. */
+export function canMove(map: ClusterMap, group: PlacementGroup): boolean {
   return hasSources(map, group) || isLossAccepted(map, group);
 }
 

@@ -1,6 +1,6 @@
 import { sumOf } from '@azimuth/common';
 import {
-  hasSources,
+  canMove,
   intentKey,
   intentsOf,
   isBeyondParity,
@@ -62,9 +62,7 @@ export function slotWorkOf(map: ClusterMap | null) {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
     unreadable: sumOf(damaged.map(({ slots }) => slots.length)),
     /** Groups with too few readable slots to rebuild the others. */
-    groupsWithoutSources: damaged.filter(
-      ({ group }) => !hasSources(map, group) && !isLossAccepted(map, group),
-    ).length,
+    groupsWithoutSources: damaged.filter(({ group }) => !canMove(map, group)).length,
   };
 }
 

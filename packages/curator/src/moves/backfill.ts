@@ -1,12 +1,6 @@
 import { isUnreferenced } from '@azimuth/clients';
 import { inBatches, mapLimited, StoreError } from '@azimuth/common';
-import {
-  hasSources,
-  isDiskGone,
-  isDiskReadable,
-  isDiskWritable,
-  isLossAccepted,
-} from '@azimuth/placement';
+import { canMove, isDiskGone, isDiskReadable, isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
@@ -47,8 +41,7 @@ export async function backfillGroup(
   if (!isDiskWritable(map, targetDiskId)) throw new StoreError('UNAVAILABLE', { targetDiskId });
 
   const readable = readableDisks(map, group.slots);
-  const mayMove = hasSources(map, group) || isLossAccepted(map, group);
-  if (!mayMove || !isEveryBlobListed(map, group, slot)) {
+  if (!canMove(map, group) || !isEveryBlobListed(map, group, slot)) {
     throw new StoreError('UNAVAILABLE', { pgId, readableSlots: readable.length });
   }
   const isPartialAllowed = group.slots.some((diskId) => hasFailed(map, diskId));

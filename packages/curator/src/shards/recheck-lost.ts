@@ -1,5 +1,6 @@
 import type { Resolution } from '@azimuth/clients';
 import { mapLimited } from '@azimuth/common';
+import { isSuperseded, isToBeEmptied } from '@azimuth/placement';
 import type { BlobRef } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
@@ -23,12 +24,20 @@ export async function recheckLost(
     const { blobId } = blob;
     const shardIndexes = await repairableShards(context, blob);
     if (shardIndexes === null) return;
-    const args = { missing: [{ blobId, shardIndexes }] };
+    const args = { missing: [{ blobId, shardIndexes }], mustMove: isLeftBehind(context, blob) };
     await metadata.index(indexGroupOfBlob(context, blobId), 'MarkBlobsFound', args, { signal });
     logger.info({ blobId }, 'a lost blob is readable again');
     lost.delete(blobId);
   });
   return lost;
+}
+
+/** Interim and superseded groups are emptied only once, and that skips their lost blobs. */
+function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
+  const map = view.map();
+  const group = map.groups.get(pgId);
+  if (group === undefined) return false;
+  return group.interim === undefined ? isSuperseded(map, group) : isToBeEmptied(group);
 }
 
 /** The indexes of the shards that are not proven intact; null when they exceed the parity. */

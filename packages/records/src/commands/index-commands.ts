@@ -528,7 +528,11 @@ export const INDEX_ARGS = {
    */
   MarkBlobsLost: z.strictObject({ blobIds: z.array(blobId).max(10_000) }),
   /** Removes that mark from blobs that are decodable again, and queues their missing shards. */
-  MarkBlobsFound: z.strictObject({ missing: z.array(missing).max(10_000) }),
+  MarkBlobsFound: z.strictObject({
+    missing: z.array(missing).max(10_000),
+    /** Also queues their re-striping, because their placement group was emptied without them. */
+    mustMove: z.boolean(),
+  }),
   /**
    * Compare-and-set: replaces `oldBlobId` by `blob` in the record that references it, and turns the
    * old blob into garbage. When no record references the old blob any more, the new blob becomes

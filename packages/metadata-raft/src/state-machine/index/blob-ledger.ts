@@ -105,10 +105,12 @@ export class BlobLedger {
     this.#outbox.cancel(reference.blob);
   }
 
-  markFound(missing: MissingShards, nowMs: number): void {
+  markFound(missing: MissingShards, mustMove: boolean, nowMs: number): void {
     const reference = this.find(missing.blobId);
     if (reference?.isLost !== true) return;
-    this.add({ blobs: [reference.blob], missing: [missing] }, reference.owner, nowMs);
+    const { blob, owner } = reference;
+    this.add({ blobs: [blob], missing: [missing] }, owner, nowMs);
+    if (mustMove && !blob.isReduced) this.#outbox.add('restripe', blob, nowMs);
   }
 
   /** The query `ScanBlobs`. */

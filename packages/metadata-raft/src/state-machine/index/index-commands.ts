@@ -79,7 +79,7 @@ const HANDLERS: IndexHandlers = {
   },
 
   MarkBlobsFound(state, args, { nowMs }) {
-    for (const missing of args.missing) state.blobs.markFound(missing, nowMs);
+    for (const missing of args.missing) state.blobs.markFound(missing, args.mustMove, nowMs);
   },
 };
 

@@ -9,6 +9,7 @@ import { CHECK_KINDS } from '@azimuth/records';
 import type { CheckKind, GroupCheck, RootQueries } from '@azimuth/records';
 
 import type { CommandContext } from '../command-context';
+import { withoutField } from '../without-field';
 import type { RootHandlers, RootState } from './root-state';
 
 /** A verification begins this long before an outage was noticed, to cover the running writes. */
@@ -56,7 +57,7 @@ export function verifyAll(state: RootState): void {
   for (const { pgId } of state.all('group')) verifyGroup(state, pgId);
 }
 
-export function verifyGroup(state: RootState, pgId: number): void {
+function verifyGroup(state: RootState, pgId: number): void {
   callFor(state, checkOf(state, pgId, 'verify'), 0);
 }
 
@@ -78,8 +79,19 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
       if (changed.length > 0) call('verify', sinceMs);
       if (changed.some((diskId) => after.has(diskId))) call('reconcile', 0);
     }
+    revokeAcceptedLoss(state, (diskId) => after.has(diskId));
     return result;
   };
+}
+
+/** A disk that returns takes new blobs, which the acceptance of its earlier loss does not cover. */
+function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => boolean): void {
+  for (const group of [...state.all('group')]) {
+    if (group.acceptedLoss?.some(isReadable) !== true) continue;
+    state.put('group', String(group.pgId), withoutField(group, 'acceptedLoss'));
+    // The verification finds the lost blobs that are readable again.
+    verifyGroup(state, group.pgId);
+  }
 }
 
 /** The incarnation of the node of each readable disk. */

@@ -15,7 +15,7 @@ import type { PlacementGroup } from '@azimuth/placement';
 
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
-import { beginChecks, removeChecks, verifyGroup } from './group-checks';
+import { beginChecks, removeChecks } from './group-checks';
 import type { RootHandlers, RootState } from './root-state';
 
 /** The commands for placement groups. */
@@ -107,16 +107,6 @@ export const GROUP_COMMANDS = {
     removeChecks(state, pgId);
   },
 } satisfies Partial<RootHandlers>;
-
-/** A disk that returns takes new blobs, which the acceptance of its earlier loss does not cover. */
-export function revokeAcceptedLoss(state: RootState, returned: ReadonlySet<string>): void {
-  for (const group of [...state.all('group')]) {
-    if (group.acceptedLoss?.some((diskId) => returned.has(diskId)) !== true) continue;
-    putGroup(state, withoutField(group, 'acceptedLoss'));
-    // The verification finds the lost blobs that are readable again.
-    verifyGroup(state, group.pgId);
-  }
-}
 
 /** True when the backfill may go to another disk, because its target cannot take the slot. */
 function isRetarget(

@@ -13,7 +13,6 @@ import type { RootCommands } from '@azimuth/records';
 
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
-import { revokeAcceptedLoss } from './group-commands';
 import type { RootHandlers, RootState } from './root-state';
 
 /** Clusters have few zones. More than this can only be a mistake. */
@@ -170,7 +169,6 @@ function registerDisks(
 ): void {
   const { nodeId, zone } = args.node;
   const present = new Set(args.disks.map(({ diskId }) => diskId));
-  revokeAcceptedLoss(state, present);
   const absent = args.hasUnopenedDisks === true ? 'down' : 'lost';
   for (const disk of [...state.all('disk')]) {
     if (disk.nodeId !== nodeId || present.has(disk.diskId) || disk.state === 'lost') continue;
