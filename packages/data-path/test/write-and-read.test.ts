@@ -261,9 +261,13 @@ describe('the acknowledgement rule', () => {
     expect(data).toMatchObject({ blobs: [{ isReduced: false }], missing: [] });
   });
 
-  it('W3: a slow client is not taken for stalled shards', async () => {
+  it.each([
+    ['keeps the shards that keep up', 100, false],
+    ['soon drops the shards that stall', 1_000, true],
+  ])('W3: on a node that is marked down, a slow client %s', async (_, delayMs, isReduced) => {
     const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 2)) });
-    const { clock, view, dataPath } = fixture;
+    const { clock, view, dataPath, storage } = fixture;
+    for (const disk of ['c0', 'c1']) storage.faults.set(disk, { kind: 'slow', delayMs });
     clock.schedule(800, () => {
       view.current = withoutZoneC(view.current);
     });
@@ -271,13 +275,13 @@ describe('the acknowledgement rule', () => {
       async readInto(sink) {
         for (let stripe = 0; stripe < 4; stripe += 1) {
           await sink(makeBody(STRIPE));
-          await clock.sleep(4_000);
+          await clock.sleep(5_000);
         }
       },
     };
     const options = { sizeBytes: 4 * STRIPE, indexSlot: 3, digests: [] };
     const { data } = await fixture.settle(dataPath.write(source, options));
-    expect(data).toMatchObject({ blobs: [{ isReduced: false }], missing: [] });
+    expect(data).toMatchObject({ blobs: [{ isReduced }], missing: [] });
   });
 
   it('W3: a streamed body waits for a stalled shard that it cannot be decoded without', async () => {

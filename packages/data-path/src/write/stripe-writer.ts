@@ -108,6 +108,8 @@ export class StripeWriter {
    * stall of this process is not blamed on the shard.
    */
   readonly #waitedMs = new Map<number, number>();
+  /** Likewise, how long the node of each shard has been down since the shard last took a block. */
+  readonly #downMs = new Map<number, number>();
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
   #cancelNodeCheck: (() => void) | null = null;
   #failure: StoreError | null = null;
@@ -254,6 +256,7 @@ export class StripeWriter {
       this.#waitedMs.set(shardIndex, 0);
       await writer.write(...blocks);
       this.#waitedMs.delete(shardIndex);
+      this.#downMs.delete(shardIndex);
       this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
     } catch (error) {
       this.#drop(shardIndex, error);
@@ -330,8 +333,15 @@ export class StripeWriter {
     if (map.version === this.#chosen.map.version) return;
     for (const shardIndex of [...this.#writers.keys()]) {
       const diskId = required(this.#chosen.group.slots[shardIndex], 'disk of the slot');
-      if (this.#acked.has(shardIndex) || isDiskReadable(map, diskId)) continue;
-      const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= STREAM_PATIENCE_MS;
+      if (this.#acked.has(shardIndex) || isDiskReadable(map, diskId)) {
+        this.#downMs.delete(shardIndex);
+        continue;
+      }
+      const downMs = (this.#downMs.get(shardIndex) ?? 0) + NODE_CHECK_INTERVAL_MS;
+      this.#downMs.set(shardIndex, downMs);
+      // A waiting write holds an I/O buffer, so hundreds must not each wait long for a dead node.
+      const patienceMs = downMs < STREAM_PATIENCE_MS ? STREAM_PATIENCE_MS : STRAGGLER_WAIT_MS;
+      const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= patienceMs;
       const isSpare = this.#writers.size > this.blob.profile.k;
       if (this.#isStreamed && !(isStalled && isSpare)) continue;
       this.#drop(shardIndex, new StoreError('UNAVAILABLE', { diskId, reason: 'its node is down' }));
