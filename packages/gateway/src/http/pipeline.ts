@@ -50,6 +50,7 @@ import type { MinimumProgress } from './incoming-body';
 import { Listeners } from './limits/listeners';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
+import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { countRejection, logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
@@ -69,9 +70,6 @@ import type { LogPosition } from './witnessed-metadata';
 const IGNORED_BODY_BYTES_MAX = 64 * 1024;
 /** How much of a refused request's body we still read to keep its connection. */
 const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
-/** A linearizable read takes milliseconds. After this time it is waiting for a leader. */
-const STUCK_READ_MS = 1_000;
-const STUCK_WRITE_MS = 4_000;
 
 export interface PipelineOptions {
   readonly operations: ReadonlyMap<string, Operation | RefusedOperation>;
@@ -195,6 +193,7 @@ export class Pipeline {
   endStuckRequests(): boolean {
     if (!this.isCutOff) return false;
     const nowMs = this.#options.clock.monotonicMs();
+    const silentMs = Math.max(this.#options.context.view.ageMs(), this.#options.leaders.silentMs());
     let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
@@ -204,9 +203,8 @@ export class Pipeline {
         exchange.progressBytes = body.receivedBytes;
         exchange.progressMs = nowMs;
       }
-      const isRead = request.method === 'GET' || request.method === 'HEAD';
-      const patienceMs = isRead ? STUCK_READ_MS : STUCK_WRITE_MS;
-      const isStuck = nowMs - exchange.progressMs > patienceMs && !response.headersSent;
+      const waitedMs = nowMs - exchange.progressMs;
+      const isStuck = !response.headersSent && isStuckOnMetadata(request, waitedMs, silentMs);
       if (isStuck) abort.abort(noQuorum());
       hasEnded ||= isStuck;
     }

@@ -226,7 +226,7 @@ describe('a gateway that is cut off from the metadata', () => {
       const pooled = connect(cutOff.port, '127.0.0.1');
       pooled.write(`OPTIONS / HTTP/1.1\r\nhost: ${cutOff.host}\r\n\r\n`);
       await once(pooled, 'data');
-      nowMs += 10_000;
+      nowMs += 3_000;
       // While the view is current, an answer may still come.
       expect(cutOff.pipeline.endStuckRequests()).toBe(false);
       ages = cut;

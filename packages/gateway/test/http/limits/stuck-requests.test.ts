@@ -2,6 +2,7 @@ import { systemClock } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { keepEndingStuckRequests } from '../../../src/http/connections/stuck-requests';
+import { isStuckOnMetadata } from '../../../src/http/limits/is-stuck-on-metadata';
 
 function start() {
   let nowMs = 0;
@@ -60,3 +61,17 @@ describe('stuck requests', () => {
     expect(closesWith(true, true)).toBe(1);
   });
 });
+
+it.each([
+  ['GET', 1_100, 3_100, true],
+  ['PUT', 4_100, 4_500, true],
+  ['GET', 30_000, 3_900, false],
+  ['GET', 30_000, 4_100, true],
+  ['PUT', 30_000, 6_900, false],
+  ['PUT', 30_000, 7_100, true],
+])(
+  'a %s that waited %d ms is stuck after %d ms of silence: %s',
+  (method, waitedMs, silentMs, isStuck) => {
+    expect(isStuckOnMetadata({ method }, waitedMs, silentMs)).toBe(isStuck);
+  },
+);
