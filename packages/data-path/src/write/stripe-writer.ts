@@ -79,7 +79,7 @@ export interface Stripe {
  * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
  *     reset its connections, and the time-outs are longer than the leader needs to open groups
  *     without it. A short stall is enough to be marked down, and a node that stops waits for its
- *     uploads. So a streamed write drops only a shard that keeps it waiting, and none of its last k.
+ *     uploads. So a streamed write drops only a shard that keeps it waiting, never its last k.
  * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
  *     look for it there. A shard whose slot is moving is reported as missing, because the move may
  *     have copied the slot before the shard was there. For the same reason no shard counts in a

@@ -59,7 +59,7 @@ const WRITE_ZONES_MIN = 2;
  *    time on.
  * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
  * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
- *    may only be overloaded, so its next heartbeat brings it back without a hold-down, and this rule
+ *    may only be overloaded, so its next heartbeat brings it back without a hold-down. This rule
  *    does not apply to a node that flaps.
  * C6 A node that announces its stop is down at once, so that requests leave it while it still
  *    serves them.
