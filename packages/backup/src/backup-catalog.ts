@@ -29,8 +29,10 @@ export interface BackupEntry {
   readonly id: string;
   /** It has every change before this time. The time advances while nothing changes. */
   readonly asOfMs: number;
-  /** Set when it was taken by a clock that was ahead. `asOfMs` is then that of the correction. */
-  readonly isRedated?: boolean;
+  /** The elapsed time of `root` at `asOfMs`. Absent from release 1.0, where the two are equal. */
+  readonly elapsedMs?: number;
+  /** Set once the clock has stepped back past `asOfMs`. Either of the two times may be wrong. */
+  readonly isDateSuspect?: boolean;
   /** The earliest creation time of its future-dated blobs, if it may have any. */
   readonly futureBlobsFromMs?: number;
   /** Null for a backup on the storage disks. */

@@ -31,6 +31,8 @@ export interface BackupContext extends Pacing {
   readonly rootKeys: Buffer;
   /** Never ahead of the leader of `root`. */
   leaderNowMs(): number;
+  /** The clock by which backups age; see `Lease.elapsedMs`. */
+  elapsedMs(): number;
 }
 
 interface BorrowedSnapshots extends Snapshots {

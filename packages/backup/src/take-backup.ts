@@ -55,7 +55,7 @@ export async function takeBackup(
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
   const future = await findFutureBlobs(context);
-  const asOfMs = context.leaderNowMs();
+  const [asOfMs, elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
   // A restore takes the greatest id, so it must also exceed those from a clock that was ahead.
   const earlier = [
     ...catalog.current.backups,
@@ -63,7 +63,7 @@ export async function takeBackup(
   ];
   const idMs = earlier.reduce((ms, each) => Math.max(ms, backupTimeOf(each.id) + 1 || 0), asOfMs);
   const id = newBackupId(idMs, context.random);
-  const entry = { id, asOfMs, ...future, elsewhere, keepsShards: true, result: null };
+  const entry = { id, asOfMs, elapsedMs, ...future, elsewhere, keepsShards: true, result: null };
   const isAbandoned = (each: BackupEntry): boolean =>
     each.result === null && each.elsewhere?.place === elsewhere?.place;
   await catalog.change((before) => {
@@ -85,8 +85,8 @@ export async function takeBackup(
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
         // T1: the snapshots of the next node may be hours younger.
-        entry.asOfMs = context.leaderNowMs();
-        await catalog.changeEntry(id, { asOfMs: entry.asOfMs });
+        [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
+        await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;
       });
       return snapshots.groups.flatMap(({ snapshot }) => snapshot.files);

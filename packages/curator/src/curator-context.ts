@@ -62,6 +62,8 @@ export interface CuratorContext {
   leaderNowMs(): number;
   /** The time that has certainly been reached. Whatever destroys data compares with this. */
   trustedNowMs(): number;
+  /** The clock by which backups age; see `Lease.elapsedMs`. Valid only in the leading curator. */
+  elapsedMs(): number;
   /** Aborts when the lease is lost, the job is paused or the process stops. */
   readonly signal: AbortSignal;
 }

@@ -76,6 +76,7 @@ export async function startCurator(
     settings: config,
     leaderNowMs: () => lease.leaderNowMs,
     trustedNowMs: () => lease.trustedNowMs,
+    elapsedMs: () => lease.elapsedMs,
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);

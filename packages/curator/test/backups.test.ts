@@ -132,6 +132,29 @@ async function begin() {
   };
 }
 
+it.each([30, -30])(
+  'an accepted error of %d days neither shortens nor extends the life of a backup',
+  async (days) => {
+    const { cluster, catalog, change, after, remove } = await begin();
+    const blob = cluster.putBlob(BYTES, 1);
+    await after(5);
+    const { id, asOfMs } = catalog.current.backups[0]!;
+    cluster.isJumpAccepted = true;
+    for (const jumpMs of [days * 24 * 60 * MINUTE_MS, 0]) {
+      cluster.jumpMs = jumpMs;
+      if (jumpMs !== 0) remove(blob);
+      await change();
+      await after(1);
+      await after(20);
+    }
+    expect(catalog.current.backups).toMatchObject([{ id, asOfMs }, {}, {}]);
+    expect(cluster.outbox).toHaveLength(1);
+    await after(150);
+    expect(catalog.current.backups).toHaveLength(1);
+    expect(cluster.outbox).toEqual([]);
+  },
+);
+
 describe('a clock that jumps 30 days ahead', () => {
   const JUMP_MS = 30 * 24 * 60 * MINUTE_MS;
 
@@ -145,7 +168,11 @@ describe('a clock that jumps 30 days ahead', () => {
     await after(1);
     await after(1);
     const { backups } = catalog.current;
-    expect(backups.map(({ asOfMs }) => (asOfMs - START_MS) / MINUTE_MS)).toEqual([5, 7, 8]);
+    expect(backups.map(({ asOfMs }) => (asOfMs - START_MS) / MINUTE_MS)).toEqual([
+      5,
+      6 + JUMP_MS / MINUTE_MS,
+      8,
+    ]);
     expect(backups.map(({ id }) => id).sort()).toEqual(backups.map(({ id }) => id));
   });
 

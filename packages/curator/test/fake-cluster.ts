@@ -77,6 +77,8 @@ export class FakeCluster {
   nowMs = START_MS;
   /** An unaccepted jump forwards of the leader's clock. */
   jumpMs = 0;
+  /** True when the trusted time follows `jumpMs`. */
+  isJumpAccepted = false;
   gate: Gate = () => undefined;
   readonly random = seededRandom(7);
   #nextEntry = 1;
@@ -254,7 +256,8 @@ export class FakeCluster {
         ...settings,
       },
       leaderNowMs: () => this.nowMs + this.jumpMs,
-      trustedNowMs: () => this.nowMs,
+      trustedNowMs: () => this.nowMs + (this.isJumpAccepted ? this.jumpMs : 0),
+      elapsedMs: () => this.nowMs,
       signal: signal ?? new AbortController().signal,
     };
   }

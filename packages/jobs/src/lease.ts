@@ -38,6 +38,7 @@ export class Lease {
   #validUntilMs = Number.NEGATIVE_INFINITY;
   #leaderNowMs = 0;
   #trustedNowMs = 0;
+  #elapsedMs = 0;
   /** The current lease of another holder, and the time when we first saw it. */
   #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
 
@@ -62,6 +63,11 @@ export class Lease {
   /** The leader's trusted time at the last renewal. It follows no unaccepted jump forwards. */
   get trustedNowMs(): number {
     return this.#trustedNowMs;
+  }
+
+  /** The elapsed time of `root` at the last renewal: a clock for ages that skips jumps and downtime. */
+  get elapsedMs(): number {
+    return this.#elapsedMs;
   }
 
   /**
@@ -120,6 +126,7 @@ export class Lease {
       this.#validUntilMs = sentMs + LEASE_TTL_MS;
       this.#leaderNowMs = expiresMs - LEASE_TTL_MS;
       this.#trustedNowMs = lease.trustedMs ?? this.#leaderNowMs;
+      this.#elapsedMs = lease.elapsedMs ?? this.#leaderNowMs;
     } catch (error) {
       this.#logger.debug({ lease: this.#name, error }, 'cannot renew the lease');
     }

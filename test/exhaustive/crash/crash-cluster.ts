@@ -136,6 +136,7 @@ export class CrashCluster implements Machines {
       clock: this.clock,
       random: this.#random,
       leaderNowMs: () => this.clock.wallMs(),
+      elapsedMs: () => this.clock.wallMs(),
       trustedNowMs: () => this.clock.wallMs(),
     };
   }

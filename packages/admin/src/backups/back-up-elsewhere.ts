@@ -41,7 +41,14 @@ export async function backUpElsewhere(
   const holder = random.bytes(8).toString('hex');
   const lease = new Lease({ ...host, metadata, name: 'backup', holder });
   const throttle = new Throttle(clock, BACKUP_TRANQUILITY);
-  const parts = { ...cluster, random, rootKeys, throttle, leaderNowMs: () => lease.leaderNowMs };
+  const parts = {
+    ...cluster,
+    random,
+    rootKeys,
+    throttle,
+    leaderNowMs: () => lease.leaderNowMs,
+    elapsedMs: () => lease.elapsedMs,
+  };
   const ended = new AbortController();
   return new Promise((resolve, reject) => {
     const work = (signal: AbortSignal): Promise<void> =>

@@ -116,6 +116,7 @@ async function readState(call: Call) {
     },
     backup: backup && {
       asOfMs: backup.newest?.asOfMs ?? null,
+      isDateSuspect: backup.newest?.isDateSuspect === true,
       everyMinutes: backup.settings.everyMinutes,
     },
   };

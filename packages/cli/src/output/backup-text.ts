@@ -8,7 +8,7 @@ import { renderBytes, renderColumns, renderTime } from './table';
 export function renderBackupStatus(status: BackupStatus, nowMs: number): string[] {
   const { newest, settings, failure, keptBytes, keptBytesMax } = status;
   const age = (timeMs: number): string =>
-    isFutureDated(timeMs, nowMs) || newest?.isRedated === true
+    isFutureDated(timeMs, nowMs) || newest?.isDateSuspect === true
       ? 'of unknown age (a clock was wrong)'
       : `${counted(Math.max(0, Math.floor((nowMs - timeMs) / 60_000)), 'minute')} old`;
   const last = newest === null ? 'none' : `${age(newest.asOfMs)}, ${onDisks(newest)}`;
@@ -33,7 +33,8 @@ export function renderFaults(faults: {
 export function renderBackups(backups: readonly BackupEntry[]): string[] {
   return renderColumns(backups, {
     BACKUP: ({ id }) => id,
-    'AS OF': ({ asOfMs }) => renderTime(asOfMs),
+    'AS OF': ({ asOfMs, isDateSuspect }) =>
+      renderTime(asOfMs) + (isDateSuspect === true ? ' (before a step back)' : ''),
     SIZE: ({ result }) => (result === null ? 'unfinished' : renderBytes(result.sizeBytes)),
     'DELETED SHARDS': ({ keepsShards }) => (keepsShards ? 'kept' : 'given up'),
     PLACE: ({ elsewhere, result }) =>

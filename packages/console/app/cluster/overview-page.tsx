@@ -124,7 +124,11 @@ function Figures({ overview }: { readonly overview: Overview }) {
       <Figure
         label="Metadata backup"
         value={
-          backup?.asOfMs == null ? 'None yet' : `${duration((nowMs - backup.asOfMs) / 1_000)} old`
+          backup?.asOfMs == null
+            ? 'None yet'
+            : backup.isDateSuspect
+              ? 'Unknown age'
+              : `${duration((nowMs - backup.asOfMs) / 1_000)} old`
         }
       >
         {backup?.everyMinutes === 0

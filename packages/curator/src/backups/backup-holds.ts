@@ -5,6 +5,8 @@ import { sumOf } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
 
+import { elapsedMsOf } from './backup-plan';
+
 /** The clocks of the leaders of two groups differ by less than this. */
 const LEADER_SKEW_MS = MINUTE_MS;
 
@@ -24,7 +26,7 @@ export interface KeptGarbage {
  * H1 A backup names a blob only if the blob was created before it, and lost its reference after it.
  *    So an object that lives between two backups gives its space back as if there were none.
  * H2 A backup looks for a shard on the disk that had the slot at its time.
- * H3 A time from a clock that was ahead rules nothing out: that of a redated backup, or that of a
+ * H3 A time from a wrong clock rules nothing out: the suspect date of a backup, or the time of a
  *    blob which seems to be created after it lost its reference, or was future-dated at the backup.
  */
 export class BackupHolds {
@@ -44,7 +46,7 @@ export class BackupHolds {
   get backups(): readonly BackupEntry[] {
     const backups = this.#catalog.current.backups
       .filter(({ id, keepsShards }) => keepsShards && !this.#released.has(id))
-      .sort((a, b) => a.asOfMs - b.asOfMs);
+      .sort((a, b) => elapsedMsOf(a) - elapsedMsOf(b));
     const times = backups.map(({ asOfMs }) => asOfMs).join();
     if (times !== this.#times)
       [this.#times, this.#garbage] = [times, new Map<string, KeptGarbage>()];
@@ -95,7 +97,12 @@ export class BackupHolds {
 
   /** The test of H2, for the shards that a group has left on other disks. */
   keepsStrays(placedSinceMs: number): boolean {
-    return this.#note(this.backups.some(({ asOfMs }) => asOfMs <= placedSinceMs + LEADER_SKEW_MS));
+    return this.#note(
+      this.backups.some(
+        ({ asOfMs, isDateSuspect }) =>
+          isDateSuspect === true || asOfMs <= placedSinceMs + LEADER_SKEW_MS,
+      ),
+    );
   }
 
   /** Lets the jobs delete the shards that only these backups name. */
@@ -118,8 +125,8 @@ export class BackupHolds {
 
 /** H1 and H3 for one backup. */
 function mayName(backup: BackupEntry, createdMs: number, unreferencedMs: number): boolean {
-  const { asOfMs, isRedated, futureBlobsFromMs = Infinity } = backup;
-  if (isRedated === true) return true;
+  const { asOfMs, isDateSuspect, futureBlobsFromMs = Infinity } = backup;
+  if (isDateSuspect === true) return true;
   const isFuture = createdMs >= futureBlobsFromMs || createdMs > unreferencedMs + BLOB_SKEW_MS;
   const mayBeOlder = createdMs <= asOfMs + BLOB_SKEW_MS || isFuture;
   return mayBeOlder && unreferencedMs >= asOfMs - LEADER_SKEW_MS;

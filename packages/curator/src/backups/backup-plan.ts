@@ -29,7 +29,7 @@ export function isBackupDue(
   if (nowMs < (catalog.failure?.timeMs ?? -Infinity) + soonMs) return false;
   const newest = newestOnDisks(catalog);
   if (newest === undefined) return nowMs >= sinceMs + soonMs;
-  if (newest.isRedated === true) return true;
+  if (newest.isDateSuspect === true) return true;
   // After a rotation, the operator is about to discard the key of the newest backup.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const lacking = catalog.failure === null ? zonesWithoutCopy(map, newest) : [];
@@ -44,37 +44,49 @@ export function isBackupDue(
  * Returns the backups that stay in the catalog. The newest on the disks always does, but without a
  * schedule its shards are not kept for ever. When backups give up their shards, they come every few
  * minutes. Before they fill the catalog, only one of them stays for each interval.
+ *
+ * Backups age by the elapsed time, so no step of the clock removes one, even if it is accepted.
  */
-export function retainedBackups(catalog: Catalog, nowMs: number): readonly BackupEntry[] {
+export function retainedBackups(
+  catalog: Catalog,
+  elapsedMs: number,
+  trustedMs: number,
+): readonly BackupEntry[] {
   const { everyMinutes, keepMinutes } = catalog.settings;
   const newest = newestOnDisks(catalog);
   const isCrowded = catalog.backups.length >= CROWDED_BACKUPS;
+  const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   let previousMs = -Infinity;
   return catalog.backups.flatMap((each) => {
     if (each.elsewhere === null && each.result !== null) {
-      const isExtra = isCrowded && each.asOfMs < previousMs + everyMinutes * MINUTE_MS;
+      const isExtra = isCrowded && elapsedMsOf(each) < previousMs + everyMinutes * MINUTE_MS;
       if (isExtra && !each.keepsShards && each !== newest) return [];
-      previousMs = each.asOfMs;
+      previousMs = elapsedMsOf(each);
     }
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    if (nowMs < untilMs) return each;
+    // A server that is mostly down would fill the catalog, so there the oldest goes by its date.
+    const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
+    if (elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted) return each;
     const isLast = each === newest || (each.elsewhere === null && each.result === null);
     if (!isLast) return [];
     return everyMinutes > 0 || !each.keepsShards ? each : { ...each, keepsShards: false };
   });
 }
 
-/** Moves the times that a corrected clock has left in the future to the present. */
-export function redateCatalog(catalog: Catalog, nowMs: number): Catalog {
+/** Returns the elapsed time of `root` from which the age of a backup counts. */
+export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
+  return elapsedMs ?? asOfMs;
+}
+
+/**
+ * Marks the backups that a step back has left in the future, and clamps the time of a failure. The
+ * backups keep their dates, because the step may be the error.
+ */
+export function markSuspectDates(catalog: Catalog, nowMs: number): Catalog {
   const { failure } = catalog;
-  const backups = catalog.backups.map((each) => {
-    if (!isFutureDated(each.asOfMs, nowMs)) return each;
-    const elsewhere = each.elsewhere && {
-      ...each.elsewhere,
-      keepUntilMs: each.elsewhere.keepUntilMs - each.asOfMs + nowMs,
-    };
-    return { ...each, asOfMs: nowMs, elsewhere, isRedated: true };
-  });
+  const backups = catalog.backups.map((each) =>
+    isFutureDated(each.asOfMs, nowMs) ? { ...each, isDateSuspect: true } : each,
+  );
   const isAhead = failure !== null && isFutureDated(failure.timeMs, nowMs);
   return { ...catalog, backups, failure: isAhead ? { ...failure, timeMs: nowMs } : failure };
 }

@@ -31,7 +31,9 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   const catalog = new BackupCatalog(context);
   const nowMs = context.leaderNowMs();
   const retained = (each: Catalog) =>
-    isDeletionHeld(context.view) ? each.backups : retainedBackups(each, context.trustedNowMs());
+    isDeletionHeld(context.view)
+      ? each.backups
+      : retainedBackups(each, context.elapsedMs(), context.trustedNowMs());
   if (!isDeepStrictEqual(retained(catalog.current), catalog.current.backups)) {
     await catalog.change((each) => ({ backups: retained(each) }));
     await pruneDisks(context);
@@ -70,11 +72,11 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
   const isInPart = (name: string): boolean =>
     Number.parseInt(name.slice(-4), 16) % SCRUB_PARTS === before.rounds % SCRUB_PARTS;
   const isWhole = newest !== undefined && (await isWholeOn(backups, stores, newest, isInPart));
-  const asOfMs = context.leaderNowMs();
+  const times = { asOfMs: context.leaderNowMs(), elapsedMs: context.elapsedMs() };
   const isReusable =
-    isWhole && newest.keepsShards && newest.isRedated !== true && !before.isSuspect;
+    isWhole && newest.keepsShards && newest.isDateSuspect !== true && !before.isSuspect;
   if (isReusable && (await stateHashOf(backups)) === newest.result.stateHash) {
-    await new BackupCatalog(context).changeEntry(newest.id, { asOfMs });
+    await new BackupCatalog(context).changeEntry(newest.id, times);
     return [];
   }
   // Damage is rarely alone.

@@ -11,7 +11,7 @@ import { isDeletionHeld } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
-import { redateCatalog } from './backup-plan';
+import { elapsedMsOf, markSuspectDates } from './backup-plan';
 
 /** Each change of the catalog goes to all gateways, so a small one is not recorded. */
 const NOTABLE_SHARE = 0.05;
@@ -27,13 +27,17 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
   // Here, because the holds depend on it and this job cannot be paused.
-  if (!isDeepStrictEqual(redateCatalog(current, context.leaderNowMs()), current))
-    await catalog.change((each) => redateCatalog(each, context.leaderNowMs()));
+  if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
+    await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
   const bytesMax = keptBytesMax(view.map(), current.settings);
   const newest = newestOnDisks(current);
   const gauges = context.metrics.backup;
-  gauges.ageSeconds.set((context.leaderNowMs() - (newest?.asOfMs ?? sinceMs)) / 1_000);
+  const ageMs =
+    newest?.isDateSuspect === true
+      ? context.elapsedMs() - elapsedMsOf(newest)
+      : context.leaderNowMs() - (newest?.asOfMs ?? sinceMs);
+  gauges.ageSeconds.set(ageMs / 1_000);
   gauges.intervalSeconds.set(current.settings.everyMinutes * 60);
   gauges.zonesWithoutCopy.set(
     newest === undefined ? 0 : zonesWithoutCopy(view.map(), newest).length,

@@ -8,10 +8,7 @@ import type { LogTime } from './log-time';
  * Log index and time of the entry of a command. The time comes from the log, never from the
  * machine.
  */
-export interface CommandContext extends Pick<
-  LogTime,
-  'nowMs' | 'trustedMs' | 'orderMs' | 'blobFenceMs'
-> {
+export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
   /** The log index of the entry, with a jump at each recovery. See `serialOf`. */
   readonly index: number;
   /** The author that the command names. */

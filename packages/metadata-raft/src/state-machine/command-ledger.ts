@@ -31,7 +31,7 @@ interface ClosedPage {
  *    CLOCK_SKEW_MAX_MS in the future.
  * L2 An answer is kept for the sum of both times. L1 refuses every copy of the command that arrives
  *    later: issued ≤ applied + skew, so the retry window ends before the answer is removed.
- *    Answers age by `LogTime.dedupMs`, so a clock that jumps and returns evicts none.
+ *    Answers age by `LogTime.elapsedMs`, so a clock that jumps and returns evicts none.
  * G1 The open page is stored with the record of the applied index. Only a closed page is a record
  *    of its own. Which answers share a page therefore depends on the answers alone, not on how
  *    entries were grouped.

@@ -418,9 +418,9 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       this.#counters.recoveryEpoch = args.recovery.epoch;
       return null;
     }
-    const { nowMs, trustedMs, orderMs, blobFenceMs, dedupMs } = this.#time;
-    const context = { index: serialOf(entry), nowMs, trustedMs, orderMs, blobFenceMs };
-    this.#ledger.evict(dedupMs);
+    const { nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs } = this.#time;
+    const context = { index: serialOf(entry), nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs };
+    this.#ledger.evict(elapsedMs);
     this.commands.evict?.(this.#time);
     const recalled = this.#ledger.find(command.commandId);
     if (recalled !== null) return recalled;
@@ -432,7 +432,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       refusal === undefined
         ? this.#execute(command, context)
         : this.#refuse(command, context, refusal);
-    this.#ledger.add(command.commandId, answer, dedupMs);
+    this.#ledger.add(command.commandId, answer, elapsedMs);
     return answer;
   }
 

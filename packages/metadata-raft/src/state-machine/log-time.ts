@@ -30,8 +30,8 @@ export interface LogTime {
   readonly trustedMs: number;
   /** The time for version ids. Later ids inherit it, so it follows no jump of a running clock. */
   readonly orderMs: number;
-  /** The clock of the deduplication table. It never decreases, and skips at most a minute. */
-  readonly dedupMs: number;
+  /** A clock for ages, not a date. It never decreases, and an entry adds at most a minute. */
+  readonly elapsedMs: number;
   /** A blob that was created before this time may have been collected, and cannot be committed. */
   readonly blobFenceMs: number;
   readonly steadyMs: number;
@@ -46,7 +46,7 @@ export function plainLogTime(nowMs: number): LogTime {
     nowMs,
     trustedMs: nowMs,
     orderMs: nowMs,
-    dedupMs: nowMs,
+    elapsedMs: nowMs,
     blobFenceMs,
     steadyMs: nowMs,
     epoch: 0,
@@ -81,7 +81,7 @@ export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockRe
     nowMs,
     trustedMs,
     orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
-    dedupMs: last.dedupMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
+    elapsedMs: last.elapsedMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
     // The fence retreats only as far as new uploads need: their blob ids have the wall time.
     blobFenceMs: Math.min(
       Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),

@@ -211,6 +211,19 @@ describe('acceptance', () => {
     expect(put.mock.calls).toMatchObject([['deleted', 'photos', { deletedMs: START_MS }]]);
   });
 
+  it.each([30, -30])(
+    'of %d days and of their correction adds a minute to the elapsed time',
+    async (days) => {
+      const story = await begin();
+      for (const errorMs of [days * DAY_MS, 0]) {
+        await story.setError(errorMs);
+        await story.accept();
+      }
+      const { elapsedMs } = (await story.lease()) as { elapsedMs: number };
+      expect((elapsedMs - START_MS) / 60_000).toBeCloseTo(1, 0);
+    },
+  );
+
   it('is not needed after many quick restarts', async () => {
     const story = await begin();
     for (let count = 0; count < 5; count += 1) await story.restart(30_000);

@@ -357,8 +357,8 @@ interface RootResults {
   readonly MarkBucketDeleting: { readonly mark: number };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
-  /** The holder also gets the trusted time, while that is behind the time of the entry. */
-  readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number };
+  /** The holder also gets the trusted and the elapsed time. Each defaults to the entry's time. */
+  readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number; readonly elapsedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };
   readonly BeginBucketScan: BucketScan;
   readonly BeginRewind: BucketScan;

@@ -141,9 +141,9 @@ export class IndexCommandSet implements CommandSet {
     });
   }
 
-  evict({ nowMs, trustedMs, dedupMs }: LogTime): void {
+  evict({ nowMs, trustedMs, elapsedMs }: LogTime): void {
     this.state.uploads.expiry.evict(trustedMs, nowMs + TOMBSTONE_MS);
-    this.state.scans.evict(dedupMs);
+    this.state.scans.evict(elapsedMs);
     for (const expiry of this.#expiries) expiry.evict(trustedMs);
   }
 

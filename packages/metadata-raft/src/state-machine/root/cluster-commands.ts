@@ -111,8 +111,12 @@ export const CLUSTER_COMMANDS = {
       expiresMs: context.nowMs + ttlMs,
     };
     state.put('lease', name, lease);
-    const { trustedMs, nowMs } = context;
-    return trustedMs < nowMs ? { ...lease, trustedMs } : lease;
+    const { trustedMs, elapsedMs, nowMs } = context;
+    return {
+      ...lease,
+      ...(trustedMs < nowMs && { trustedMs }),
+      ...(elapsedMs !== nowMs && { elapsedMs }),
+    };
   },
 
   SetDocument(state, { name, document, expected, account }) {
