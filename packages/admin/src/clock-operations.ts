@@ -1,11 +1,11 @@
 /** The clock of the cluster. See docs/operations/clocks.md. */
-import { writes } from './operation';
+import { flag, writes } from './operation';
 
 export const CLOCK_OPERATIONS = {
-  /** Declares the present wall time correct, so that expiry follows it at once. */
-  AcceptClock: writes({}, async ({ clock, metadata }) => {
+  /** Declares the present wall time correct, so that expiry follows it at once. Needs `yes`. */
+  AcceptClock: writes({ yes: flag }, async ({ clock, metadata }, { yes }) => {
     const wallMs = Math.floor(clock.wallMs());
-    await metadata.root('AcceptClock', { wallMs });
-    return { wallMs };
+    if (yes) await metadata.root('AcceptClock', { wallMs });
+    return { wallMs, isAccepted: yes };
   }),
 };

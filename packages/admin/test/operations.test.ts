@@ -84,6 +84,11 @@ describe('a refused call changes nothing', () => {
     expect(story.commands).toEqual([]);
   });
 
+  it('accepts the clock without a confirmation', async () => {
+    expect(await call('AcceptClock', {})).toMatchObject({ isAccepted: false });
+    expect(story.commands).toEqual([]);
+  });
+
   it('needs a quorum, which the status does not', async () => {
     const cluster = { ...story.cluster, map: () => Promise.resolve(null) };
     const setting = callOperation(cluster, 'SetQuota', { name: bucket, bytes: 1 });

@@ -175,6 +175,6 @@ it('one command recovers a cluster that release 1.0 has left in the future', asy
   await statusSays(/^degraded.*backwards by 30 days/);
   const locked = await put('early', true);
   await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
-  await azimuth('clock', 'accept');
+  await azimuth('clock', 'accept', '--yes');
   await expectWorkingStore();
 }, 200_000);

@@ -20,7 +20,7 @@ export function summarizeClocks(statuses: readonly MetadataStatus[]) {
   };
 }
 
-/** The problems that make a cluster `degraded`. Downtime is none. */
+/** The problems that make a cluster `degraded`. Downtime is not a problem. */
 export function clockProblems({ jump, skewed }: ClockSummary) {
   const skews = skewed.map(({ nodeId, skewMs }) => ({
     reason: `the clock of ${nodeId} is ${durationOf(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} the others`,
@@ -42,7 +42,7 @@ export function downtimeNotice(summary: ClockSummary | undefined): string[] {
 
 function adviceFor({ acceptedInMs }: ClockJump): string {
   const wait = acceptedInMs === null ? '' : `wait ${durationOf(acceptedInMs)} or `;
-  return `correct it if it is wrong, otherwise ${wait}run \`azimuth clock accept\``;
+  return `correct it if it is wrong, otherwise ${wait}run \`azimuth clock accept --yes\` (accepting a wrong time ends retention early)`;
 }
 
 function durationOf(signedMs: number): string {

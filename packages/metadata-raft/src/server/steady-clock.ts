@@ -10,6 +10,8 @@ import type { ClockReading, LogTime } from '../state-machine/log-time';
 const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
+/** The largest step back that is accepted unattended. A wrong one shortens retention by as much. */
+const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
   /** The clock of the majority. Every method passes on its errors. */
@@ -75,7 +77,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True when a difference has held for long enough. Small ones count too, lest they add up. */
+  /** True when a difference has held for long enough. Small ones count, or they would add up. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;
@@ -104,8 +106,7 @@ export class SteadyClock {
   #acceptedInMs({ wallMs, steadyMs }: ClockReading): number | null {
     const { clock, holdMs } = this.#options;
     if (this.#held === null || wallMs < PLAUSIBLE_SINCE_MS) return null;
-    // A wrong step back would backdate new versions, and cut their default retention short.
-    if (steadyMs - wallMs > holdMs) return null;
+    if (steadyMs - wallMs > STEP_BACK_MS_MAX) return null;
     return Math.max(0, Math.ceil(this.#held.sinceMs + holdMs - clock.monotonicMs()));
   }
 }

@@ -42,7 +42,7 @@ function groupOver(machine: GroupStateMachine<CommandSet>): RaftGroup {
 }
 
 /** The only metadata node of a cluster, with real clocks and state machines. */
-async function begin(applyVersion = CLOCK_READINGS_SINCE) {
+async function begin(applyVersion = CLOCK_READINGS_SINCE, clockHoldMs = HOUR_MS) {
   const world = { realMs: START_MS, errorMs: 0 };
   const wallMs = (): number => world.realMs + world.errorMs;
   const random = seededRandom(1);
@@ -55,7 +55,7 @@ async function begin(applyVersion = CLOCK_READINGS_SINCE) {
       clock: { ...systemClock, wallMs, monotonicMs, schedule: () => () => undefined },
       client: { askLeaders: () => [] },
       root: () => root,
-      clockHoldMs: HOUR_MS,
+      clockHoldMs,
       logger: silentLogger,
     });
     const parts = { clock: time.majority, clusterClock: time, random };
@@ -201,6 +201,12 @@ describe('acceptance', () => {
     await story.pass(2 * HOUR_MS);
     expect(story.jump()).toMatchObject({ acceptedInMs: null });
     expect(await story.put()).toMatchObject({ lastModifiedMs: story.world.realMs });
+  });
+
+  it('of a large step back needs an operator also with a long hold time', async () => {
+    const story = await begin(CLOCK_READINGS_SINCE, 3 * DAY_MS);
+    await story.setError(-2 * DAY_MS);
+    expect(story.jump()).toMatchObject({ acceptedInMs: null });
   });
 
   it('of a step back does not shorten the recovery window of a deleted bucket', () => {
