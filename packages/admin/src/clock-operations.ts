@@ -1,11 +1,30 @@
 /** The clock of the cluster. See docs/operations/clocks.md. */
+import { replicationOf } from '@azimuth/bucket-rules';
+import { indexGroupsOf, readReplicationBacklog } from '@azimuth/clients';
+
+import { listBuckets } from './buckets/bucket-records';
 import { flag, writes } from './operation';
+import type { Call } from './operation';
 
 export const CLOCK_OPERATIONS = {
   /** Declares the present wall time correct, so that expiry follows it at once. Needs `yes`. */
-  AcceptClock: writes({ yes: flag }, async ({ clock, metadata }, { yes }) => {
-    const wallMs = Math.floor(clock.wallMs());
-    if (yes) await metadata.root('AcceptClock', { wallMs });
+  AcceptClock: writes({ yes: flag }, async (call, { yes }) => {
+    const wallMs = Math.floor(call.clock.wallMs());
+    if (yes) {
+      await call.metadata.root('AcceptClock', { wallMs });
+      await retryRefusedCopies(call);
+    }
     return { wallMs, isAccepted: yes };
   }),
 };
+
+/** Retries the copies that release 1.0 may have failed as future-dated: it has no reason for that. */
+async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
+  const indexGroups = indexGroupsOf(view.map());
+  const buckets = (await listBuckets({ metadata })).filter((each) => replicationOf(each) !== null);
+  for (const { name: bucket, bucketId } of buckets) {
+    const { rules } = await readReplicationBacklog(metadata, { indexGroups, bucketId, rules: [] });
+    if (rules.some(({ failed }) => 'SrcObjectNotEligible' in failed))
+      await metadata.root('BeginBucketScan', { bucket, bucketId, purpose: 'replication-retry' });
+  }
+}

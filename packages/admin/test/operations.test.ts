@@ -61,6 +61,8 @@ describe('a refused call changes nothing', () => {
     ['SetQuota', { name: bucket, bytes: 1, account: 'false' }],
     ['SetRateLimit', { name: bucket, requestsPerSecond: 0 }],
     ['SetOutagePolicy', { bucket, policy: 'Strict' }],
+    ['SetReplicaHorizon', { bucket, day: '2100-01-01' }],
+    ['SetReplicaHorizon', { bucket, day: 'tomorrow' }],
     ['SetAuditTrail', { bucket, directory: '/trail' }],
     ['SetAuditTrail', { directory: 'trail' }],
     ['SetAuditReport', { bucket, baseline: { rules: [{ buckets: '*', versoning: 'enabled' }] } }],

@@ -46,6 +46,8 @@ export interface BucketConfigurations {
   readonly replication: ReplicationConfiguration;
   /** By bucket name. Set by `azimuth replication target`. S3 has no operation for it. */
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
+  /** The last day (UTC) of future-dated replicas to accept. Set by `azimuth replication horizon`. */
+  readonly 'replica-horizon': string;
   /** Set by `azimuth bucket outage-policy`. S3 has no operation for it. */
   readonly 'outage-policy': OutagePolicy;
   /** Set from `azimuth import start` to `finish`. */

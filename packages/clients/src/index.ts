@@ -83,3 +83,4 @@ export { findScan, findScans } from './buckets/find-scan';
 export { ChangePace } from './view/change-pace';
 export { addSteps, planRewind, stepsOf } from './buckets/rewind-plan';
 export type { RewindPage } from './buckets/rewind-plan';
+export { horizonReason, NEEDED_HORIZONS, neededHorizons } from './buckets/replica-horizon';

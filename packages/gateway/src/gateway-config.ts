@@ -1,7 +1,6 @@
 import { parseIpRange } from '@azimuth/access';
 import {
   descriptorLimit,
-  dictionaryOf,
   jsonOf,
   listOf,
   NODE_CONFIG_SHAPE,
@@ -24,8 +23,6 @@ const addressRangesSchema = listOf(
 const bucketNameSchema = z
   .string()
   .refine(isBucketName, 'not a valid bucket name (3 to 63 of a-z, 0-9, dots and hyphens)');
-/** The sequences of versions stop being safe integers in 2109. */
-const horizonSchema = z.iso.date().refine((date) => date < '2100', 'a date before 2100');
 
 /** Settings of a gateway. */
 export const gatewayConfigSchema = z.object({
@@ -67,11 +64,6 @@ export const gatewayConfigSchema = z.object({
   refusePresignedV2: z.boolean().default(false),
   /** Lets a PUT or a part that will be locked come without a digest, as MinIO does (O-14). */
   allowLockWithoutDigest: z.boolean().default(false),
-  /**
-   * By bucket, the last day (UTC) of future-dated replicas to accept from a region whose clock was
-   * ahead. See docs/operations/clocks.md.
-   */
-  replicaHorizons: jsonOf(dictionaryOf(bucketNameSchema, horizonSchema)).default({}),
   /** Buckets of the root account that a start creates, unless they exist. */
   buckets: listOf(bucketNameSchema).default([]),
   /** File that declares accounts and users. See docs/operations/identities.md. */

@@ -237,7 +237,7 @@ async function startServers(
 }
 
 function operationContextOf(
-  { region, encryptByDefault, rootKey, allowLockWithoutDigest, replicaHorizons }: GatewayConfig,
+  { region, encryptByDefault, rootKey, allowLockWithoutDigest }: GatewayConfig,
   { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
@@ -256,7 +256,6 @@ function operationContextOf(
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),
     allowLockWithoutDigest,
-    replicaHorizons,
   };
 }
 

@@ -1,5 +1,11 @@
 import type { ReplicationRule } from '@azimuth/bucket-rules';
-import { EventConsumer, findScan, readReplicationBacklog, recoveryPointOf } from '@azimuth/clients';
+import {
+  EventConsumer,
+  findScan,
+  neededHorizons,
+  readReplicationBacklog,
+  recoveryPointOf,
+} from '@azimuth/clients';
 import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
 import { AssertionError, backoffMs, hasCode, isNoQuorum } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
@@ -26,6 +32,7 @@ const PROBE = { baseMs: 1_000, maxMs: 60_000 };
 /** The only threshold that S3 Replication Time Control has (R-14). */
 const THRESHOLD_MS = 15 * 60_000;
 const THRESHOLD_CHECK_MS = 30_000;
+const HORIZON_CHECK_MS = 30_000;
 
 export interface StreamSource {
   readonly bucket: string;
@@ -70,6 +77,7 @@ export interface StreamContext {
  *    the reason. They stay in the queue, and are copied when the destination takes copies again.
  * S4 A version that is refused again after that leaves the queue as FAILED. The refusal was about
  *    that version, which must not hold up the others.
+ * S5 Versions that FAILED as future-dated are retried once the destination accepts their dates.
  */
 export class ReplicationStream {
   readonly #source: StreamSource;
@@ -100,6 +108,8 @@ export class ReplicationStream {
   #progress: 'stored' | 'storing' | 'outdated' = 'stored';
   #completeMs = 0;
   #revokedMs = 0;
+  /** Counts the versions that have left the queue as FAILED. */
+  #failures = 0;
   #nextBacklogMs = -Infinity;
   /** Tasks whose versions are marked as overdue. */
   readonly #overdue = new WeakSet<CopyTask>();
@@ -150,6 +160,7 @@ export class ReplicationStream {
       const groups = [...this.#context.logs];
       await Promise.all([
         this.#watchThreshold(),
+        this.#watchHorizon(),
         ...groups.map(([group, log]) => this.#follow(group, log)),
       ]);
     } finally {
@@ -241,6 +252,32 @@ export class ReplicationStream {
     }
   }
 
+  /** S5. Reads the backlog once for the failures of earlier workers, and then only after new ones. */
+  async #watchHorizon(): Promise<void> {
+    let handled = -1;
+    while (!this.#signal.aborted) {
+      await this.#context.clock.sleep(HORIZON_CHECK_MS, this.#signal).catch(() => undefined);
+      const failures = this.#failures;
+      if (failures !== handled && (await this.#persist(() => this.#retryFutureDated())) === true)
+        handled = failures;
+    }
+  }
+
+  /** Returns false while future-dated versions still wait for their retry. */
+  async #retryFutureDated(): Promise<boolean> {
+    const { metadata, indexGroups } = this.#context;
+    const { destination, signal } = this.#copying;
+    if (destination.acceptsTime === undefined) return true;
+    const bucket = { ...this.#source, indexGroups };
+    const { rules } = await readReplicationBacklog(metadata, bucket, { signal });
+    const needed = neededHorizons(rules).find((each) => each.destination === bucket.name);
+    if (needed === undefined) return true;
+    const endMs = Date.parse(`${needed.day}T23:59:59.999Z`);
+    if (!(await destination.acceptsTime(endMs, signal))) return false;
+    await this.#request('replication-retry');
+    return true;
+  }
+
   async #checkThreshold(task: CopyTask): Promise<void> {
     const isInTime = this.#context.clock.wallMs() - task.sinceMs < THRESHOLD_MS;
     if (isInTime || this.#overdue.has(task)) return;
@@ -291,7 +328,10 @@ export class ReplicationStream {
       metrics.operations.inc();
       metrics.bytes.inc(outcome.sizeBytes);
     }
-    if (outcome.kind === 'failed') metrics.failures.inc({ reason: outcome.reason });
+    if (outcome.kind === 'failed') {
+      metrics.failures.inc({ reason: outcome.reason });
+      this.#failures += 1;
+    }
     // Without a copy, we know nothing about the destination.
     if (outcome.kind !== 'none') {
       if (this.#window.isStalled) this.#context.logger.info(this.#names(), 'copying goes on');
@@ -404,7 +444,7 @@ export class ReplicationStream {
     this.#progress = 'stored';
   }
 
-  /** A time from a clock that was ahead proves nothing, and would get every copy refused. */
+  /** The recovery point to send. A future-dated one is dropped: it would get every copy refused. */
   #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
     const nowMs = Math.floor(this.#context.clock.wallMs());
     if (isFutureDated(this.#completeMs, nowMs)) this.#completeMs = 0;

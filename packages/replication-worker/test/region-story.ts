@@ -1,5 +1,6 @@
 import { requestedCopies } from '@azimuth/bucket-rules';
 import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
+import { horizonReason } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { FairSemaphore, noQuorum, seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
@@ -52,6 +53,8 @@ export class OtherRegion {
   /** Versions that it refuses. */
   refusedKey: string | null = null;
   refusedScope: ErrorScope = 'version';
+  /** It refuses versions with a later date. */
+  horizonMs = Infinity;
   readonly #clock: VirtualClock;
   readonly #random: Random;
 
@@ -71,6 +74,8 @@ export class OtherRegion {
       if (head.key === this.refusedKey) {
         throw new DestinationError(this.refusedScope, 'SrcObjectNotEligible');
       }
+      if (head.lastModifiedMs > this.horizonMs)
+        throw new DestinationError('version', horizonReason(head.lastModifiedMs));
       this.#store(head);
       // The answer can be lost too.
       await this.#request();
@@ -86,6 +91,7 @@ export class OtherRegion {
         return true;
       },
       check: () => this.#request(),
+      acceptsTime: (timeMs) => Promise.resolve(timeMs <= this.horizonMs),
       close: () => undefined,
     };
   }
@@ -147,6 +153,7 @@ class MortalProcess {
         putMarker: (...args) => this.#call(() => destination.putMarker(...args)),
         putAttributes: (...args) => this.#call(() => destination.putAttributes(...args)),
         check: (...args) => this.#call(() => destination.check(...args)),
+        acceptsTime: (...args) => this.#call(() => destination.acceptsTime!(...args)),
         close: () => undefined,
       };
     };

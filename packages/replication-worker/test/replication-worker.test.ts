@@ -285,3 +285,22 @@ it('a worker sends no recovery point from before the correction of its clock', a
   expect(region.other.completeMs).toBeLessThan(region.clock.wallMs());
   worker.stop();
 });
+
+it.each([false, true])('S5: a raised horizon needs no retry (new worker: %s)', async (isNew) => {
+  const region = await Region.open(1);
+  let worker = region.start('a');
+  await region.pass(40);
+  region.other.horizonMs = 0;
+  await region.put('a');
+  await region.pass(70);
+  expect([await region.statuses(), region.other.requests]).toEqual([['FAILED'], 1]);
+  if (isNew) {
+    worker.stop();
+    worker = region.start('b');
+    await region.pass(20);
+  }
+  region.other.horizonMs = Infinity;
+  await region.pass(40);
+  await region.expectEqual();
+  worker.stop();
+});

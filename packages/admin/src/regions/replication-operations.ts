@@ -2,8 +2,9 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
+import * as z from 'zod';
 
-import { bucketNamed } from '../buckets/bucket-records';
+import { bucketNamed, configureBucket } from '../buckets/bucket-records';
 import { scanBucket } from '../buckets/scan-bucket';
 import { reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call, Fields } from '../operation';
@@ -15,6 +16,9 @@ import { destinationsOf, verifyCopies } from './verify-copies';
 const REQUEST = { bucket: text, timeLimitSeconds };
 /** Without a destination, all destinations of the rules are compared. */
 const COMPARED = { bucket: text, destination: text.optional() };
+
+/** The sequences of versions stop being safe integers in 2109. */
+const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
 /** The verdicts that replication should have prevented. */
 const FAULTS: readonly Verdict[] = ['pending', 'failed', 'missing', 'different', 'outdated'];
@@ -44,6 +48,10 @@ export const REPLICATION_OPERATIONS = {
   /** Asks for copies of the versions that are older than the rules. */
   BackfillCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-backfill')),
   RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
+  /** Lets a bucket accept future-dated replicas up to the end of `day` (UTC). */
+  SetReplicaHorizon: writes({ bucket: text, day: horizonDay }, async (call, { bucket, day }) => {
+    await configureBucket(call, await bucketNamed(call, bucket), 'replica-horizon', day);
+  }),
   VerifyCopies: reads(COMPARED, (call: Comparison, input) => compare(call, input, false)),
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
 };

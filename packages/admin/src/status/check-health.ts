@@ -1,3 +1,4 @@
+import { Documents, NEEDED_HORIZONS } from '@azimuth/clients';
 import { isDeletionHeld } from '@azimuth/jobs';
 
 import { backupStatusOf } from '../backups/backup-operations';
@@ -19,6 +20,17 @@ export async function checkHealth(call: Call) {
     isDeletionHeld: isDeletionHeld(call.view),
     keyFaults: rootKeyFaults(call, call.clock.wallMs()),
     serverFaults: [...call.serverFaults(), ...overloads],
+    replicationFaults: horizonFaults(call),
   };
   return { health: healthOf(status), ...status };
+}
+
+function horizonFaults(call: Call): readonly string[] {
+  return [...new Documents(call, NEEDED_HORIZONS).all().values()]
+    .flat()
+    .map(
+      ({ bucket, destination, day }) =>
+        `another region refuses future-dated versions of ${bucket}; run ` +
+        `\`azimuth replication horizon ${destination} ${day}\` in that region`,
+    );
 }

@@ -32,6 +32,7 @@ export interface CheckedStatus extends ClusterStatus {
   readonly pausedJobs: readonly string[];
   readonly keyFaults: readonly string[];
   readonly serverFaults: readonly string[];
+  readonly replicationFaults?: readonly string[];
 }
 
 const PROBLEMS_MAX = 10;
@@ -180,7 +181,7 @@ function faultsOf(status: CheckedStatus): Problem[] {
   const failure = backup?.failure?.reason;
   return [
     ...clockProblems(status.clock),
-    ...[...keyFaults, ...serverFaults].map((fault) => {
+    ...[...keyFaults, ...serverFaults, ...(status.replicationFaults ?? [])].map((fault) => {
       const [reason = '', advice = ''] = fault.split(/; (.*)/);
       return { reason, advice };
     }),

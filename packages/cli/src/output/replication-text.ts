@@ -1,4 +1,5 @@
 import type { ReplicationReport, StepOf, Verdict } from '@azimuth/admin';
+import { neededHorizons } from '@azimuth/clients';
 import { counted } from '@azimuth/common';
 import type { RuleBacklog } from '@azimuth/records';
 
@@ -55,6 +56,11 @@ function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationRepo
           `${bucket} → ${destination}: ${counted(versions, 'version')} of rule ${rule} ` +
           `failed with ${reason}; \`azimuth replication retry ${bucket}\` tries again`,
       ),
+    ),
+    ...neededHorizons(rules).map(
+      ({ destination, day }) =>
+        `${bucket} → ${destination}: future-dated versions are copied once you run ` +
+        `\`azimuth replication horizon ${destination} ${day}\` in that region`,
     ),
     ...unrepaired.map(
       (destination) =>

@@ -1,11 +1,22 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { replicationOf } from '@azimuth/bucket-rules';
-import { readEventLogs, readReplicationBacklog } from '@azimuth/clients';
+import {
+  Documents,
+  NEEDED_HORIZONS,
+  neededHorizons,
+  readEventLogs,
+  readReplicationBacklog,
+} from '@azimuth/clients';
 import { sumOf } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
+
+/** `azimuth status` lists this many needed horizons; `azimuth replication status` has all. */
+const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
@@ -51,7 +62,7 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
 
 /**
  * Sets the gauges of each replication rule (R-13). The curator exports them, because a replication
- * worker that is dead cannot report its own lag.
+ * worker that is dead cannot report its own lag. Also publishes the needed replica horizons.
  */
 export async function measureReplication(
   context: CuratorContext,
@@ -71,4 +82,12 @@ export async function measureReplication(
       gauges.secondsBehind.set(labels, pendingVersions === 0 ? 0 : behindMs / 1_000);
     }
   }
+  const needed = found
+    .flatMap(({ bucket, backlog }) =>
+      neededHorizons(backlog.rules).map((each) => ({ bucket, ...each })),
+    )
+    .slice(0, HORIZONS_MAX);
+  const documents = new Documents(context, NEEDED_HORIZONS);
+  if (!isDeepStrictEqual(needed, documents.all().get('all') ?? []))
+    await documents.update('all', () => (needed.length === 0 ? null : needed));
 }

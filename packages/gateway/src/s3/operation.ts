@@ -19,8 +19,6 @@ export interface OperationContext extends DeliveryContext {
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly bulkDeletes: FairSemaphore;
   readonly allowLockWithoutDigest?: boolean;
-  /** See `GatewayConfig`. */
-  readonly replicaHorizons?: Readonly<Record<string, string>>;
 }
 
 /**

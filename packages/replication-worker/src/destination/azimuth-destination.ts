@@ -1,11 +1,14 @@
 import { hasLock } from '@azimuth/bucket-rules';
+import { horizonReason } from '@azimuth/clients';
 import type { Clock } from '@azimuth/common';
 import {
   encodeReplicaHeader,
   encryptedSize,
   ETAG_KEY_HEADER,
+  isFutureDated,
   plainAttributes,
   REPLICA_HEADER,
+  SEQUENCES_PER_MS,
 } from '@azimuth/records';
 import type { EncryptedStream, SentHead, VersionHead } from '@azimuth/records';
 
@@ -16,7 +19,7 @@ import { digestHeaders } from './digest-headers';
 import { copyInParts } from './multipart-copy';
 import type { SentVersion } from './multipart-copy';
 import { RemoteBucket, requireDone } from './remote-bucket';
-import type { DestinationPlace } from './remote-bucket';
+import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
 
 const DEFAULT_SIZES = {
   /** From this size on, a copy that was cut off should not begin again. */
@@ -36,6 +39,7 @@ const MD5_OF_OTHER_BYTES = Buffer.alloc(16).toString('base64');
  */
 export class AzimuthDestination implements Destination {
   readonly #bucket: RemoteBucket;
+  readonly #clock: Clock;
   readonly #region: string;
   readonly #sizes: typeof DEFAULT_SIZES;
   /** True after a version with a lock was sent. `check` then asks for Object Lock too. */
@@ -43,11 +47,13 @@ export class AzimuthDestination implements Destination {
 
   constructor(place: DestinationPlace, clock: Clock, sizes = DEFAULT_SIZES) {
     this.#sizes = sizes;
+    this.#clock = clock;
     this.#bucket = new RemoteBucket(place, clock);
     this.#region = place.region;
   }
 
   async putVersion(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<null> {
+    await this.#requireHorizon(head, signal);
     const isInParts = head.partsCount > 0 || head.sizeBytes >= this.#sizes.inPartsBytesMin;
     try {
       await (isInParts
@@ -98,11 +104,13 @@ export class AzimuthDestination implements Destination {
   }
 
   async putMarker(head: SentHead, signal: AbortSignal): Promise<void> {
+    await this.#requireHorizon(head, signal);
     const call = { method: 'DELETE', key: head.key, headers: this.#replicaHeader(head) } as const;
     await this.#bucket.request('DeleteObject', call, signal);
   }
 
   async putAttributes(head: SentHead, signal: AbortSignal): Promise<boolean> {
+    await this.#requireHorizon(head, signal);
     const headers = this.#replicaHeader(head);
     const call = { method: 'PUT', key: head.key, query: 'tagging=', headers } as const;
     const answer = await this.#bucket.ask(call, signal);
@@ -111,17 +119,45 @@ export class AzimuthDestination implements Destination {
     return true;
   }
 
+  async check(signal: AbortSignal): Promise<void> {
+    const answer = await this.#probe(this.#needsLock ? { legalHold: {} } : {}, signal);
+    if (answer.code !== 'BadDigest') requireDone('PutObject', answer);
+  }
+
+  /** Probes with a time of change, because every release checks that before the body. */
+  async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
+    const answer = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
+    if (answer.code === 'InvalidArgument') return false;
+    // A policy may deny the key of the probe, and still allow the copy.
+    if (answer.code !== 'BadDigest' && answer.code !== 'AccessDenied')
+      requireDone('PutObject', answer);
+    return true;
+  }
+
+  /** Probes before a future-dated copy, because the refusal of the copy would not name its cause. */
+  async #requireHorizon(head: SentHead, signal: AbortSignal): Promise<void> {
+    const timeMs = Math.max(
+      Math.floor(head.sequence / SEQUENCES_PER_MS),
+      head.lastModifiedMs,
+      head.changed?.timeMs ?? 0,
+      head.retention?.eventHold?.changedMs ?? 0,
+    );
+    if (isFutureDated(timeMs, this.#clock.wallMs()) && !(await this.acceptsTime(timeMs, signal)))
+      throw new DestinationError('version', horizonReason(timeMs));
+  }
+
   /**
    * Sends a PUT whose body does not match its MD5, so that everything but the write is tried. A
    * condition that is never true would need more permissions than copies do.
    */
-  async check(signal: AbortSignal): Promise<void> {
+  #probe(
+    attributes: Pick<VersionHead, 'legalHold' | 'changed'>,
+    signal: AbortSignal,
+  ): Promise<RemoteAnswer> {
     const replica = { versionId: 'null', sequence: 0, lastModifiedMs: 0 };
-    const legalHold = this.#needsLock ? {} : undefined;
-    const head = { ...plainAttributes(''), ...replica, legalHold } as VersionHead;
+    const head = { ...plainAttributes(''), ...replica, ...attributes } as VersionHead;
     const headers = { ...this.#replicaHeader(head), 'content-md5': MD5_OF_OTHER_BYTES };
-    const answer = await this.#bucket.ask({ method: 'PUT', key: CHECKED_KEY, headers }, signal);
-    if (answer.code !== 'BadDigest') requireDone('PutObject', answer);
+    return this.#bucket.ask({ method: 'PUT', key: CHECKED_KEY, headers }, signal);
   }
 
   close(): void {

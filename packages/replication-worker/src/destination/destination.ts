@@ -27,6 +27,8 @@ export interface Destination {
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
   /** Asks whether the bucket can take copies now. */
   check(signal: AbortSignal): Promise<void>;
+  /** False when the time is beyond the bucket's replica horizon. Only Azimuth regions have one. */
+  acceptsTime?(timeMs: number, signal: AbortSignal): Promise<boolean>;
   close(): void;
 }
 

@@ -67,6 +67,16 @@ describe('copies to another Azimuth region', () => {
     await expectCopy([one, two], version);
   });
 
+  it('names the horizon that a future-dated version needs', async () => {
+    const version = await put();
+    const dated = (lastModifiedMs: number) =>
+      copy({ ...version, head: { ...version.head, lastModifiedMs } });
+    await expect(dated(Date.parse('2090-01-02T12:00Z'))).rejects.toThrow(
+      'version DstNeedsHorizon:2090-01-02',
+    );
+    await dated(systemClock.wallMs() + 3_600_000);
+  });
+
   it('R-6: all attributes can be as long as they may be', async () => {
     await two.useAcls();
     const random = seededRandom(20_261_224);

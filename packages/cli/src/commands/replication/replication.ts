@@ -46,6 +46,16 @@ export function addReplicationCommands(role: CliCommand): void {
         exitCode: ({ isEqual }) => (isEqual ? 0 : 1),
       }),
     );
+  role
+    .command('horizon <bucket> <day>')
+    .summary('accept future-dated replicas from a region whose clock was ahead')
+    .description(
+      'Run it in the destination region, with the day (YYYY-MM-DD) that `azimuth status` names in ' +
+        'the source region. The source then retries by itself. See docs/operations/clocks.md.',
+    )
+    .calls('SetReplicaHorizon', {
+      text: (_, { bucket, day }) => `${bucket} accepts replicas dated up to ${day}`,
+    });
   addTargetCommands(role);
 }
 

@@ -11,7 +11,6 @@ import {
 } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
-import { gatewayConfigSchema } from '../../../src/gateway-config';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from '../harness';
 import type { Call, Reply } from '../harness';
 
@@ -244,12 +243,14 @@ describe('replicas from another region', () => {
 
 describe('replicas from a region whose clock was 30 days ahead', () => {
   const DAY_MS = 86_400_000;
-  const setting = gatewayConfigSchema.shape.replicaHorizons;
 
   async function begin({ bucket = BUCKET, days = 30, applyVersion = 28 } = {}) {
     const [one, two] = [await region('one'), await region('two')];
     const date = new Date(two.clock.wallMs() + days * DAY_MS).toISOString().slice(0, 10);
-    Object.assign(two.context, { replicaHorizons: setting.parse(`{"${bucket}": "${date}"}`) });
+    await two.bucket('other');
+    const { bucketId } = (await two.context.view.bucket(bucket))!;
+    const horizon = { configuration: 'replica-horizon', document: JSON.stringify(date) };
+    await two.metadata.root('SetBucketConfiguration', { name: bucket, bucketId, ...horizon });
     await two.metadata.root('RaiseApplyVersion', { applyVersion });
     one.clock.advance(30 * DAY_MS);
     const copy = async (body: string, change = {}): Promise<number> => {
@@ -286,9 +287,5 @@ describe('replicas from a region whose clock was 30 days ahead', () => {
   it('bring no recovery point from the future', async () => {
     const { one, copy } = await begin();
     expect(await copy('text', { completeMs: one.clock.wallMs() })).toBe(400);
-  });
-
-  it.each(['2100-01-01', 'tomorrow'])('get no horizon of %s', (photos) => {
-    expect(setting.safeParse({ photos }).success).toBe(false);
   });
 });

@@ -1,7 +1,6 @@
 import { isReplicationUser, lockConditions } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
-import { hasLock, ownershipOf } from '@azimuth/bucket-rules';
-import { lookUp } from '@azimuth/common';
+import { bucketConfiguration, hasLock, ownershipOf } from '@azimuth/bucket-rules';
 import { invalidArgument, S3Error } from '@azimuth/messages';
 import { newObjectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
@@ -78,13 +77,10 @@ export async function receivedReplica(
   return isOwnedByBucket ? { ...attributes, owner: bucket.owner, acl: null } : attributes;
 }
 
-function horizonOf(
-  { name }: BucketRecord,
-  { replicaHorizons, view }: OperationContext,
-): number | undefined {
+function horizonOf(bucket: BucketRecord, { view }: OperationContext): number | undefined {
   if ((view.map().settings.applyVersion ?? 0) < HORIZON_APPLY_VERSION) return undefined;
-  const date = lookUp(replicaHorizons, name);
-  return date === undefined ? undefined : Date.parse(date);
+  const date = bucketConfiguration(bucket, 'replica-horizon');
+  return date === null ? undefined : Date.parse(date);
 }
 
 /** O-20, O-25: a replica gets a lock under the same conditions as any other version. */

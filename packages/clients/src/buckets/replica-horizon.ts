@@ -1,0 +1,33 @@
+/** Copies that another region refuses as future-dated. See docs/operations/clocks.md. */
+import type { DocumentKind, RuleBacklog } from '@azimuth/records';
+
+const REASON_PREFIX = 'DstNeedsHorizon:';
+
+/** The replica horizon that a destination bucket needs. */
+interface NeededHorizon {
+  readonly destination: string;
+  /** YYYY-MM-DD, in UTC. */
+  readonly day: string;
+}
+
+/** The document in which the curator lists the needed horizons for `azimuth status`. */
+export const NEEDED_HORIZONS: DocumentKind<
+  readonly (NeededHorizon & { readonly bucket: string })[]
+> = 'needed-horizons';
+
+/** Returns the failure reason of a copy whose latest timestamp is beyond the horizon. */
+export function horizonReason(timeMs: number): string {
+  return REASON_PREFIX + new Date(timeMs).toISOString().slice(0, 10);
+}
+
+/** Returns, for each destination, the horizon that admits all copies that failed as future-dated. */
+export function neededHorizons(rules: readonly RuleBacklog[]): readonly NeededHorizon[] {
+  const days = new Map<string, string>();
+  for (const { destination, failed } of rules) {
+    for (const reason of Object.keys(failed).filter((each) => each.startsWith(REASON_PREFIX))) {
+      const day = reason.slice(REASON_PREFIX.length);
+      if (day > (days.get(destination) ?? '')) days.set(destination, day);
+    }
+  }
+  return [...days].map(([destination, day]) => ({ destination, day }));
+}
