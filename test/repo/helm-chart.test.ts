@@ -52,6 +52,11 @@ it('gives every alert a runbook that exists', () => {
   ).toEqual([]);
 });
 
+it('defines each alert once', () => {
+  const names = readFileSync(join(CHART, 'files/alerts.yml'), 'utf8').match(/- alert: \w+/g)!;
+  expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
+});
+
 const helm = findHelm();
 const run = (args: string[], values = {}): string =>
   execFileSync(helm!, [...args, CHART, '-f', '-'], {

@@ -53,7 +53,12 @@ beforeEach(async () => {
   const sources = { clock: systemClock, random: seededRandom(1) };
   metadata = await MemoryMetadataClient.create({ settings, ...sources });
   const map = () => Promise.resolve(metadata.view.map());
-  region = new ClusterRegion({ metadata: metadata as never, map, region: 'east' });
+  region = new ClusterRegion({
+    metadata: metadata as never,
+    map,
+    region: 'east',
+    clock: systemClock,
+  });
   const bucket = { owner: 'me', versioning: 'enabled' } as const;
   const targets = JSON.stringify({ photos: TARGET });
   await metadata.root('CreateBucket', {
@@ -78,6 +83,13 @@ describe('a region, as an operator changes it', () => {
     expect(await region.state()).toMatchObject({ mode: 'passive', epoch: 1 });
     await region.setMode('active');
     await commit('a', 'text');
+  });
+
+  it('reports no recovery point in the future', async () => {
+    const nowMs = Math.floor(systemClock.wallMs());
+    const origin = { region: 'west', versionId: 'null', sequence: 0, lastModifiedMs: nowMs };
+    await commit('a', 'text', { ...origin, completeMs: nowMs + 3_600_000 });
+    expect(await region.recoveryPoints('west')).toMatchObject([{}, { completeMs: 0 }]);
   });
 
   it('knows what has not arrived in another region, and which buckets never will', async () => {

@@ -47,6 +47,16 @@ function countCalls(name: string): { count: number } {
   return calls;
 }
 
+it('a verification keeps no future date after the clock is corrected', async () => {
+  await root.restart('n1');
+  cluster.jumpMs = 2 * DAY_MS;
+  await turn();
+  await turn();
+  cluster.jumpMs = 0;
+  const finishedMs = cluster.nowMs;
+  expect(await turn()).toMatchObject({ verification: { startedMs: 0, finishedMs } });
+});
+
 describe('after an outage', () => {
   it('the groups are verified when the shards since then are read back, and only then', async () => {
     putOld(3);

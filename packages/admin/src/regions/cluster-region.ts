@@ -3,6 +3,7 @@ import { indexGroupsOf } from '@azimuth/clients';
 import { invalidArgument, sumOf, tryAll } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
+import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord, RuleBacklog } from '@azimuth/records';
 
 import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
@@ -13,12 +14,12 @@ import type { Backlog, RecoveryPoint, RegionAccess } from './region-switch';
 /** A region behind the metadata of its cluster. */
 export class ClusterRegion implements RegionAccess {
   readonly name: string;
-  readonly #cluster: Pick<ClusterAccess, 'metadata' | 'map'>;
+  readonly #cluster: Pick<ClusterAccess, 'clock' | 'metadata' | 'map'>;
   /** The state after our last change, which the view may not show yet. */
   #changed: RegionState | null = null;
 
   /** @throws StoreError INVALID_ARGUMENT when the admin settings do not name the region */
-  constructor(cluster: Pick<ClusterAccess, 'metadata' | 'map' | 'region'>) {
+  constructor(cluster: Pick<ClusterAccess, 'clock' | 'metadata' | 'map' | 'region'>) {
     if (cluster.region === null) {
       throw invalidArgument(
         'the admin settings do not name the region',
@@ -82,7 +83,9 @@ export class ClusterRegion implements RegionAccess {
     for (const { name, bucketId } of await listBuckets(this.#cluster)) {
       const answers = await askIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
       const points = answers.flat().filter(([region]) => region === from);
-      const latestMs = Math.max(0, ...points.map(([, completeMs]) => completeMs));
+      // A future-dated point is from a wrong clock, and proves nothing.
+      const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
+      const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));
       const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);
       times.push({ bucket: name, from, completeMs: isRevoked ? 0 : latestMs });
     }

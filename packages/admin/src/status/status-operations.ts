@@ -1,4 +1,5 @@
 import { indexGroupsOf } from '@azimuth/clients';
+import { isFutureDated } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 
 import { collectLifecycle } from '../buckets/lifecycle-status';
@@ -67,7 +68,8 @@ export const STATUS_OPERATIONS = {
         const repair = await readRepair(call).catch(() => null);
         await call.report({ repair });
         const verification = repair?.report?.verification;
-        if (verification?.finishedMs != null && verification.startedMs >= requestedMs)
+        const isStale = isFutureDated(verification?.startedMs ?? 0, repair?.reportedMs ?? 0);
+        if (verification?.finishedMs != null && !isStale && verification.startedMs >= requestedMs)
           return { shardsMissing: verification.shardsMissing };
         if (call.clock.monotonicMs() > endMs) break;
         await call.clock.sleep(POLL_MS);

@@ -1,3 +1,4 @@
+import { isFutureDated } from '@azimuth/records';
 import type { Verification, RepairRecord, RepairReport } from '@azimuth/records';
 
 import { RebuildRate } from '../shards/rebuild-rate';
@@ -80,6 +81,14 @@ export class RepairProgress {
   restore(record: RepairRecord | null): void {
     this.#verification = record?.report?.verification ?? null;
     this.#isRestored = true;
+  }
+
+  /** Repairs a future-dated verification. A finished one loses its start, so it answers no request. */
+  clampVerification(nowMs: number): void {
+    const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
+    if (isFutureDated(startedMs, nowMs))
+      this.#patchVerification({ startedMs: finishedMs === null ? nowMs : 0 });
+    if (isFutureDated(finishedMs ?? 0, nowMs)) this.#patchVerification({ finishedMs: nowMs });
   }
 
   setUnverified(pgIds: readonly number[]): void {

@@ -36,6 +36,7 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, metadata, signal } = context;
   if (!progress.isRestored) progress.restore(await metadata.queryRoot('GetRepair', {}, { signal }));
   const startMs = context.leaderNowMs();
+  progress.clampVerification(startMs);
   const { checks, verificationRequestedMs } = await readUnverified(context);
   const ready = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
   const wanted = ready.filter((check) => !progress.indexOutage.isDeferred(check));

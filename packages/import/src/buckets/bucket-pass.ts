@@ -16,7 +16,7 @@ import type { BucketWork, ImportContext } from '../import-context';
 import { addCounts, boundedLines, NO_COUNTS, SOURCE } from '../import-documents';
 import type { BucketImport, ImportDocuments, Pass, PassCounts } from '../import-documents';
 import { planKey } from '../keys/plan-key';
-import { needsWork, recordOf, stampOf, syncKey } from '../keys/sync-key';
+import { isRetryDue, needsWork, recordOf, stampOf, syncKey } from '../keys/sync-key';
 import type { KeyView } from '../keys/sync-key';
 import { listKeys } from '../source/source-listing';
 import type { SourceKey } from '../source/source-listing';
@@ -196,7 +196,7 @@ async function* reportTasks(
   const { bucket, context, caller } = work;
   const options = { depth, mayRemove, mayGoBack: acceptsDeletions };
   for await (const { key, report } of importedKeys(context, bucket, afterKey, caller.signal)) {
-    const isDue = report !== undefined && (isEager || report.retryMs <= context.clock.wallMs());
+    const isDue = report !== undefined && (isEager || isRetryDue(report, context.clock.wallMs()));
     yield isDue ? { key, run: () => syncKey(work, key, options) } : { key };
   }
 }

@@ -9,7 +9,7 @@ import type { ByteSource } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { actorOf, locateObject, openContent, trackingFor } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
-import { decodeVersionRows, PROBLEMS_PER_KEY_MAX } from '@azimuth/records';
+import { decodeVersionRows, isFutureDated, PROBLEMS_PER_KEY_MAX } from '@azimuth/records';
 import type {
   ImportedKey,
   KeyReport,
@@ -354,4 +354,9 @@ function versionsHere(
       after = page.next;
     }
   });
+}
+
+/** True when a failed key is due again. A wait beyond the longest is from a clock that was ahead. */
+export function isRetryDue({ retryMs }: KeyReport, nowMs: number): boolean {
+  return retryMs <= nowMs || isFutureDated(retryMs, nowMs + RETRY_MS_MAX);
 }

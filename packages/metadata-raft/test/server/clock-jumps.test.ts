@@ -279,6 +279,18 @@ it('a log that release 1.0 has left in the future works after the upgrade', asyn
   expect(await story.lease('c2')).toMatchObject({ holder: 'c2' });
 });
 
+it('a future-dated recovery point gives way to those after the correction', async () => {
+  const story = await begin();
+  for (const errorMs of [30 * DAY_MS, 0]) {
+    await story.setError(errorMs);
+    const { realMs } = story.world;
+    const origin = { region: 'far', versionId: 'null', sequence: 0, lastModifiedMs: realMs };
+    await story.put(story.upload({ replica: { ...origin, completeMs: realMs + errorMs } }));
+  }
+  const { recoveryPoints } = story.node.index.commands.state.usage.read(BUCKET_ID);
+  expect(recoveryPoints).toEqual([['far', story.world.realMs, 0]]);
+});
+
 it('the metric of the alert reports a jump, but no ordinary shutdown', async () => {
   const story = await begin();
   const registry = createMetadataMetrics(() => ({ node: story.node }) as never);

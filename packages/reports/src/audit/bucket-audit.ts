@@ -23,6 +23,7 @@ import { hasCode, required } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
 import { describeLosses, survivalClasses, weakestLosses } from '@azimuth/placement';
+import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import type { DeliveryContext } from '../delivery';
@@ -115,6 +116,13 @@ export async function* auditBuckets(
   }
 }
 
+/** True on a new day, and when the last report is from a clock that was ahead. */
+export function isAuditDue(writtenMs: number, nowMs: number, dayMs: number): boolean {
+  return (
+    Math.floor(nowMs / dayMs) > Math.floor(writtenMs / dayMs) || isFutureDated(writtenMs, nowMs)
+  );
+}
+
 /** Writes the report of the day, unless it exists: one line of JSON for each bucket. */
 export async function writeDueAudit(
   schedules: Documents<AuditSchedule>,
@@ -123,8 +131,7 @@ export async function writeDueAudit(
 ): Promise<void> {
   const schedule = schedules.all().get(AUDIT_SCHEDULE_NAME);
   const [nowMs, dayMs] = [context.clock.wallMs(), dayMsOf(context.view.map().settings)];
-  if (schedule === undefined || Math.floor(nowMs / dayMs) <= Math.floor(schedule.writtenMs / dayMs))
-    return;
+  if (schedule === undefined || !isAuditDue(schedule.writtenMs, nowMs, dayMs)) return;
   const lines: string[] = [];
   let part = 0;
   const deliver = (): Promise<void> => {

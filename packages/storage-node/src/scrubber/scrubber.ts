@@ -1,5 +1,6 @@
 import { isResourceExhaustion } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
+import { isFutureDated } from '@azimuth/records';
 
 import type { Disk } from '../disk/disk';
 import { loadPosition, savePosition } from './scrub-position';
@@ -76,12 +77,14 @@ export class Scrubber {
 
   get progress(): ScrubProgress {
     const scrub = this.#scrub;
+    // A date from a clock that was ahead would hide an overdue scrub.
+    const isUndated = isFutureDated(this.#lastCompleteMs ?? 0, this.#options.clock.wallMs());
     return {
       startedMs: this.#startedMs,
       scrubbedBytes: scrub?.scrubbedBytes ?? 0,
       skippedSegments: scrub?.passed.skippedSegments ?? 0,
       scrubsCompleted: this.#scrubsCompleted,
-      lastCompleteMs: this.#lastCompleteMs,
+      lastCompleteMs: isUndated ? null : this.#lastCompleteMs,
       ...(this.#ended === null ? this.#expectation() : { ...this.#ended, share: 1 }),
     };
   }

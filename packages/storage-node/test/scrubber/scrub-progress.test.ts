@@ -91,6 +91,15 @@ describe('a scrub', () => {
     expect(node.warnings).toEqual([]);
   });
 
+  it('reports no completion date in the future after a step back', async () => {
+    node.start();
+    await node.runFor(0.99 * PERIOD_MS);
+    const endMs = node.scrubber.progress.lastCompleteMs;
+    expect(endMs).not.toBeNull();
+    node.clock.wallMs = () => endMs! - 3_600_000;
+    expect(node.scrubber.progress.lastCompleteMs).toBeNull();
+  });
+
   it('says how much there is, how much is done, and when it will have ended', async () => {
     node.start();
     await node.runFor(0.5 * PERIOD_MS);

@@ -220,7 +220,7 @@ export class BucketUsageStore {
       split: usage.split,
       versions: usage.versions + versions,
       uploads: usage.uploads + uploads,
-      recoveryPoints: withRecoveryPoint(usage.recoveryPoints, change.replica),
+      recoveryPoints: withRecoveryPoint(validRecoveryPoints(usage, nowMs), change.replica),
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
@@ -269,6 +269,15 @@ export class BucketUsageStore {
 
 function addShares(a: Share, b: Share): Share {
   return [a[0] + b[0], a[1] + b[1], a[2] + b[2], a[3] + b[3], a[4] + b[4]];
+}
+
+/** Voids the recovery points after a step back: they would vouch for versions not yet written. */
+function validRecoveryPoints(
+  { recoveryPoints, replicaMs }: BucketUsage,
+  nowMs: number,
+): RecoveryPoints {
+  if (replicaMs <= nowMs) return recoveryPoints;
+  return recoveryPoints.map(([region, , revokedMs]) => [region, 0, Math.min(revokedMs, nowMs)]);
 }
 
 function withRecoveryPoint(
