@@ -91,6 +91,13 @@ describe('a refused call changes nothing', () => {
     expect(story.commands).toEqual([]);
   });
 
+  it('sets a replica horizon before all metadata nodes are upgraded', async () => {
+    await expect(call('SetReplicaHorizon', { bucket, day: '2030-01-01' })).rejects.toThrow(
+      'older release',
+    );
+    expect(story.commands).toEqual([]);
+  });
+
   it('needs a quorum, which the status does not', async () => {
     const cluster = { ...story.cluster, map: () => Promise.resolve(null) };
     const setting = callOperation(cluster, 'SetQuota', { name: bucket, bytes: 1 });

@@ -7,6 +7,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { IAM } from '@aws-sdk/client-iam';
 import { S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';
 import { freePort, PROGRAM, runProgram, ServerProcess } from '@azimuth/testkit';
@@ -29,6 +30,7 @@ Date = new Proxy(Date, {
 });`;
 let directory: string;
 let servers: readonly ServerProcess[];
+let destination: ServerProcess | undefined;
 let env: Record<string, string>;
 /** A new client each time: one follows the `Date` header, which the preload cannot shift. */
 let s3: () => S3;
@@ -114,6 +116,8 @@ beforeEach(() => {
 
 afterEach(async () => {
   await stop();
+  await destination?.stop('SIGKILL');
+  destination = undefined;
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -158,11 +162,54 @@ it('a boot after a long shutdown serves at once, and expires locks unattended', 
   });
 }, 200_000);
 
-it('one command recovers a cluster that release 1.0 has left in the future', async () => {
+/** Starts a second region, whose clock is always right, and replicates the bucket to it. */
+async function replicate(): Promise<ServerProcess> {
+  const far = new ServerProcess(join(directory, 'far'), await freePort(6));
+  destination = far;
+  const [endpoint, region] = [`http://${far.address}`, 'us-west-2'];
+  await far.start([], {
+    AZIMUTH_ACCESS_KEY: credentials.accessKeyId,
+    AZIMUTH_SECRET_KEY: credentials.secretAccessKey,
+    AZIMUTH_REGION: region,
+  });
+  const client = { endpoint, region, credentials: { ...credentials } };
+  await new S3(client).createBucket({ Bucket, ObjectLockEnabledForBucket: true });
+  const [iam, UserName] = [new IAM(client), 'sender'];
+  await iam.createUser({ UserName, Path: '/replication/' });
+  const Statement = [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }];
+  const PolicyDocument = JSON.stringify({ Version: '2012-10-17', Statement });
+  await iam.putUserPolicy({ UserName, PolicyName: 'all', PolicyDocument });
+  const key = (await iam.createAccessKey({ UserName })).AccessKey!;
+  const target = [
+    '--endpoint',
+    endpoint,
+    '--target-region',
+    region,
+    '--access-key',
+    key.AccessKeyId!,
+  ];
+  await runProgram(
+    ['replication', 'target', 'set', Bucket, Bucket, ...target, '--data', servers[0]!.data],
+    { ...env, AZIMUTH_TARGET_SECRET_KEY: key.SecretAccessKey! },
+  );
+  const rule = {
+    Status: 'Enabled',
+    Prefix: '',
+    Destination: { Bucket: `arn:aws:s3:::${Bucket}` },
+  } as const;
+  await s3().putBucketReplication({
+    Bucket,
+    ReplicationConfiguration: { Role: '', Rules: [rule] },
+  });
+  return far;
+}
+
+it('one command in each region recovers what release 1.0 has left in the future', async () => {
   const older =
     process.env['OLDER_PROGRAM'] ??
     otherBuild(join(directory, 'older'), 'APPLY_VERSION', () => CLOCK_READINGS_SINCE - 1);
   await begin(1, older);
+  const far = await replicate();
   const first = await put('first');
   setClock(30);
   await pause(15_000);
@@ -170,11 +217,26 @@ it('one command recovers a cluster that release 1.0 has left in the future', asy
   setClock(0);
   await pause(3_000);
   await expect(put('broken')).rejects.toMatchObject({ name: 'InternalError' });
+  const inline = { Bucket, Key: 'inline' };
+  await s3().putObject({ ...inline, Body: 'future-dated' });
+  await soon(60_000, async () =>
+    expect(await s3().headObject(inline)).toMatchObject({ ReplicationStatus: 'FAILED' }),
+  );
   await stop();
   await start();
   await statusSays(/^degraded.*backwards by 30 days/);
   const locked = await put('early', true);
   await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
   await azimuth('clock', 'accept', '--yes');
+  // These inherit future ids.
+  await put('inline');
+  await s3().deleteObject({ Bucket, Key: 'early' });
+  const advice = /`azimuth (replication horizon .*?)`/;
+  await statusSays(advice);
+  const command = advice.exec(await azimuth('status'))![1]!.split(' ');
+  await runProgram([...command, '--data', far.data], {});
   await expectWorkingStore();
-}, 200_000);
+  await soon(30_000, async () =>
+    expect(await azimuth('replication', 'verify', Bucket)).toContain(': 5 versions equal'),
+  );
+}, 300_000);

@@ -17,6 +17,8 @@ const REQUEST = { bucket: text, timeLimitSeconds };
 /** Without a destination, all destinations of the rules are compared. */
 const COMPARED = { bucket: text, destination: text.optional() };
 
+/** Metadata nodes with an earlier apply version do not know replica horizons. */
+const HORIZON_APPLY_VERSION = 28;
 /** The sequences of versions stop being safe integers in 2109. */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
@@ -50,6 +52,11 @@ export const REPLICATION_OPERATIONS = {
   RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
   /** Lets a bucket accept future-dated replicas up to the end of `day` (UTC). */
   SetReplicaHorizon: writes({ bucket: text, day: horizonDay }, async (call, { bucket, day }) => {
+    if ((call.view.map().settings.applyVersion ?? 0) < HORIZON_APPLY_VERSION)
+      throw invalidArgument(
+        'some metadata nodes still run an older release',
+        'finish the upgrade first',
+      );
     await configureBucket(call, await bucketNamed(call, bucket), 'replica-horizon', day);
   }),
   VerifyCopies: reads(COMPARED, (call: Comparison, input) => compare(call, input, false)),

@@ -244,14 +244,13 @@ describe('replicas from another region', () => {
 describe('replicas from a region whose clock was 30 days ahead', () => {
   const DAY_MS = 86_400_000;
 
-  async function begin({ bucket = BUCKET, days = 30, applyVersion = 28 } = {}) {
+  async function begin({ bucket = BUCKET, days = 30 } = {}) {
     const [one, two] = [await region('one'), await region('two')];
     const date = new Date(two.clock.wallMs() + days * DAY_MS).toISOString().slice(0, 10);
     await two.bucket('other');
     const { bucketId } = (await two.context.view.bucket(bucket))!;
     const horizon = { configuration: 'replica-horizon', document: JSON.stringify(date) };
     await two.metadata.root('SetBucketConfiguration', { name: bucket, bucketId, ...horizon });
-    await two.metadata.root('RaiseApplyVersion', { applyVersion });
     one.clock.advance(30 * DAY_MS);
     const copy = async (body: string, change = {}): Promise<number> => {
       await one.put(KEY, body);
@@ -278,7 +277,6 @@ describe('replicas from a region whose clock was 30 days ahead', () => {
   it.each([
     ['beyond the horizon', { days: 28 }],
     ['with the horizon of another bucket', { bucket: 'other' }],
-    ['until all metadata nodes are upgraded', { applyVersion: 27 }],
   ])('are refused %s', async (_, options) => {
     const { copy } = await begin(options);
     expect(await copy('text')).toBe(412);

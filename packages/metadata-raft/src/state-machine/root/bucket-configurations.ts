@@ -11,6 +11,7 @@ const OPERATOR_CONFIGURATIONS = [
   'quota',
   'rate-limit',
   'replication-targets',
+  'replica-horizon',
   'outage-policy',
   'import',
 ];

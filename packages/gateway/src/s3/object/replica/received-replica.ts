@@ -25,9 +25,6 @@ import type { S3Request } from '../../request';
 import { refuseLockHeaders, requireLockBucket } from '../lock/version-lock';
 import { invalidAttributeOf } from './check-replica';
 
-/** Metadata nodes with an earlier apply version do not know `ReplicaOrigin.horizonMs`. */
-const HORIZON_APPLY_VERSION = 28;
-
 /**
  * The attributes of a replica that another region sends; null for an ordinary request. A replica
  * says itself which id, time and owner it has. So a permission is not enough: `s3:*` is common in
@@ -41,7 +38,7 @@ export async function receivedReplica(
   { headers, principal, access }: S3Request,
   location: ObjectLocation,
   action: 's3:ReplicateObject' | 's3:ReplicateDelete' | 's3:ReplicateTags',
-  context: OperationContext,
+  { clock }: OperationContext,
 ): Promise<ReplicaAttributes | null> {
   const text = headers.get(REPLICA_HEADER);
   if (text === undefined) return null;
@@ -57,8 +54,9 @@ export async function receivedReplica(
   if (sent === null) {
     throw invalidArgument('The description of the replica is not valid', REPLICA_HEADER, text);
   }
-  const nowMs = context.clock.wallMs();
-  const horizonMs = horizonOf(bucket, context);
+  const nowMs = clock.wallMs();
+  const horizon = bucketConfiguration(bucket, 'replica-horizon');
+  const horizonMs = horizon === null ? undefined : Date.parse(horizon);
   const invalid = invalidAttributeOf(sent, nowMs, horizonMs);
   if (invalid !== null) {
     throw invalidArgument(`The replica has invalid attributes: ${invalid}`, REPLICA_HEADER, text);
@@ -75,12 +73,6 @@ export async function receivedReplica(
   }
   const isOwnedByBucket = overridesOwner || ownershipOf(bucket) === 'BucketOwnerEnforced';
   return isOwnedByBucket ? { ...attributes, owner: bucket.owner, acl: null } : attributes;
-}
-
-function horizonOf(bucket: BucketRecord, { view }: OperationContext): number | undefined {
-  if ((view.map().settings.applyVersion ?? 0) < HORIZON_APPLY_VERSION) return undefined;
-  const date = bucketConfiguration(bucket, 'replica-horizon');
-  return date === null ? undefined : Date.parse(date);
 }
 
 /** O-20, O-25: a replica gets a lock under the same conditions as any other version. */
