@@ -92,9 +92,10 @@ describe('a refused call changes nothing', () => {
   });
 
   it('sets a replica horizon before all metadata nodes are upgraded', async () => {
-    await expect(call('SetReplicaHorizon', { bucket, day: '2030-01-01' })).rejects.toThrow(
-      'older release',
-    );
+    const view = { map: () => ({ settings: { applyVersion: 27 } }) } as never;
+    await expect(
+      callOperation({ ...story.cluster, view }, 'SetReplicaHorizon', { bucket, day: '2030-01-01' }),
+    ).rejects.toThrow('older release');
     expect(story.commands).toEqual([]);
   });
 

@@ -283,7 +283,7 @@ describe('the schedule', () => {
     // As after a restore: the catalog knows only a backup that has reached one zone.
     const newest = newestOnDisks(catalog.current)!;
     const result = { ...newest.result, places: ['n0d0'] };
-    const expired = { ...newest, id: 'expired', asOfMs: 0 };
+    const expired = { ...newest, id: 'expired', asOfMs: 0, elapsedMs: 0 };
     await catalog.change(() => ({ backups: [expired, { ...newest, id: 'other', result }] }));
     await after(0);
     expect(manifests()).toEqual(['n2d0', 'n4d0']);
