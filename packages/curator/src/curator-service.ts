@@ -74,9 +74,7 @@ export async function startCurator(
       waitingMax: REBUILDS_WAITING_MAX,
     }),
     settings: config,
-    leaderNowMs: () => lease.leaderNowMs,
-    trustedNowMs: () => lease.trustedNowMs,
-    elapsedMs: () => lease.elapsedMs,
+    ...clocksOf(lease),
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);
@@ -144,5 +142,13 @@ function helpOf(
       ).run(term);
       context.metrics.lifecycle.lagSeconds.reset();
     },
+  };
+}
+
+function clocksOf(lease: Lease) {
+  return {
+    leaderNowMs: () => lease.leaderNowMs,
+    trustedNowMs: () => lease.trustedNowMs,
+    elapsedMs: () => lease.elapsedMs,
   };
 }

@@ -13,6 +13,7 @@ import type { BlobRef, SnapshotRequest } from '@azimuth/records';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { BackupHolds } from '../src/backups/backup-holds';
+import { retainedBackups } from '../src/backups/backup-plan';
 import { runBackups } from '../src/backups/run-backups';
 import { watchBackups } from '../src/backups/watch-backups';
 import type { CuratorContext } from '../src/curator-context';
@@ -154,6 +155,18 @@ it.each([30, -30])(
     expect(cluster.outbox).toEqual([]);
   },
 );
+
+it('the backups of a server that is mostly down do not fill the catalog', async () => {
+  const { catalog, after } = await begin();
+  await after(5);
+  const backups = Array.from({ length: BACKUPS_MAX }, (_, n) => ({
+    ...catalog.current.backups[0]!,
+    id: `${n}`,
+  }));
+  expect(retainedBackups({ ...catalog.current, backups }, START_MS, 2 * START_MS)).toEqual(
+    backups.slice(1),
+  );
+});
 
 describe('a clock that jumps 30 days ahead', () => {
   const JUMP_MS = 30 * 24 * 60 * MINUTE_MS;

@@ -56,6 +56,12 @@ export function retainedBackups(
   const newest = newestOnDisks(catalog);
   const isCrowded = catalog.backups.length >= CROWDED_BACKUPS;
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
+  const isRetained = (each: BackupEntry): boolean => {
+    const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
+    // A server that is mostly down would fill the catalog, so there the oldest goes by its date.
+    const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
+    return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
+  };
   let previousMs = -Infinity;
   return catalog.backups.flatMap((each) => {
     if (each.elsewhere === null && each.result !== null) {
@@ -63,10 +69,7 @@ export function retainedBackups(
       if (isExtra && !each.keepsShards && each !== newest) return [];
       previousMs = elapsedMsOf(each);
     }
-    const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // A server that is mostly down would fill the catalog, so there the oldest goes by its date.
-    const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
-    if (elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted) return each;
+    if (isRetained(each)) return each;
     const isLast = each === newest || (each.elsewhere === null && each.result === null);
     if (!isLast) return [];
     return everyMinutes > 0 || !each.keepsShards ? each : { ...each, keepsShards: false };

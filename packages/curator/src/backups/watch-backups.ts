@@ -7,6 +7,7 @@ import {
   newestOnDisks,
   zonesWithoutCopy,
 } from '@azimuth/backup';
+import type { BackupEntry } from '@azimuth/backup';
 import { isDeletionHeld } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
 
@@ -33,10 +34,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const bytesMax = keptBytesMax(view.map(), current.settings);
   const newest = newestOnDisks(current);
   const gauges = context.metrics.backup;
-  const ageMs =
-    newest?.isDateSuspect === true
-      ? context.elapsedMs() - elapsedMsOf(newest)
-      : context.leaderNowMs() - (newest?.asOfMs ?? sinceMs);
+  const ageMs = newest === undefined ? context.leaderNowMs() - sinceMs : ageMsOf(newest, context);
   gauges.ageSeconds.set(ageMs / 1_000);
   gauges.intervalSeconds.set(current.settings.everyMinutes * 60);
   gauges.zonesWithoutCopy.set(
@@ -56,6 +54,12 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   }
   if (Math.abs(keptBytes - current.keptBytes) > NOTABLE_SHARE * current.keptBytes)
     await catalog.change(() => ({ keptBytes }));
+}
+
+function ageMsOf(backup: BackupEntry, context: CuratorContext): number {
+  return backup.isDateSuspect === true
+    ? context.elapsedMs() - elapsedMsOf(backup)
+    : context.leaderNowMs() - backup.asOfMs;
 }
 
 async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
