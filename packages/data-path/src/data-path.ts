@@ -14,6 +14,11 @@ export interface StoredRange extends ByteRange {
    * DECRYPTION_FAILED for a wrong one.
    */
   readonly isUnchecked?: boolean | undefined;
+  /**
+   * For a sink that collects chunks of this size, counted from `from`, before it waits for its
+   * client. A read that is short of memory fetches nothing beyond the current chunk.
+   */
+  readonly chunkBytes?: number;
 }
 
 export interface WriteOptions {

@@ -164,7 +164,7 @@ class Decryption {
   async run(read: Parameters<typeof decryptingReader>[2], isUnchecked: boolean): Promise<void> {
     const from = this.#index * STORED_CHUNK_BYTES;
     const to = Math.min(this.#end * STORED_CHUNK_BYTES, encryptedSize([this.#stream]));
-    await read({ from, to, isUnchecked }, (bytes, hasMore) => {
+    await read({ from, to, isUnchecked, chunkBytes: STORED_CHUNK_BYTES }, (bytes, hasMore) => {
       this.#isBatching = hasMore !== false;
       return this.#take(bytes, 0);
     });
@@ -229,6 +229,7 @@ class Decryption {
       const piece = plain.subarray(Math.max(0, from - start), to - start);
       const wait = this.#sink(piece, this.#isBatching && this.#batchFrom < batchTo);
       if (wait !== undefined) await wait;
+      if (!this.#isBatching) freeBuffer(plain);
     }
     // Not after an error: a socket may still read from them.
     for (const plain of batch) freeBuffer(plain);

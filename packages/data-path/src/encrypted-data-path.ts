@@ -50,10 +50,10 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
           to: Math.min(sizeBytes, range.to - plainStart),
         };
         if (part.from < part.to) {
-          const read = decryptingReader(keys, stream, ({ from, to, isUnchecked }, into) =>
+          const read = decryptingReader(keys, stream, (inStream, into) =>
             stored.read(
               chunks,
-              { from: storedStart + from, to: storedStart + to, isUnchecked },
+              { ...inStream, from: storedStart + inStream.from, to: storedStart + inStream.to },
               into,
               signal,
               sender,

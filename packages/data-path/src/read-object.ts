@@ -15,7 +15,7 @@ import type { ShardWindow } from './stripe-reader';
 /** Number of stripes in one request to each shard. Fewer while memory is scarce. */
 const WINDOW_STRIPES_MAX = 4;
 
-/** Without read-ahead memory, a read fetches this much at a time: one encrypted chunk. */
+/** Without read-ahead memory, a read fetches at most this much at a time: one block. */
 const STEP_BYTES = 256 * 1024;
 /** A step is pushed and freed in pieces of this size, because ciphers and TLS copy each piece. */
 const PIECE_BYTES = 64 * 1024;
@@ -41,7 +41,6 @@ export async function readObject(
   sink: ByteSink,
 ): Promise<void> {
   const { range } = request;
-  const { isUnchecked } = range;
   assert(range.from >= 0 && range.from <= range.to, 'invalid range');
   if (body.streams !== undefined) throw new StoreError('DECRYPTION_FAILED', { reason: 'no key' });
   let blobStart = 0;
@@ -50,7 +49,7 @@ export async function readObject(
     const sizeBytes = blob.plainBytes ?? blob.sizeBytes;
     const to = Math.min(range.to, blobStart + sizeBytes) - blobStart;
     if (from < to)
-      await readPart(context, blob, { ...request, range: { from, to, isUnchecked } }, sink);
+      await readPart(context, blob, { ...request, range: { ...range, from, to } }, sink);
     blobStart += sizeBytes;
   }
   const inline = body.inline ?? NO_BYTES;
@@ -104,7 +103,7 @@ export async function readBlob(
     return reader && { reader, isRead: reader.read(), range, isReadAhead: true };
   };
   const readStep = (from: number): OpenWindow => {
-    const range = { from, to: Math.min(to, from - (from % STEP_BYTES) + STEP_BYTES) };
+    const range = { from, to: stepEnd(request.range, from) };
     const window = shardWindow(blob, layout, range, request);
     const reader = new StripeReader(context, window, signal, sender);
     return { reader, isRead: reader.read(), range, isReadAhead: false };
@@ -131,6 +130,13 @@ export async function readBlob(
     current?.reader.release();
     next?.reader.release();
   }
+}
+
+/** The offset in the blob at which a step ends that begins at `from`. */
+function stepEnd(range: StoredRange, from: number): number {
+  const { chunkBytes = Infinity } = range;
+  const chunkEnd = from - ((from - range.from) % chunkBytes) + chunkBytes;
+  return Math.min(range.to, chunkEnd, from - (from % STEP_BYTES) + STEP_BYTES);
 }
 
 /** The offset in the blob at which a window of `count` stripes ends that begins at `from`. */

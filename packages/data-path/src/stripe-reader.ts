@@ -55,7 +55,7 @@ interface ShardRead {
  *     into the same memory after the first has ended and its bytes count as verified.
  * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
  *     stalled, because its node may be held down, or be cut off from the root leader only.
- * R5: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of `BodyMemory`).
+ * R6: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of `BodyMemory`).
  *     A window with read-ahead memory frees that buffer when it is read. Any other window must be
  *     released without waiting for a client.
  */
@@ -122,7 +122,7 @@ export class StripeReader {
   /** Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. Always call `release` afterwards. */
   read(): Promise<void> {
     const reading = this.#read();
-    // R5: a failed read-ahead is released only when the client has taken the window before it.
+    // R6: a failed read-ahead is released only when the client has taken the window before it.
     this.#running = reading.catch(() => this.#giveUpReads().then(() => this.#freeIo()));
     return reading;
   }
@@ -399,7 +399,7 @@ export class StripeReader {
     for (const reader of readers) this.#start(reader);
   }
 
-  /** Gives these shards, and the wanted ones, their memory (R5). */
+  /** Gives these shards, and the wanted ones, their memory (R6). */
   async #place(readers: readonly ShardReader[]): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k, m } = blob.profile;

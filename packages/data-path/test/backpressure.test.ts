@@ -119,6 +119,18 @@ describe('downloads without read-ahead memory', () => {
     expect(fixture.clock.monotonicMs()).toBeLessThan(2_000);
   });
 
+  it('fetch nothing beyond the chunk that their sink waits to complete', async () => {
+    const body = bodyOf(await fixture.write(BODY));
+    const { reads } = fixture.storage;
+    reads.length = 0;
+    const chunked = { ...WHOLE, chunkBytes: 1_000 };
+    stalled.push(
+      Promise.allSettled([fixture.dataPath.read(body, chunked, () => stall, leaving.signal)]),
+    );
+    await fixture.settle(fixture.clock.sleep(1_000));
+    expect(reads.map(({ lengthBytes }) => lengthBytes)).toEqual([65_536]);
+  });
+
   it('hold one decrypted chunk, and let no socket join its pieces', async () => {
     const keys = { key: Buffer.alloc(32), innerKey: null, name: 'object' };
     const path = encryptedDataPath(fixture.dataPath, keys);
