@@ -78,6 +78,18 @@ describe('SessionMetadataClient', () => {
     expect(nodes.get('c')?.requests).toHaveLength(2);
   });
 
+  it('gets the response of an overloaded leader that needs 4 s for each attempt', async () => {
+    const clock = new StepClock();
+    const call = async (_body: Buffer, timeoutMs: number): Promise<Buffer> => {
+      await clock.sleep(Math.min(timeoutMs, 4_000));
+      if (timeoutMs < 4_000) throw new StoreError('TIMEOUT');
+      return encodeRecord(OK);
+    };
+    const sessions = new Map([['a', { call, close: () => undefined }]]);
+    const client = new SessionMetadataClient(sessions, { clock, random: seededRandom(7) });
+    await expect(fence(client)).resolves.toBeNull();
+  });
+
   it('asks the recorded hosts of a group first, and in the end the others', async () => {
     const { client, nodes } = connect({ a: () => OK, b: () => failure('NOT_LEADER') });
     const node = {

@@ -2,7 +2,6 @@ import {
   backoffMs,
   hasCode,
   isNoQuorum,
-  noQuorum,
   offAbort,
   onAbort,
   refusalError,
@@ -30,6 +29,7 @@ import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { parseIndexGroup } from '../view/index-groups';
+import { Attempts } from './attempts';
 import { GroupOutages } from './group-outages';
 import type { LeaderTable } from './leader-table';
 import { localFirstSession } from './local-nodes';
@@ -42,8 +42,6 @@ import type { MetadataSession } from './session-table';
 import type { SendWatch, WatchRequest } from './shared-watch';
 
 const TIMEOUT_MS = 10_000;
-/** A leader that does not answer for this long may be dead, so another node is asked. */
-const ATTEMPT_TIMEOUT_MS = 1_500;
 const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
 /** The pauses stay short for as long as an election takes. */
@@ -404,7 +402,7 @@ export class SessionMetadataClient implements MetadataClient {
       const session = required(this.#sessions.get(nodeId), 'session');
       let response: SessionResponse;
       try {
-        const timeoutMs = Math.min(leftMs, waitMs + ATTEMPT_TIMEOUT_MS);
+        const timeoutMs = Math.min(leftMs, waitMs + attempts.timeoutMsOf(nodeId));
         attempts.isAsking = true;
         response = decodeRecord(await session.call(body, timeoutMs, waitMs)) as SessionResponse;
       } catch (error) {
@@ -529,51 +527,4 @@ function tellLogIndex(
 function wantingIndex(request: SessionRequest): SessionRequest {
   const { kind } = request;
   return kind === 'propose' || kind === 'query' ? { ...request, wantsIndex: true } : request;
-}
-
-/** The history of one request. */
-class Attempts {
-  /** Nodes that failed to answer since the last pause. */
-  readonly failed = new Set<string>();
-  rounds = 0;
-  /** True when an earlier attempt may have been applied. */
-  isUncertain = false;
-  reissues = 0;
-  /** True when another group answers than the one that the caller named (F4). */
-  isRerouted = false;
-  /** True while a node may be processing the request. */
-  isAsking = false;
-  /** Why nodes refused at their last attempt, such as stale metadata. It beats "no quorum". */
-  readonly reasons = new Map<string, StoreError>();
-  #lastError: StoreError | null = null;
-
-  /** Records an attempt that ended without a result. */
-  note(nodeId: string, error: StoreError, isUncertain: boolean): void {
-    this.isAsking = false;
-    this.failed.add(nodeId);
-    this.reasons.delete(nodeId);
-    this.isUncertain ||= isUncertain;
-    this.#lastError = error;
-  }
-
-  /** The error for a caller that has aborted. */
-  abandonedError(isCommand: boolean): StoreError {
-    const isUncertain = isCommand && (this.isUncertain || this.isAsking);
-    return new StoreError(isUncertain ? 'OUTCOME_UNKNOWN' : 'CANCELLED');
-  }
-
-  finalError(isCommand: boolean): StoreError {
-    const cause = this.#lastError ?? undefined;
-    if (isCommand && this.isUncertain) {
-      const isRefused = hasCode(cause, 'OVERLOADED', 'DISK_FULL');
-      return isRefused
-        ? new StoreError('OUTCOME_UNKNOWN', {}, cause)
-        : noQuorum('OUTCOME_UNKNOWN', cause);
-    }
-    if (cause !== undefined && !['TIMEOUT', 'NOT_LEADER', 'UNAVAILABLE'].includes(cause.code))
-      return cause;
-    const [reason] = this.reasons.values();
-    const isTimeout = cause === undefined || cause.code === 'TIMEOUT';
-    return reason ?? noQuorum(isTimeout ? 'TIMEOUT' : 'UNAVAILABLE', cause);
-  }
 }
