@@ -43,6 +43,25 @@ export const systemClock: Clock = {
   },
 };
 
+/**
+ * Schedules a timeout that can be extended. Whenever it is due, `extensionMs` returns how much
+ * longer to wait; at zero or less, `onTimeout` runs. Returns the function that cancels it.
+ */
+export function scheduleTimeout(
+  clock: Clock,
+  delayMs: number,
+  extensionMs: () => number,
+  onTimeout: () => void,
+): () => void {
+  const check = (): void => {
+    const leftMs = extensionMs();
+    if (leftMs > 0) cancel = clock.schedule(leftMs, check);
+    else onTimeout();
+  };
+  let cancel = clock.schedule(delayMs, check);
+  return () => cancel();
+}
+
 /** A monotonic clock on which all processes of a machine agree, unlike that of `systemClock`. */
 export const machineClock: Pick<Clock, 'monotonicMs'> = {
   monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,

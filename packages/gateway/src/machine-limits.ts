@@ -1,4 +1,6 @@
 /** The default limits of a gateway, from the resources of its process. Pure. */
+import { descriptorBudget } from '@azimuth/common';
+
 const MIB = 1024 * 1024;
 /** Enough for 500 slow uploads of one account at 4+2. */
 const BODY_MEMORY_BYTES_MAX = 720 * MIB;
@@ -19,12 +21,14 @@ export function defaultBodyMemoryBytes(memoryBytes: number): number {
 
 /** The default of `connectionsMax`, which leaves most descriptors to transfers and disks. */
 export function defaultConnectionsMax(descriptors: number): number {
-  return Math.min(CONNECTIONS_MAX, Math.floor((descriptors * 3) / 8));
+  return Math.min(CONNECTIONS_MAX, descriptorBudget('clientConnections', descriptors));
 }
 
 /** How many transfers fit beside the connections of clients and the file caches of the disks. */
 export function transfersMax(descriptors: number): number {
-  const spare = (descriptors * 3) / 4 - defaultConnectionsMax(descriptors) - BASE_DESCRIPTORS;
+  const cached =
+    descriptorBudget('levelTables', descriptors) + descriptorBudget('idleSegments', descriptors);
+  const spare = descriptors - cached - defaultConnectionsMax(descriptors) - BASE_DESCRIPTORS;
   return Math.max(TRANSFERS_MIN, Math.floor(spare / DESCRIPTORS_OF_TRANSFER));
 }
 

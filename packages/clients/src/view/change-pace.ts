@@ -1,4 +1,12 @@
-import { Demand, FairSemaphore, getOrAdd, limitReached, Pace, sumOf } from '@azimuth/common';
+import {
+  ADMISSION_TIMEOUT_MS,
+  Demand,
+  FairSemaphore,
+  getOrAdd,
+  limitReached,
+  Pace,
+  sumOf,
+} from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -11,7 +19,7 @@ const FREE_BYTES = 16 * 1024;
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
 /** Large uploads that began together also end together, and each may take over two seconds. */
-const UPLOAD_END_WAIT_MS_MAX = 50_000;
+const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
 /** Changes that are under way. */
 const CHANGES_MAX = 128;
 const CHANGES_OF_ACCOUNT_MAX = 8;

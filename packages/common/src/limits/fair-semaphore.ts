@@ -1,3 +1,4 @@
+import { scheduleTimeout } from '../clock';
 import type { Clock } from '../clock';
 import { sumOf } from '../collections';
 import { offAbort, onAbort } from '../on-abort';
@@ -24,8 +25,11 @@ export interface QueueTimeout {
  * The timeout of a queue that admits client requests. It is below the read timeout of the AWS CLI
  * and of common proxies (60 s), so a client gets `SlowDown` instead of a broken connection.
  */
+export const ADMISSION_TIMEOUT_MS = 50_000;
+
+/** The `QueueTimeout` of a queue that admits client requests within `limit`. */
 export function admissionTimeout(limit: string, clock: Clock): QueueTimeout {
-  return { limit, clock, timeoutMs: 50_000 };
+  return { limit, clock, timeoutMs: ADMISSION_TIMEOUT_MS };
 }
 
 const SYSTEM = '';
@@ -132,16 +136,16 @@ export class FairSemaphore {
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
     if (queue.size >= waitingMax) throw limitReached('waitingOfAccount', queue.size, waitingMax);
     return new Promise((resolve, reject) => {
-      let cancelTimer: (() => void) | undefined;
+      let cancelTimer = (): void => undefined;
       const begin = (): void => {
-        cancelTimer?.();
+        cancelTimer();
         offAbort(signal, cancel);
         if (timeout !== undefined) queue.advancedMs = timeout.clock.monotonicMs();
         resolve();
       };
       const waiter = { permits, begin };
       const giveUp = (error: StoreError): void => {
-        cancelTimer?.();
+        cancelTimer();
         offAbort(signal, cancel);
         queue.delete(waiter);
         if (queue.size === 0) this.#waiting.delete(account);
@@ -154,12 +158,12 @@ export class FairSemaphore {
       this.#beginNext();
       if (timeout === undefined || !queue.has(waiter)) return;
       const { clock, timeoutMs, limit } = timeout;
-      const expire = (): void => {
-        const leftMs = queue.advancedMs + timeoutMs - clock.monotonicMs();
-        if (leftMs > 0) cancelTimer = clock.schedule(leftMs, expire);
-        else giveUp(limitReached(limit, this.#held.total, this.#options.permits));
-      };
-      cancelTimer = clock.schedule(timeoutMs, expire);
+      cancelTimer = scheduleTimeout(
+        clock,
+        timeoutMs,
+        () => queue.advancedMs + timeoutMs - clock.monotonicMs(),
+        () => giveUp(limitReached(limit, this.#held.total, this.#options.permits)),
+      );
     });
   }
 

@@ -1,20 +1,15 @@
 import type { Socket } from 'node:net';
 
 import type { Clock } from '../clock';
-import { descriptorLimit } from '../process/usable-machine';
+import { descriptorBudget } from '../process/descriptor-budget';
 import { WaitingRoom } from './waiting-room';
 
-/** A server has three control ports and one shard port, to which peers connect in bursts. */
-const DESCRIPTOR_SHARE = { control: 1 / 64, shards: 1 / 16 };
 const CONNECTIONS = { min: 16, max: 1_024 };
 const TIMEOUT_MS = 60_000;
 
 /** How many unauthenticated connections an internal port may hold. */
-export function preAuthLimit(
-  port: keyof typeof DESCRIPTOR_SHARE,
-  descriptors = descriptorLimit(),
-): number {
-  const share = Math.floor(DESCRIPTOR_SHARE[port] * descriptors);
+export function preAuthLimit(port: 'control' | 'shards', descriptors?: number): number {
+  const share = descriptorBudget(`${port}Port`, descriptors);
   return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, share));
 }
 

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { assert, StoreError } from '@azimuth/common';
+import { assert, scheduleTimeout, StoreError } from '@azimuth/common';
 import type { ByteSink, Clock } from '@azimuth/common';
 import { invalidArgument } from '@azimuth/messages';
 import type { ResponseBody, S3Response } from '@azimuth/messages';
@@ -175,12 +175,9 @@ export function watchWrite(
   onTimeout: () => void,
 ): () => void {
   const deadlineMs = clock.monotonicMs() + WRITE_TIMEOUT_MS;
-  const check = (): void => {
-    if (place.isBlockingOthers || clock.monotonicMs() >= deadlineMs) onTimeout();
-    else cancel = clock.schedule(CONTENTION_CHECK_MS, check);
-  };
-  let cancel = clock.schedule(CONTENDED_WRITE_TIMEOUT_MS, check);
-  return () => cancel();
+  const extensionMs = (): number =>
+    place.isBlockingOthers ? 0 : Math.min(CONTENTION_CHECK_MS, deadlineMs - clock.monotonicMs());
+  return scheduleTimeout(clock, CONTENDED_WRITE_TIMEOUT_MS, extensionMs, onTimeout);
 }
 
 export function clientGone(cause?: unknown): StoreError {

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
 
-import { descriptorLimit, getOrAdd, required, Tally } from '@azimuth/common';
+import { descriptorBudget, getOrAdd, required, Tally } from '@azimuth/common';
 
 import type { WorkerProcess } from './worker-process';
 
 /** Each takes a descriptor of the main process. A burst of uploads opens one for each shard. */
-export const WAITING_MAX = Math.min(4_096, Math.floor(descriptorLimit() / 8));
+export const WAITING_MAX = Math.min(4_096, descriptorBudget('workerQueue'));
 
 /** An accepted connection that no worker has yet. Its socket does not read. */
 export interface Connection {

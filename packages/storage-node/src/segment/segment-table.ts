@@ -1,3 +1,5 @@
+import { descriptorBudget } from '@azimuth/common';
+
 import { nullIfMissing } from '../disk/disk';
 import type { Disk, DiskFile } from '../disk/disk';
 import type { SegmentKind } from './segment-format';
@@ -67,16 +69,13 @@ function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
 }
 
 const OPEN_FILES_MAX = 256;
-/**
- * LevelDB maps its first 1,000 tables without descriptors, and caps the rest at a fifth of the
- * limit for the whole process (`env_posix.cc`). With this share, all cached files take at most a
- * quarter.
- */
-const DESCRIPTOR_SHARE = 1 / 20;
 
 /** How many idle segment files each disk may keep open, in a process with `diskCount` disks. */
 export function openFilesMaxOf(descriptorLimit: number, diskCount: number): number {
-  return Math.min(OPEN_FILES_MAX, Math.floor((DESCRIPTOR_SHARE * descriptorLimit) / diskCount));
+  return Math.min(
+    OPEN_FILES_MAX,
+    Math.floor(descriptorBudget('idleSegments', descriptorLimit) / diskCount),
+  );
 }
 
 interface OpenSegmentFile {

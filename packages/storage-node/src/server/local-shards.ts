@@ -12,6 +12,7 @@ import {
   getOrAdd,
   offAbort,
   onAbort,
+  scheduleTimeout,
   StoreError,
   sumOf,
   throwUncaught,
@@ -105,12 +106,12 @@ class Transfer {
     return new Promise((resolve, reject) => {
       const clock = this.#clock;
       const deadlineMs = clock.monotonicMs() + PROGRESS_TIMEOUT_MS;
-      const expire = (): void => {
-        const leftMs = this.#progress.extend(deadlineMs) - clock.monotonicMs();
-        if (leftMs > 0) cancelTimer = clock.schedule(leftMs, expire);
-        else this.fail(new StoreError('TIMEOUT', { phase: 'exchange' }));
-      };
-      let cancelTimer = clock.schedule(PROGRESS_TIMEOUT_MS, expire);
+      const cancelTimer = scheduleTimeout(
+        clock,
+        PROGRESS_TIMEOUT_MS,
+        () => this.#progress.extend(deadlineMs) - clock.monotonicMs(),
+        () => this.fail(new StoreError('TIMEOUT', { phase: 'exchange' })),
+      );
       this.#endWait = (error) => {
         cancelTimer();
         reject(error);

@@ -1,0 +1,20 @@
+import { descriptorLimit } from './usable-machine';
+
+/** The most that each use may take of the descriptors of a process. Transfers get what is left. */
+const SHARES = {
+  clientConnections: 3 / 8,
+  /** LevelDB's own cap for the whole process, beyond 1,000 mapped tables (`env_posix.cc`). */
+  levelTables: 1 / 5,
+  idleSegments: 1 / 20,
+  /** Unauthenticated connections of each of the three control ports. */
+  controlPort: 1 / 64,
+  /** Unauthenticated connections of the shard port, to which peers connect in bursts. */
+  shardsPort: 1 / 16,
+  /** Connections that the main process has accepted, and no worker has taken yet. */
+  workerQueue: 1 / 8,
+};
+
+/** How many file descriptors one use may hold, in a process that may open `limit`. */
+export function descriptorBudget(use: keyof typeof SHARES, limit = descriptorLimit()): number {
+  return Math.floor(SHARES[use] * limit);
+}
