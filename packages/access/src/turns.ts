@@ -7,26 +7,30 @@ const DECISIONS_PER_TURN = 8;
  */
 export class Turns {
   #left = DECISIONS_PER_TURN;
-  #next: Promise<void> | null = null;
+  /** In order of arrival. Only those whose turn has come are woken: a thousand may wait. */
+  readonly #waiting: (() => void)[] = [];
 
   /** Resolves when a decision may be made. */
   async take(): Promise<void> {
-    while (this.#left === 0) await (this.#next ??= this.#begin());
-    this.#left -= 1;
+    await this.pass();
   }
 
   /** Like `take`, but returns undefined when there is no need to wait. */
   pass(): Promise<void> | undefined {
-    if (this.#left === 0) return this.take();
-    this.#left -= 1;
-    return undefined;
+    if (this.#left > 0) {
+      this.#left -= 1;
+      return undefined;
+    }
+    if (this.#waiting.length === 0) setImmediate(this.#beginTurn);
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+    });
   }
 
-  async #begin(): Promise<void> {
-    await new Promise((resolve) => {
-      setImmediate(resolve);
-    });
-    this.#left = DECISIONS_PER_TURN;
-    this.#next = null;
-  }
+  readonly #beginTurn = (): void => {
+    const woken = this.#waiting.splice(0, DECISIONS_PER_TURN);
+    this.#left = DECISIONS_PER_TURN - woken.length;
+    if (this.#waiting.length > 0) setImmediate(this.#beginTurn);
+    for (const wake of woken) wake();
+  };
 }

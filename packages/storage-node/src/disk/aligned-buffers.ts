@@ -14,6 +14,8 @@ export const DIRECT_ALIGNMENT_BYTES = 4096;
 
 const WASM_PAGE_BYTES = 65_536;
 const BUFFERS_PER_SLAB = 16;
+/** These are never freed, so that ordinary load does not pay for new pages again and again. */
+const RETAINED_SLABS = 4;
 
 /**
  * A pool of page-aligned buffers of one size. Node does not guarantee the alignment of a Buffer,
@@ -21,11 +23,15 @@ const BUFFERS_PER_SLAB = 16;
  * because each WebAssembly memory reserves gigabytes of address space. Its pages use no RAM until
  * the first access.
  *
- * The pool never frees its slabs. Callers must limit how many buffers they hold at a time.
+ * Callers must limit how many buffers they hold at a time. The garbage collector may free a slab
+ * whose buffers are all idle, so that the memory of a burst can serve other pools afterwards.
  */
 export class AlignedBuffers {
   readonly #sizeBytes: number;
-  readonly #idle: Buffer[] = [];
+  /** Oldest first. Buffers come from the oldest slab that has one, so that later slabs drain. */
+  readonly #slabs = new Set<WeakRef<ArrayBuffer>>();
+  readonly #retained: ArrayBuffer[] = [];
+  readonly #idle = new WeakMap<ArrayBufferLike, Buffer[]>();
 
   /** `sizeBytes` is a multiple of 64 KiB. */
   constructor(sizeBytes: number) {
@@ -33,21 +39,28 @@ export class AlignedBuffers {
   }
 
   take(): Buffer {
-    const idle = this.#idle.pop();
-    if (idle !== undefined) return idle;
+    for (const reference of this.#slabs) {
+      const slab = reference.deref();
+      if (slab === undefined) this.#slabs.delete(reference);
+      const idle = slab && this.#idle.get(slab)?.pop();
+      if (idle !== undefined) return idle;
+    }
     this.#addSlab();
     return this.take();
   }
 
   give(buffer: Buffer): void {
-    this.#idle.push(buffer);
+    this.#idle.get(buffer.buffer)?.push(buffer);
   }
 
   #addSlab(): void {
     const pages = (this.#sizeBytes / WASM_PAGE_BYTES) * BUFFERS_PER_SLAB;
     const slab = new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer;
-    for (let index = BUFFERS_PER_SLAB - 1; index >= 0; index -= 1) {
-      this.#idle.push(Buffer.from(slab, index * this.#sizeBytes, this.#sizeBytes));
-    }
+    const buffers = Array.from({ length: BUFFERS_PER_SLAB }, (_, index) =>
+      Buffer.from(slab, index * this.#sizeBytes, this.#sizeBytes),
+    );
+    this.#idle.set(slab, buffers.reverse());
+    this.#slabs.add(new WeakRef(slab));
+    if (this.#retained.length < RETAINED_SLABS) this.#retained.push(slab);
   }
 }
