@@ -1,4 +1,4 @@
-import { untilBeatMs } from '@azimuth/common';
+import { ThreadLoad, untilBeatMs } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { Pipeline } from '../pipeline';
@@ -9,9 +9,10 @@ const INTERVAL_MS = 250;
 const ATTENTIVE_MS_MIN = 1_000;
 
 /**
- * Ends stuck requests until the returned function is called. On a busy machine, the gateway itself
- * may be late: leaders have answered, but it has not read their answers yet. So it ends no request
- * until it has been on time for a while.
+ * Ends stuck requests until the returned function is called. A gateway that is late or saturated
+ * cannot tell a silent leader from responses that it has not read yet, nor a stuck request from a
+ * queued one. So it ends none until it has been on time, with CPU to spare, for a while. A gateway
+ * that is really cut off soon runs out of work.
  *
  * With the first stuck request of an outage, it closes the idle connections. A client would
  * otherwise wait in vain on each connection of its pool, one after the other (P3).
@@ -20,6 +21,7 @@ export function keepEndingStuckRequests(
   pipeline: Pick<Pipeline, 'endStuckRequests' | 'isCutOff' | 'requestsInFlight'>,
   servers: readonly Pick<GatewayServer, 'closeIdle'>[],
   clock: Clock,
+  load: Pick<ThreadLoad, 'isBusy'> = new ThreadLoad(clock, INTERVAL_MS / 2),
 ): () => void {
   let cancel: () => void = () => undefined;
   let attentiveSinceMs = clock.monotonicMs();
@@ -36,7 +38,7 @@ export function keepEndingStuckRequests(
     const dueMs = clock.monotonicMs() + delayMs;
     cancel = clock.schedule(delayMs, () => {
       const nowMs = clock.monotonicMs();
-      if (nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
+      if (load.isBusy(nowMs) || nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
       wait();
       if (nowMs - attentiveSinceMs >= ATTENTIVE_MS_MIN) endStuck();
     });

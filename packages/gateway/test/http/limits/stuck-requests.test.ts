@@ -23,7 +23,9 @@ function start() {
       return this.hasStuck;
     },
   };
-  const stop = keepEndingStuckRequests(pipeline, [{ closeIdle: () => (calls.closes += 1) }], clock);
+  const load = { isBusy: (): boolean => false };
+  const servers = [{ closeIdle: () => (calls.closes += 1) }];
+  const stop = keepEndingStuckRequests(pipeline, servers, clock, load);
   /** Counts the calls in a number of turns of the given length. */
   const callsOf = (turns: number, turnMs = 260) => {
     calls = { ends: 0, closes: 0 };
@@ -33,7 +35,7 @@ function start() {
     }
     return calls;
   };
-  return { pipeline, callsOf, stop };
+  return { pipeline, load, callsOf, stop };
 }
 
 describe('stuck requests', () => {
@@ -46,6 +48,14 @@ describe('stuck requests', () => {
     expect(callsOf(2).ends).toBe(2);
     stop();
     expect(callsOf(4).ends).toBe(0);
+  });
+
+  it('are not ended by a saturated gateway, whose own queues delay every response', () => {
+    const { load, callsOf } = start();
+    load.isBusy = () => true;
+    expect(callsOf(40).ends).toBe(0);
+    load.isBusy = () => false;
+    expect(callsOf(4).ends).toBe(1);
   });
 
   it('close the idle connections once in each outage, so that pools move elsewhere (P3)', () => {
