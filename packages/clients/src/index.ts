@@ -43,7 +43,7 @@ export type {
 } from './storage/storage-client';
 export { requestMac } from './storage/bulk-session';
 export type { BulkSessionKey, SignedRequest } from './storage/bulk-session';
-export { DiskProgress } from './storage/disk-progress';
+export { QueueProgress } from './queue-progress';
 export { createStorageClient } from './storage/http-storage-client';
 export type { StorageClientOptions } from './storage/http-storage-client';
 export { checksumTableBytes, pageChecksum, PageChecksums } from './storage/page-checksums';

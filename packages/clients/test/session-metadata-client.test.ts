@@ -90,6 +90,24 @@ describe('SessionMetadataClient', () => {
     await expect(fence(client)).resolves.toBeNull();
   });
 
+  it.each([
+    ['responds to others', true, 40_000],
+    ['is silent', false, 10_000],
+  ])('bounds the wait for a group that %s', async (_state, isResponding, waitMs) => {
+    const clock = new StepClock();
+    const startMs = clock.nowMs;
+    const call = async (body: Buffer, timeoutMs: number): Promise<Buffer> => {
+      if ((decodeRecord(body) as SessionRequest).kind === 'query') return encodeRecord(OK);
+      await clock.sleep(timeoutMs);
+      if (isResponding) await client.queryRoot('GetRepair', {});
+      throw new StoreError('TIMEOUT');
+    };
+    const sessions = new Map([['a', { call, close: () => undefined }]]);
+    const client = new SessionMetadataClient(sessions, { clock, random: seededRandom(7) });
+    await expect(client.root('AcceptClock', { wallMs: 0 })).rejects.toThrow('OUTCOME_UNKNOWN');
+    expect(clock.nowMs - startMs).toBeCloseTo(waitMs, -2);
+  });
+
   it('asks the recorded hosts of a group first, and in the end the others', async () => {
     const { client, nodes } = connect({ a: () => OK, b: () => failure('NOT_LEADER') });
     const node = {

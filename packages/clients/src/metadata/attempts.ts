@@ -22,6 +22,10 @@ export class Attempts {
   readonly #timedOut: string[] = [];
   #lastError: StoreError | null = null;
 
+  get hasTimedOut(): boolean {
+    return this.#timedOut.length > 0;
+  }
+
   /**
    * The timeout of the next attempt at a node. Two timeouts outlast an election, so a node that is
    * asked a third time is probably an overloaded leader, and equal attempts would all be wasted.

@@ -15,7 +15,10 @@ import type {
 
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Time-out of the whole call; default 10 s. It includes retries and leader changes. */
+  /**
+   * Timeout of the whole call, with retries and leader changes. Default: 10 s, and up to 40 s while
+   * an overloaded group responds to other calls.
+   */
   readonly timeoutMs?: number | undefined;
   /** The account for which an index is read. Listings of different senders take turns. */
   readonly sender?: string | undefined;

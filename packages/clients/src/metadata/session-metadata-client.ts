@@ -1,5 +1,6 @@
 import {
   backoffMs,
+  getOrAdd,
   hasCode,
   isNoQuorum,
   offAbort,
@@ -29,6 +30,7 @@ import { SessionClient } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { parseIndexGroup } from '../view/index-groups';
+import { QueueProgress } from '../queue-progress';
 import { Attempts } from './attempts';
 import { GroupOutages } from './group-outages';
 import type { LeaderTable } from './leader-table';
@@ -140,6 +142,7 @@ export class SessionMetadataClient implements MetadataClient {
   readonly #sessions: SessionTable;
   readonly #leaders: LeaderTable;
   readonly #outages = new GroupOutages();
+  readonly #progress = new Map<string, QueueProgress>();
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #seen: SeenHistory | undefined;
@@ -386,9 +389,9 @@ export class SessionMetadataClient implements MetadataClient {
     options: CallOptions | undefined,
   ): Promise<unknown> {
     const startMs = this.#clock.monotonicMs();
-    const deadlineMs = startMs + (options?.timeoutMs ?? TIMEOUT_MS);
     for (let { poll } = request; ; poll = undefined) {
       const { body, waitMs } = poll ?? request;
+      const deadlineMs = this.#deadlineMs(request, attempts, startMs, options);
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (leftMs <= 0 || options?.signal?.aborted === true) {
         const error = attempts.finalError(request.reissue !== null);
@@ -416,11 +419,28 @@ export class SessionMetadataClient implements MetadataClient {
       if (isFromLeader(response)) this.#outages.noteLeader(request.group);
       if (response.ok) {
         this.#leaders.set(request.group, nodeId);
+        this.#progressOf(request).noteCompletion(this.#clock.monotonicMs());
         return response.result;
       }
       const verdict = this.#judge(request, nodeId, response, attempts);
       if (verdict === 'retry') await this.#pause(request, attempts, deadlineMs);
     }
+  }
+
+  /** See `CallOptions.timeoutMs`. */
+  #deadlineMs(
+    request: Request,
+    attempts: Attempts,
+    startMs: number,
+    options?: CallOptions,
+  ): number {
+    if (options?.timeoutMs !== undefined) return startMs + options.timeoutMs;
+    const deadlineMs = startMs + TIMEOUT_MS;
+    return attempts.hasTimedOut ? this.#progressOf(request).extend(deadlineMs) : deadlineMs;
+  }
+
+  #progressOf({ group }: Request): QueueProgress {
+    return getOrAdd(this.#progress, group, () => new QueueProgress());
   }
 
   /** Decides what to do after a refusal. @throws StoreError when the refusal is final */

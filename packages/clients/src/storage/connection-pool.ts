@@ -1,7 +1,7 @@
 import { offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
-import { DiskProgress } from './disk-progress';
+import { QueueProgress } from '../queue-progress';
 import { ShardConnection, unavailable } from './shard-connection';
 import type { SocketFactory } from './shard-connection';
 
@@ -34,7 +34,7 @@ export class ConnectionPool {
   /** Every open connection, with the time it was opened. */
   readonly #open = new Map<ShardConnection, number>();
   readonly #waiters: Waiter[] = [];
-  readonly #progress = new DiskProgress();
+  readonly #progress = new QueueProgress();
   #usedMs: number;
   #isClosed = false;
 

@@ -50,6 +50,7 @@ import type { MinimumProgress } from './incoming-body';
 import { Listeners } from './limits/listeners';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
+import { awaitRecentView } from './limits/await-recent-view';
 import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { countRejection, logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
@@ -382,7 +383,8 @@ export class Pipeline {
       return this.#handleQuery(exchange, head, client, nowMs);
     exchange.isS3 = true;
     this.#countS3Requests(1);
-    return this.#batches.join().then(() => this.#handleS3(exchange, head, client, nowMs));
+    const held = awaitRecentView(context, this.#places.options.congestion.load);
+    return (held ?? this.#batches.join()).then(() => this.#handleS3(exchange, head, client, nowMs));
   }
 
   async #handleS3(

@@ -1,4 +1,4 @@
-import { checksumTableBytes, DiskProgress, PageChecksums } from '@azimuth/clients';
+import { checksumTableBytes, QueueProgress, PageChecksums } from '@azimuth/clients';
 import type {
   LocalShards,
   ReadShardOptions,
@@ -25,7 +25,7 @@ import type { BodySink, ShardReader } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
 import type { ShardRequest } from './shard-request';
 
-/** As on the network, the deadline for each step of a transfer. See `DiskProgress`. */
+/** As on the network, the deadline for each step of a transfer. See `QueueProgress`. */
 const PROGRESS_TIMEOUT_MS = 5_000;
 
 /** Slow clients hold what is lent to them. Beyond this much for a node, reads are copied. */
@@ -46,10 +46,10 @@ export function localShards(
   serve: Serve,
   clock: Clock,
   loans = { sizeBytes: 0 },
-  progress = new Map<string, DiskProgress>(),
+  progress = new Map<string, QueueProgress>(),
 ): LocalShards {
   const begin = ({ diskId }: ShardAddress, signal?: AbortSignal): Transfer => {
-    const ofDisk = getOrAdd(progress, diskId, () => new DiskProgress());
+    const ofDisk = getOrAdd(progress, diskId, () => new QueueProgress());
     return new Transfer(clock, ofDisk, signal);
   };
   return {
@@ -89,12 +89,12 @@ class Transfer {
   failure: StoreError | null = null;
   onFailure: (error: StoreError) => void = () => undefined;
   readonly #clock: Clock;
-  readonly #progress: DiskProgress;
+  readonly #progress: QueueProgress;
   readonly #signal: AbortSignal | undefined;
   #endWait: (error: StoreError) => void = () => undefined;
   readonly cancel = (): void => this.fail(new StoreError('CANCELLED'));
 
-  constructor(clock: Clock, progress: DiskProgress, signal: AbortSignal | undefined) {
+  constructor(clock: Clock, progress: QueueProgress, signal: AbortSignal | undefined) {
     this.#progress = progress;
     this.#clock = clock;
     this.#signal = signal;

@@ -1,5 +1,5 @@
 import { checksumTableBytes, PAGE_BYTES } from '@azimuth/clients';
-import type { DiskProgress, LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
+import type { QueueProgress, LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Logger, Pace } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';
@@ -87,7 +87,7 @@ export async function startShardServer(options: ShardServerOptions): Promise<Sha
     options.logger.warn({}, 'shard requests are not authenticated: for loopback benchmarks only');
   }
   const loans = { sizeBytes: 0 };
-  const progress = new Map<string, DiskProgress>();
+  const progress = new Map<string, QueueProgress>();
   return {
     port: listener.port,
     uploads: handler.uploads,
