@@ -104,6 +104,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
         dropHttpConnection(request.socket);
         return;
       }
+      keepParsing(request.socket);
       const own = request.socket instanceof HttpConnection ? request.socket : null;
       if (isDraining) response.shouldKeepAlive = false;
       open.beginAnswer(connection, response);
@@ -165,6 +166,16 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
       return closing;
     },
   };
+}
+
+/**
+ * Keeps Node from pausing the parser of a TLS connection. Node does that when a request arrives
+ * before the last response has drained, which on a busy server needs no pipelining. TLS still
+ * delivers the records that it has read, and the paused parser rejects them (HPE_PAUSED).
+ * `PIPELINED_MAX` bounds the queued responses instead, and reading the request resumes the socket.
+ */
+function keepParsing(socket: Socket): void {
+  if (socket instanceof TLSSocket) (socket as { _paused?: boolean })._paused = false;
 }
 
 /** A bug in the handler, or in a listener of its request, ends only this connection. */
