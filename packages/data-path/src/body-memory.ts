@@ -8,10 +8,7 @@ import type { Allocation } from './stripe-pool';
 
 const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
-/**
- * A sender with more reads gets no read-ahead. They keep the disks busy without it, and each TLS
- * connection would keep a buffer of the size of its largest write.
- */
+/** A sender with more reads gets no read-ahead, because they keep the disks busy without it. */
 const READS_WITH_READ_AHEAD_MAX = 128;
 /** These two also bound the work that one process has queued at the disks, and so its latency. */
 const IO_BYTES_MAX = 48 * MIB;

@@ -8,6 +8,7 @@ import { invalidArgument } from '@azimuth/messages';
 import type { ResponseBody, S3Response } from '@azimuth/messages';
 
 import { HttpConnection } from './connections/http-connection';
+import { limitTlsWrites } from './connections/limit-tls-writes';
 
 /**
  * Bodies up to this size are collected and sent with their headers in one write. So a failure while
@@ -137,7 +138,7 @@ async function collect(body: Extract<ResponseBody, { kind: 'bytes' }>): Promise<
 /** Sends the headers with the first byte, so that a failure before it can still be answered. */
 function socketSink(target: ServerResponse, start: () => void, options: ResponseOptions): ByteSink {
   let isStarted = false;
-  return (chunk, hasMore) => {
+  return limitTlsWrites(target.req.socket, (chunk, hasMore) => {
     if (!isStarted) {
       isStarted = true;
       start();
@@ -166,7 +167,7 @@ function socketSink(target: ServerResponse, start: () => void, options: Response
         else reject(clientGone(error));
       });
     });
-  };
+  });
 }
 
 /** Calls `onTimeout` for a write that stalls. Returns the function that ends the watch. */

@@ -1,0 +1,28 @@
+import type { Socket } from 'node:net';
+
+import type { ByteSink } from '@azimuth/common';
+
+const SMALL_WRITE_BYTES = 64 * 1024;
+const LARGE_WRITERS_MAX = 32;
+
+/** The connections of this process that may have a large buffer. */
+const largeWriters = new Set<Socket>();
+
+/**
+ * Bounds the write buffers of all TLS connections. Each keeps a buffer of the size of its largest
+ * write until it closes. Large writes cost less CPU, so the first connections may make them; the
+ * others write one small piece at a time.
+ */
+export function limitTlsWrites(socket: Socket & { encrypted?: boolean }, sink: ByteSink): ByteSink {
+  if (socket.encrypted !== true || socket.destroyed || largeWriters.has(socket)) return sink;
+  if (largeWriters.size < LARGE_WRITERS_MAX) {
+    largeWriters.add(socket);
+    socket.once('close', () => largeWriters.delete(socket));
+    return sink;
+  }
+  return async (chunk) => {
+    // Even an empty chunk is passed on, because it sends the headers.
+    for (let from = 0; from === 0 || from < chunk.length; from += SMALL_WRITE_BYTES)
+      await sink(chunk.subarray(from, from + SMALL_WRITE_BYTES));
+  };
+}
