@@ -5,6 +5,7 @@ import { besideFastClient, LOADS } from '../../overload/loads';
 
 /** See docs/operations/overload.md. */
 const ONE_PROCESS_BYTES_MAX = 1.5 * 2 ** 30;
+const WITH_WORKERS_BYTES_MAX = 3 * 2 ** 30;
 
 describe.each([
   { servers: 1, workers: 1 },
@@ -23,8 +24,8 @@ describe.each([
     'serve %s, and a fast client beside them',
     async (_name, load) => {
       await besideFastClient(deployment.client, load);
-      if (shape.workers === 1)
-        expect(deployment.peakMemoryBytes()).toBeLessThan(ONE_PROCESS_BYTES_MAX);
+      const bytesMax = shape.workers === 1 ? ONE_PROCESS_BYTES_MAX : WITH_WORKERS_BYTES_MAX;
+      expect(deployment.peakMemoryBytes()).toBeLessThan(bytesMax);
     },
     600_000,
   );
