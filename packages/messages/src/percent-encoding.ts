@@ -25,7 +25,7 @@ function isPlain(text: string, keepsSlash: boolean): boolean {
 
 /**
  * Decodes a part of the request target once, to bytes. `text` has one byte per character, as Node
- * delivers the target. `+` stays `+`: in SigV4 it never means a space.
+ * delivers the target. `+` stays `+`, as in a path; see `splitQuery` for queries.
  *
  * @throws S3Error InvalidURI when an escape is not two hex digits.
  */

@@ -7,16 +7,19 @@ import { invalidArgument } from './s3-error';
  */
 export type Query = ReadonlyMap<string, string>;
 
-/** A query parameter as received, not decoded. */
+/** A query parameter that is still percent-encoded. */
 export interface RawParameter {
   readonly name: string;
   readonly value: string;
 }
 
-/** Splits a query without decoding it. */
+/**
+ * Splits a query into percent-encoded parameters. A `+` is a space, as on AWS (G-20). It becomes
+ * `%20` here, so that the signature and the operation cannot read it differently.
+ */
 export function splitQuery(text: string): RawParameter[] {
   const parameters: RawParameter[] = [];
-  for (const part of text.split('&')) {
+  for (const part of text.replaceAll('+', '%20').split('&')) {
     if (part === '') continue;
     const equals = part.indexOf('=');
     parameters.push(

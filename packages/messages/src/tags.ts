@@ -58,7 +58,7 @@ export function parseTaggingHeader(headers: Headers): ObjectTags | null {
 
 function decodePart(part: string, header: string): string {
   try {
-    return decodeURIComponent(part.replaceAll('+', ' '));
+    return decodeURIComponent(part);
   } catch {
     throw malformedHeader(header);
   }
