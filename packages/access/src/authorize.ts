@@ -35,6 +35,9 @@ export interface AccessTarget {
   readonly upload?: () => Promise<UploadRecord | null>;
 }
 
+/** The `sourceIp` of a client for which a trusted proxy reports no address (RFC 7239, 6.2). */
+export const UNKNOWN_SOURCE_IP = 'unknown';
+
 /** Properties of the request and of its connection, for conditions. */
 export interface RequestFacts {
   readonly sourceIp: string;

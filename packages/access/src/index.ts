@@ -1,4 +1,4 @@
-export { accessOf, IMPLIED, IMPLIED_KEY } from './authorize';
+export { accessOf, IMPLIED, IMPLIED_KEY, UNKNOWN_SOURCE_IP } from './authorize';
 export type {
   AccessRequest,
   AccessTarget,

@@ -90,7 +90,7 @@ function verdictOf(
     isForAccount = match === 'account';
   }
   const ofRequest = conditions.filter((condition) => !condition.isAboutTarget);
-  if (!conditionsHold(ofRequest, question.context)) return 'none';
+  if (!conditionsHold(ofRequest, question.context, effect === 'Deny')) return 'none';
   if (effect === 'Deny') return 'deny';
   return isForAccount ? 'allow-account' : 'allow';
 }
@@ -108,7 +108,7 @@ function concernsTarget(
       resource.patterns.some((pattern) => isUnresolved(pattern, question.context));
     if (verdict !== 'deny' && resource.isNegated && isUnclear()) return false;
   }
-  return conditionsHold(conditions, question.context);
+  return conditionsHold(conditions, question.context, verdict === 'deny');
 }
 
 function includes(element: PatternElement, text: string, variables: VariableSource): boolean {

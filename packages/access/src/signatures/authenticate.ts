@@ -14,7 +14,13 @@ import type { ExpectedScope } from './signature-checks';
 import type { SignedPolicy, SignedPolicyV2 } from './signed-policy';
 import { parseSignature, unsupportedMechanism } from './signed-request';
 import type { AuthMechanism, SignedRequest } from './signed-request';
-import { isSignatureV2, isSignedByV2, parseSignatureV2, stringToSignV2 } from './sigv2';
+import {
+  isSignatureV2,
+  isSignedByV2,
+  mismatchHintV2,
+  parseSignatureV2,
+  stringToSignV2,
+} from './sigv2';
 import {
   ALGORITHM,
   isSignature,
@@ -283,7 +289,8 @@ export class Authenticator {
     const credential = this.#credentials.lookup(accessKeyId, sessionTokenOf(mechanism, head));
     if (!isSignatureV2(signed, head, credential?.secretKey ?? NO_SECRET) && credential !== null) {
       const text = stringToSignV2(signed, head);
-      throw mismatch(accessKeyId, text, signed.signature, { StringToSignBytes: hexBytes(text) });
+      const detail = { StringToSignBytes: hexBytes(text), ...mismatchHintV2(head) };
+      throw mismatch(accessKeyId, text, signed.signature, detail);
     }
     return {
       principal: requireCurrent(credential?.principal ?? null, accessKeyId, nowMs),

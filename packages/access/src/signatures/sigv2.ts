@@ -9,7 +9,7 @@ import type { AuthMechanism } from './signed-request';
 /**
  * Signature Version 2. SDKs still use it for presigned URLs, but only old clients use it in
  * headers. It covers neither the body nor ordinary headers, and only the query parameters in the
- * list below.
+ * lists below.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/RESTAuthentication.html
  */
@@ -23,11 +23,7 @@ export interface SignatureV2 {
   readonly timestampMs: number | null;
 }
 
-/**
- * Query parameters that are signed: those that AWS documents, and others that its SDKs sign too.
- * The list is closed, because no client signs the parameters that S3 has added since. So a
- * signature for an object or a bucket is also valid for its newer subresources, here as on AWS.
- */
+/** Signed query parameters: those that AWS documents, and others that its SDKs sign too. */
 const SIGNED_PARAMETERS: ReadonlySet<string> = new Set([
   'accelerate',
   'acl',
@@ -67,6 +63,71 @@ const SIGNED_PARAMETERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
+ * Parameters that select an operation or its target, and that are newer than Version 2. They must
+ * be signed too (G-21), or the holder of a URL for PutObject could append `&retention`. `list-type`
+ * is absent because both listings need the same permission and return the same keys.
+ */
+const NEWER_SELECTORS: Readonly<Record<'object' | 'other', ReadonlySet<string>>> = {
+  object: new Set([
+    'annotation',
+    'annotationName',
+    'attributes',
+    'encryption',
+    'legal-hold',
+    'part',
+    'renameObject',
+    'retention',
+  ]),
+  other: new Set([
+    'abac',
+    'default-storage-class',
+    'encryption',
+    'events',
+    'id',
+    'intelligent-tiering',
+    'metadataAnnotationTable',
+    'metadataConfiguration',
+    'metadataInventoryTable',
+    'metadataJournalTable',
+    'metadataTable',
+    'ownershipControls',
+    'policyStatus',
+    'publicAccessBlock',
+    'session',
+    'tagKeys',
+  ]),
+};
+
+function isNewerSelector(name: string, { key }: RequestHead): boolean {
+  return NEWER_SELECTORS[key === null ? 'other' : 'object'].has(name);
+}
+
+function isSignedParameter(name: string, head: RequestHead): boolean {
+  return SIGNED_PARAMETERS.has(name) || isNewerSelector(name, head);
+}
+
+/** Advice for the sender of a wrong signature, as elements of the error document. */
+export function mismatchHintV2(head: RequestHead): { readonly Hint?: string } {
+  const name = [...head.query.keys()].find((each) => isNewerSelector(each, head));
+  if (name === undefined) return {};
+  return { Hint: `The signature must cover the parameter ${name}. Use Signature Version 4.` };
+}
+
+/**
+ * The string to sign joins decoded values without escaping. A value that contains a separator could
+ * absorb the next signed parameter or header, which would then have no effect.
+ */
+function refuseAmbiguousValues(head: RequestHead): void {
+  const isSigned = (pair: string): boolean => isSignedParameter(pair.split('=', 1)[0] ?? '', head);
+  for (const [name, value] of head.query) {
+    const isAmbiguous = isSignedParameter(name, head)
+      ? value.split('&').slice(1).some(isSigned)
+      : /^x-amz-/i.test(name) && value.includes('\n');
+    if (isAmbiguous) throw invalidArgument('This value needs Signature Version 4', name, value);
+  }
+}
+
+/**
  * @throws S3Error AccessDenied (a part is missing, too early or expired), RequestTimeTooSkewed,
  *   InvalidArgument.
  */
@@ -75,6 +136,7 @@ export function parseSignatureV2(
   mechanism: AuthMechanism,
   nowMs: number,
 ): SignatureV2 {
+  refuseAmbiguousValues(head);
   return mechanism === 'header' ? parseHeader(head, nowMs) : parseQuery(head, nowMs);
 }
 
@@ -169,7 +231,7 @@ function canonicalResource(head: RequestHead): string {
   const { bucket, key, rawPath, query } = head;
   const isHostStyle = bucket !== null && (key ?? '') === decodePercent(rawPath.slice(1));
   const parameters = [...query]
-    .filter(([name]) => SIGNED_PARAMETERS.has(name))
+    .filter(([name]) => isSignedParameter(name, head))
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => (value === '' ? name : `${name}=${value}`));
   const signedQuery = parameters.length === 0 ? '' : `?${parameters.join('&')}`;

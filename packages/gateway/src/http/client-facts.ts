@@ -1,10 +1,13 @@
 import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
-import { parseIpRange } from '@azimuth/access';
+import { UNKNOWN_SOURCE_IP } from '@azimuth/access';
 import type { IpRanges, RequestFacts } from '@azimuth/access';
-import { normalizedIp } from '@azimuth/common';
+import { normalizedIp, parseAddress } from '@azimuth/common';
 import type { Headers } from '@azimuth/messages';
+
+const ANY_PORT = 1;
 
 /** Where a request comes from, and whether the connection is secure. */
 export interface ClientFacts extends Pick<RequestFacts, 'sourceIp' | 'isSecure' | 'tlsVersion'> {
@@ -39,10 +42,10 @@ export function clientFacts(
 
 function forwardedFor(peer: string, header: string | undefined, trustedProxies: IpRanges): string {
   let source = peer;
-  for (const entry of (header ?? '').split(',').reverse()) {
-    const address = normalizedIp(entry.trim());
-    // No trusted proxy writes such an entry, so the entries further left prove nothing either.
-    if (parseIpRange(address) === null || address.includes('/')) return source;
+  for (const entry of header?.split(',').reverse() ?? []) {
+    // Some proxies, such as Azure Application Gateway, append the port of the client.
+    const address = parseAddress(entry.trim(), ANY_PORT)?.host ?? '';
+    if (isIP(address) === 0) return UNKNOWN_SOURCE_IP;
     source = address;
     if (!trustedProxies.has(address)) return source;
   }

@@ -1,8 +1,10 @@
+import { createHmac } from 'node:crypto';
+
 import { Authenticator, clusterRootPrincipal } from '@azimuth/access';
 import { parseRequestHead, S3Error } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
 
-import { routeRequest } from '../../src/http/router';
+import { routeRequest, ROUTES } from '../../src/http/router';
 
 /**
  * URLs that boto3 1.45.3 presigned with its defaults for `us-east-1` (Signature Version 2), with
@@ -47,23 +49,6 @@ const URLS: readonly (readonly [method: string, operation: string, url: string])
     'GET',
     'GetObjectTagging',
     `${KEY}?tagging&AWSAccessKeyId=$&Signature=LWZlO1pYCqPIEZYAwXwZw9VqjtQ%3D`,
-  ],
-  // Signature Version 2 does not sign subresources that are newer than itself.
-  [
-    'GET',
-    'GetObjectAttributes',
-    `${KEY}?attributes&AWSAccessKeyId=$&Signature=rBo5MXFLZ%2B1Mg8OCA6mIgqacuIs%3D&x-amz-` +
-      'object-attributes=ETag',
-  ],
-  [
-    'GET',
-    'GetObjectRetention',
-    `${KEY}?retention&AWSAccessKeyId=$&Signature=njTCAnGsfod7%2BAP4I%2BSi0olPNZA%3D`,
-  ],
-  [
-    'GET',
-    'GetPublicAccessBlock',
-    '/bucket?publicAccessBlock&AWSAccessKeyId=$&Signature=yG58PC5yFZO1a8OKkiAYIYn42ro%3D',
   ],
   [
     'DELETE',
@@ -161,5 +146,43 @@ describe('URLs as boto3 presigns them', () => {
       const head = headOf(method, changed, { headers });
       expect(await codeOf(head)).toBe('SignatureDoesNotMatch');
     }
+  });
+});
+
+describe('G-21: a signature of Version 2 authorizes one operation', () => {
+  const PATHS: Record<string, string> = { service: '/', bucket: '/bucket', object: '/bucket/k' };
+
+  function credentialsFor(method: string, signedText: string): string {
+    const hmac = createHmac('sha1', SECRET).update(`${method}\n\n\n${EXPIRES}\n${signedText}`);
+    return `AWSAccessKeyId=$&Signature=${encodeURIComponent(hmac.digest('base64'))}`;
+  }
+
+  const selected = ROUTES.filter(({ subresource }) => !['', 'list-type'].includes(subresource));
+
+  it.each(selected)('$operation needs its selector signed', async (route) => {
+    const { method, scope, subresource, parameter = subresource } = route;
+    const path = PATHS[scope]!;
+    const codeWith = (signedText: string) =>
+      codeOf(headOf(method, `${path}?${parameter}&${credentialsFor(method, signedText)}`));
+    expect(await codeWith(path)).toBe('SignatureDoesNotMatch');
+    expect(await codeWith(`${path}?${parameter}`)).toBe('accepted');
+  });
+
+  it.each([
+    ['/bucket/k', 'id=5&session=1&_=7', 'accepted'],
+    [
+      '/bucket/k?response-content-disposition=R&D',
+      'response-content-disposition=R%26D',
+      'accepted',
+    ],
+    [
+      '/bucket/k?response-expires=0&versionId=null',
+      'response-expires=0%26versionId%3Dnull',
+      'InvalidArgument',
+    ],
+    ['x-amz-date:0\nx-amz-meta-a:b\n/bucket/k', 'x-amz-date=0%0Ax-amz-meta-a:b', 'InvalidArgument'],
+  ])('signed as %j and sent with %s: %s', async (signedText, query, expected) => {
+    const url = `/bucket/k?${query}&${credentialsFor('GET', signedText)}`;
+    expect(await codeOf(headOf('GET', url))).toBe(expected);
   });
 });

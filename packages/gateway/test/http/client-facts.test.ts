@@ -4,6 +4,7 @@ import { IpRanges } from '@azimuth/access';
 
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import { clientFacts } from '../../src/http/client-facts';
+import { AccountGateway } from '../auth/account-gateway';
 
 const PROXIES = new IpRanges(['10.0.0.0/8', '2001:db8::/32']);
 
@@ -29,11 +30,16 @@ describe('where a request comes from (P-9, row 32)', () => {
     ['10.0.0.1', '192.0.2.66, 203.0.113.1, 10.9.9.9', '203.0.113.1'],
     ['10.0.0.1', '10.1.1.1,10.2.2.2', '10.1.1.1'],
     ['2001:db8::1', '::ffff:203.0.113.1', '203.0.113.1'],
-    // An entry that is not an address is ignored, and so is everything left of it.
-    ['10.0.0.1', '203.0.113.1, unknown', '10.0.0.1'],
-    ['10.0.0.1', '203.0.113.1, , 10.2.2.2', '10.2.2.2'],
-    ['10.0.0.1', '203.0.113.0/24', '10.0.0.1'],
-    ['10.0.0.1', '', '10.0.0.1'],
+    // The form of Azure Application Gateway.
+    ['10.0.0.1', '203.0.113.9:4711', '203.0.113.9'],
+    ['10.0.0.1', '[3fff::9]:4711, 10.2.2.2:80', '3fff::9'],
+    ['10.0.0.1', '[3fff::9]', '3fff::9'],
+    // An entry that is not an address never stands for a proxy, or for an entry left of it.
+    ['10.0.0.1', '203.0.113.1, unknown', 'unknown'],
+    ['10.0.0.1', '203.0.113.1, , 10.2.2.2', 'unknown'],
+    ['10.0.0.1', '203.0.113.0/24', 'unknown'],
+    ['10.0.0.1', 'client.example.com:80', 'unknown'],
+    ['10.0.0.1', '', 'unknown'],
   ])('peer %s, X-Forwarded-For %j: %s', (peer, forwarded, expected) => {
     const headers = forwarded === undefined ? {} : { 'x-forwarded-for': forwarded };
     expect(factsOf(peer, headers).sourceIp).toBe(expected);
@@ -75,4 +81,30 @@ describe('the setting trustedProxies', () => {
       expect(parse(text)).toMatchObject({ success: false });
     },
   );
+});
+
+describe('P-9: a condition on an unknown source address fails closed', () => {
+  let gateway: AccountGateway;
+
+  beforeAll(async () => {
+    gateway = await AccountGateway.start({ trustedProxies: '127.0.0.0/8' });
+  });
+  afterAll(() => gateway.close());
+
+  it.each([
+    ['Allow', 'IpAddress', '127.0.0.9:1'],
+    ['Allow', 'IpAddressIfExists', '127.0.0.9:1'],
+    ['Allow', 'NotIpAddress', '203.0.113.9:1'],
+    ['Deny', 'IpAddress', '203.0.113.9:1'],
+    ['Deny', 'NotIpAddress', '127.0.0.9:1'],
+  ])('%s with %s admits only %s', async (Effect, operator, admitted) => {
+    const all = { Effect: 'Allow', Action: 's3:*', Resource: '*' };
+    const Condition = { [operator]: { 'aws:SourceIp': '127.0.0.0/8' } };
+    const Statement = [{ ...all, Effect, Condition }, ...(Effect === 'Deny' ? [all] : [])];
+    await gateway.allow('alice', JSON.stringify({ Version: '2012-10-17', Statement }));
+    for (const client of ['127.0.0.9:1', '203.0.113.9:1', '_hidden']) {
+      const call = { method: 'GET', target: '/', headers: { 'x-forwarded-for': client } };
+      expect((await gateway.call('alice', call)).status).toBe(client === admitted ? 200 : 403);
+    }
+  });
 });

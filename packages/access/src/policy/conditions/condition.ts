@@ -1,6 +1,6 @@
 import { isDictionary } from '@azimuth/common';
 
-import { IMPLIED_KEY } from '../../authorize';
+import { IMPLIED_KEY, UNKNOWN_SOURCE_IP } from '../../authorize';
 import { listOf } from '../json-text';
 import { malformedPolicy } from '../malformed-policy';
 import { parsePattern } from '../policy-pattern';
@@ -48,9 +48,20 @@ function namesTarget({ parts }: PolicyPattern): boolean {
   return parts.some((part) => part.kind === 'variable' && isTargetKey(part.key));
 }
 
-/** Every operator and key of the block must hold. */
-export function conditionsHold(conditions: readonly Condition[], context: VariableSource): boolean {
-  return conditions.every((condition) => conditionHolds(condition, context));
+/**
+ * Every operator and key of the block must hold. A condition on an unknown source address fails
+ * closed: it holds only in a Deny.
+ */
+export function conditionsHold(
+  conditions: readonly Condition[],
+  context: VariableSource,
+  isDeny: boolean,
+): boolean {
+  return conditions.every((condition) => {
+    const { key } = condition;
+    const isUnknown = key === 'aws:sourceip' && context(key)?.[0] === UNKNOWN_SOURCE_IP;
+    return isUnknown ? isDeny : conditionHolds(condition, context);
+  });
 }
 
 /**
