@@ -64,6 +64,7 @@ export {
   rootOfAccount,
 } from './principals/principal';
 export type { Principal, PrincipalSession } from './principals/principal';
+export { ANONYMOUS_SENDER, controlSenderOf, senderOf } from './principals/sender';
 export {
   makeTokenKey,
   openSessionToken,

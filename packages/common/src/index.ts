@@ -47,6 +47,7 @@ export {
   tryOpenText,
 } from './sealed-text';
 export { Roster } from './limits/roster';
+export { accountOf, memberOf } from './limits/share-tree';
 export { SharedPlaces } from './limits/shared-places';
 export { SharedRoom } from './limits/shared-room';
 export type { Claim } from './limits/shared-room';

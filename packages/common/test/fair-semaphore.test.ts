@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 
 import { FairSemaphore } from '../src/limits/fair-semaphore';
 import type { FairSemaphoreOptions } from '../src/limits/fair-semaphore';
+import { memberOf } from '../src/limits/share-tree';
 
 /** The first letter of a caller is its account. */
 function open(options: FairSemaphoreOptions) {
@@ -84,4 +85,43 @@ it('run holds the permits during the work, and gives them back when it fails', a
   const outcomes = await Promise.allSettled([semaphore.run(work), semaphore.run(work)]);
   expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
   expect(steps).toEqual(['begins', 'fails', 'begins', 'fails']);
+});
+
+describe('F3: the members of an account', () => {
+  /** `a/1` is the member 1 of the account a. */
+  const holderOf = (caller: string): string => caller.split('/').reduce(memberOf);
+
+  it('take turns within the turns of their account', async () => {
+    const semaphore = new FairSemaphore({ permits: 1 });
+    const begun: string[] = [];
+    const run = (caller: string) =>
+      semaphore.run(() => Promise.resolve(begun.push(caller)), holderOf(caller));
+    await Promise.all(['x', 'a/1', 'a/1', 'a/1', 'a/2', 'a/3', 'b/1', 'b/1'].map(run));
+    expect(begun).toEqual(['x', 'a/1', 'b/1', 'a/2', 'b/1', 'a/3', 'a/1', 'a/1']);
+    expect(semaphore.waitingCount).toBe(0);
+  });
+
+  it.each([
+    ['leave permits for each other', ['a/1', 'a/2', 'a/3'], [480, 30, 2]],
+    ['get no more than their account', ['a/1', 'a/2', 'a/3', 'a/4', 'b'], [480, 30, 2, 0, 256]],
+    ['get no more through own members', ['a/1/x', 'a/1/y', 'a/1/z', 'a/2'], [450, 28, 2, 30]],
+  ])('%s', async (_, callers, expected) => {
+    const semaphore = new FairSemaphore({ permits: 1_024 });
+    const held = callers.map(() => 0);
+    for (const [at, caller] of callers.entries()) {
+      for (let count = 0; count < 600; count += 1)
+        void semaphore.acquire(holderOf(caller)).then(() => (held[at]! += 1));
+    }
+    await setImmediate();
+    expect(held).toEqual(expected);
+  });
+
+  it('have a bounded queue each, and a bounded one together', async () => {
+    const semaphore = new FairSemaphore({ permits: 1, waitingMax: 1 });
+    const rejected: string[] = [];
+    for (const caller of ['x', 'a/1', 'a/1', 'a/2', 'a/3', 'b/1'])
+      semaphore.acquire(holderOf(caller)).catch(() => rejected.push(caller));
+    await setImmediate();
+    expect(rejected).toEqual(['a/1', 'a/3']);
+  });
 });

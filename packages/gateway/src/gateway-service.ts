@@ -40,7 +40,7 @@ import { createRequestMetrics } from './http/request-metrics';
 import { startGatewayServer } from './http/server';
 import type { GatewayServer, RequestHandler, ServerOptions } from './http/server';
 import { WebsiteEndpoint } from './http/website-endpoint';
-import { downloadsMax } from './machine-limits';
+import { downloadsMax, s3RequestsMax } from './machine-limits';
 import { destinationInspector } from './s3/configuration/replication/destination-inspector';
 import { bulkDeleteSlots } from './s3/object/delete/delete-objects';
 import type { OperationContext } from './s3/operation';
@@ -275,7 +275,7 @@ function pipelineOptionsOf(
   const requestLog = new RequestLog(clock);
   const adminApi = new AdminApi({ ...parts, ...identity, cluster, requests: requestLog });
   const places = new RequestPlaces({
-    requestsInFlightMax: config.requestsInFlightMax,
+    requestsInFlightMax: s3RequestsMax(config.requestsInFlightMax, config.connectionsMax),
     downloadsMax: downloadsMax(config.bodyMemoryBytes),
     rateLimits: new RateLimits({
       ofAccounts: new Documents(context, ACCOUNT_RATE_LIMITS),

@@ -24,6 +24,14 @@ export function defaultConnectionsMax(descriptors: number): number {
   return Math.min(CONNECTIONS_MAX, descriptorBudget('clientConnections', descriptors));
 }
 
+/**
+ * How many S3 requests may be in flight. Each holds a connection, and the control plane needs some
+ * too: an account's 7/8 of the result stay below the 3/4 of the connections that one address gets.
+ */
+export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: number): number {
+  return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));
+}
+
 /** How many transfers fit beside the connections of clients and the file caches of the disks. */
 export function transfersMax(descriptors: number): number {
   const cached =

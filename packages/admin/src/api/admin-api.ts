@@ -1,4 +1,4 @@
-import { NO_BUCKET } from '@azimuth/access';
+import { controlSenderOf, NO_BUCKET } from '@azimuth/access';
 import type { Authenticator, Authorizer, Principal } from '@azimuth/access';
 import { requireRecentView } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
@@ -148,7 +148,7 @@ export class AdminApi {
       throw invalidArgument('this gateway has no admin identity', 'set its adminTlsDirectory');
     return {
       run: async (options) => {
-        const leave = this.#calls.enter(principal.arn);
+        const leave = this.#calls.enter(controlSenderOf(principal));
         return callOperation(cluster, name as OperationName, input as never, options).finally(
           leave,
         );

@@ -7,7 +7,7 @@ import type { ActivitySlot, AdmissionLimit } from './request-log';
 const RECENT_MS = 120_000;
 const REMEDIES: Record<AdmissionLimit, string> = {
   bodyMemoryBytes: 'raise `bodyMemoryBytes` or the descriptor limit',
-  requestsInFlightMax: 'raise `requestsInFlightMax`',
+  requestsInFlightMax: 'raise `requestsInFlightMax` and `connectionsMax`',
 };
 
 /** The admission queues that have rejected clients recently, each as `reason; advice`. */

@@ -1,15 +1,19 @@
+import { required } from '../assert';
 import { scheduleTimeout } from '../clock';
 import type { Clock } from '../clock';
-import { sumOf } from '../collections';
+import { getOrAdd } from '../collections';
 import { offAbort, onAbort } from '../on-abort';
 import { limitReached, StoreError } from '../store-error';
-import { Tally } from './tally';
+import { accountOf, levelsOf, ShareTree } from './share-tree';
 
 export interface FairSemaphoreOptions {
   readonly permits: number;
   /** The part of the permits that others leave which one account may hold. Default: a half. */
   readonly share?: number | ((account: string) => number);
-  /** How many callers of one account may wait. Leave it out when the callers are limited. */
+  /**
+   * How many callers of one holder may wait; twice as many for all members of an account together.
+   * Leave it out when the callers are limited.
+   */
   readonly waitingMax?: number;
 }
 
@@ -35,75 +39,102 @@ export function admissionTimeout(limit: string, clock: Clock): QueueTimeout {
 const SYSTEM = '';
 
 interface Waiter {
+  readonly holder: string;
   readonly permits: number;
   readonly begin: () => void;
 }
 
-/** The waiting callers of one account, in order. */
-class Queue extends Set<Waiter> {
+/** The waiting callers of one holder and of its members. */
+class Queue {
+  /** Those of the holder itself, in order. */
+  readonly waiters = new Set<Waiter>();
+  /** The member whose last turn is longest ago is first. No queue is empty. */
+  readonly members = new Map<string, Queue>();
+  size = 0;
   /** Monotonic time at which a caller with a timeout last got its permits. */
   advancedMs = -Infinity;
-}
 
-interface Turn {
-  readonly account: string;
-  readonly queue: Queue;
-  readonly waiter: Waiter;
+  /** @param levels the path from this queue to that of the waiter's holder */
+  add(waiter: Waiter, [level, ...rest]: readonly string[]): void {
+    this.size += 1;
+    if (level === undefined) this.waiters.add(waiter);
+    else getOrAdd(this.members, level, () => new Queue()).add(waiter, rest);
+  }
+
+  delete(waiter: Waiter, [level, ...rest]: readonly string[], hadTurn: boolean): void {
+    this.size -= 1;
+    if (level === undefined) {
+      this.waiters.delete(waiter);
+      return;
+    }
+    const member = required(this.members.get(level), 'queue');
+    member.delete(waiter, rest, hadTurn);
+    if (hadTurn || member.size === 0) this.members.delete(level);
+    if (member.size > 0) this.members.set(level, member);
+  }
+
+  find([level, ...rest]: readonly string[]): Queue | undefined {
+    return level === undefined ? this : this.members.get(level)?.find(rest);
+  }
 }
 
 /**
  * A counting semaphore at which accounts take turns. See docs/operations/shared-limits.md.
  *
  * F1 The next permits go to the waiting account that holds the fewest, and among equals to the one
- *    whose last turn is longest ago. The callers of one account keep their order.
+ *    whose last turn is longest ago. The callers of one holder keep their order.
  * F2 An account that holds permits gets more only within its share. So work that never ends leaves
  *    permits for other accounts.
+ * F3 Both rules also hold among the members of an account. See {@link ShareTree}.
  */
 export class FairSemaphore {
   readonly #options: FairSemaphoreOptions;
-  readonly #held = new Tally();
-  /** No queue is empty. */
-  readonly #waiting = new Map<string, Queue>();
+  readonly #held: ShareTree;
+  readonly #waiting = new Queue();
 
   constructor(options: FairSemaphoreOptions) {
     this.#options = options;
+    const { permits, share = 1 / 2 } = options;
+    const shareOf = typeof share === 'number' ? () => share : share;
+    this.#held = new ShareTree(permits, (account) => (account === SYSTEM ? 1 : shareOf(account)));
   }
 
   /** The number of callers that wait. */
   get waitingCount(): number {
-    return sumOf(Array.from(this.#waiting.values(), ({ size }) => size));
+    return this.#waiting.size;
   }
 
-  hasWaiting(account: string): boolean {
-    return this.#waiting.has(account);
+  /** True when a caller of the holder's account waits. */
+  hasWaiting(holder: string): boolean {
+    return this.#waiting.members.has(accountOf(holder));
   }
 
   /**
    * Resolves with a function that gives the permits back. A caller that needs more than all permits
    * runs alone.
    *
-   * @param account absent for work of the system, which has no share and may take all permits
-   * @throws StoreError OVERLOADED when too many callers of the account wait, or after `timeout`;
+   * @param holder an account or a member; absent for work of the system, which may take all permits
+   * @throws StoreError OVERLOADED when too many callers of the holder wait, or after `timeout`;
    *   CANCELLED when `signal` aborts first
    */
   async acquire(
-    account = SYSTEM,
+    holder = SYSTEM,
     wanted = 1,
     signal?: AbortSignal,
     timeout?: QueueTimeout,
   ): Promise<() => void> {
     const permits = Math.min(wanted, this.#options.permits);
-    if (permits > 0) await this.#wait(account, permits, signal, timeout);
-    return this.#releaseOf(account, permits);
+    if (permits > 0) await this.#wait(holder, permits, signal, timeout);
+    return this.#releaseOf(holder, permits);
   }
 
   /** Like `acquire`, but returns null instead of waiting, and never overtakes a waiting caller. */
-  tryAcquire(account = SYSTEM, permits = 1): (() => void) | null {
+  tryAcquire(holder = SYSTEM, permits = 1): (() => void) | null {
     if (this.#held.total + permits > this.#options.permits) return null;
-    if (!this.#isInShare(account, permits)) return null;
-    if (this.#waiting.has(account) || this.#next() !== null) return null;
-    this.#held.add(account, permits);
-    return this.#releaseOf(account, permits);
+    if (!levelsOf(holder).every((level) => this.#isInShare(level, permits))) return null;
+    if (this.hasWaiting(holder) || this.#next() !== null) return null;
+    this.#held.add(holder, permits);
+    return this.#releaseOf(holder, permits);
   }
 
   /** Holds permits while `work` runs. For `claim` and the errors, see `acquire`. */
@@ -116,89 +147,97 @@ export class FairSemaphore {
     }
   }
 
-  #releaseOf(account: string, permits: number): () => void {
+  #releaseOf(holder: string, permits: number): () => void {
     let held = permits;
     return () => {
-      this.#held.add(account, -held);
+      this.#held.add(holder, -held);
       held = 0;
       this.#beginNext();
     };
   }
 
   #wait(
-    account: string,
+    holder: string,
     permits: number,
     signal?: AbortSignal,
     timeout?: QueueTimeout,
   ): Promise<void> {
-    const { waitingMax = Infinity } = this.#options;
-    const queue = this.#waiting.get(account) ?? new Queue();
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
-    if (queue.size >= waitingMax) throw limitReached('waitingOfAccount', queue.size, waitingMax);
+    const levels = levelsOf(holder);
+    this.#requireQueueSpace(levels);
     return new Promise((resolve, reject) => {
       let cancelTimer = (): void => undefined;
       const begin = (): void => {
         cancelTimer();
         offAbort(signal, cancel);
-        if (timeout !== undefined) queue.advancedMs = timeout.clock.monotonicMs();
+        if (timeout !== undefined) ofAccount.advancedMs = timeout.clock.monotonicMs();
         resolve();
       };
-      const waiter = { permits, begin };
+      const waiter = { holder, permits, begin };
       const giveUp = (error: StoreError): void => {
+        if (!isWaiting()) return;
         cancelTimer();
         offAbort(signal, cancel);
-        queue.delete(waiter);
-        if (queue.size === 0) this.#waiting.delete(account);
+        this.#waiting.delete(waiter, levels, false);
         reject(error);
         this.#beginNext();
       };
       const cancel = (): void => giveUp(new StoreError('CANCELLED'));
-      this.#waiting.set(account, queue.add(waiter));
+      const isWaiting = (): boolean => this.#waiting.find(levels)?.waiters.has(waiter) === true;
+      this.#waiting.add(waiter, levels);
+      const ofAccount = required(this.#waiting.members.get(accountOf(holder)), 'queue');
       onAbort(signal, cancel);
       this.#beginNext();
-      if (timeout === undefined || !queue.has(waiter)) return;
+      if (timeout === undefined || !isWaiting()) return;
       const { clock, timeoutMs, limit } = timeout;
       cancelTimer = scheduleTimeout(
         clock,
         timeoutMs,
-        () => queue.advancedMs + timeoutMs - clock.monotonicMs(),
+        () => ofAccount.advancedMs + timeoutMs - clock.monotonicMs(),
         () => giveUp(limitReached(limit, this.#held.total, this.#options.permits)),
       );
     });
   }
 
+  #requireQueueSpace(levels: readonly string[]): void {
+    const { waitingMax } = this.#options;
+    if (waitingMax === undefined) return;
+    const check = (queue: Queue | undefined, sizeMax: number): void => {
+      const size = queue?.size ?? 0;
+      if (size >= sizeMax) throw limitReached('waitingOfAccount', size, sizeMax);
+    };
+    check(this.#waiting.find(levels), waitingMax);
+    check(this.#waiting.find(levels.slice(0, 1)), 2 * waitingMax);
+  }
+
   #beginNext(): void {
     for (let next = this.#next(); next !== null; next = this.#next()) {
-      const { account, queue, waiter } = next;
       // Nobody overtakes, or small callers would starve a large one.
-      if (this.#held.total + waiter.permits > this.#options.permits) return;
-      queue.delete(waiter);
-      this.#waiting.delete(account);
-      if (queue.size > 0) this.#waiting.set(account, queue);
-      this.#held.add(account, waiter.permits);
-      waiter.begin();
+      if (this.#held.total + next.permits > this.#options.permits) return;
+      this.#waiting.delete(next, levelsOf(next.holder), true);
+      this.#held.add(next.holder, next.permits);
+      next.begin();
     }
   }
 
-  #next(): Turn | null {
-    let next: Turn | null = null;
+  /** F1. */
+  #next({ waiters: [first], members } = this.#waiting): Waiter | null {
+    if (first !== undefined) return first;
+    let next: Waiter | null = null;
     let fewest = Infinity;
-    for (const [account, queue] of this.#waiting) {
-      const [held, [waiter]] = [this.#held.of(account), queue];
-      if (waiter === undefined || held >= fewest) continue;
-      if (held === 0) return { account, queue, waiter };
-      if (this.#isInShare(account, waiter.permits))
-        [next, fewest] = [{ account, queue, waiter }, held];
+    for (const [holder, queue] of members) {
+      const held = this.#held.of(holder);
+      const waiter = held < fewest ? this.#next(queue) : null;
+      if (waiter === null) continue;
+      if (held === 0) return waiter;
+      if (this.#isInShare(holder, waiter.permits)) [next, fewest] = [waiter, held];
     }
     return next;
   }
 
   /** F2. */
-  #isInShare(account: string, wanted: number): boolean {
-    const { permits, share = 1 / 2 } = this.#options;
-    const held = this.#held.of(account);
-    if (held === 0) return true;
-    const part = typeof share === 'number' ? share : share(account);
-    return held + wanted <= (account === SYSTEM ? 1 : part) * this.#held.leftFor(account, permits);
+  #isInShare(holder: string, wanted: number): boolean {
+    const held = this.#held.of(holder);
+    return held === 0 || held + wanted <= this.#held.limitOf(holder);
   }
 }

@@ -1,26 +1,22 @@
 import { limitReached } from '../store-error';
-import { Tally } from './tally';
+import { levelsOf, ShareTree } from './share-tree';
 
 export interface SharedPlacesOptions {
   /** Name of the limit in the log. */
   readonly limit: string;
   readonly placesMax: number;
-  /** The part of the places that others leave which this sender may hold. */
-  readonly share: (sender: string) => number;
+  /** The part of the places that others leave which this account may hold. */
+  readonly share: (account: string) => number;
 }
 
-/**
- * A limited number of places. A sender's limit falls while others hold places. So busy senders end
- * up with equal parts, and leave places for a new one.
- *
- * @see Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches"
- */
+/** A concurrency limiter that rejects a sender above its share. See {@link ShareTree}. */
 export class SharedPlaces {
   readonly #options: SharedPlacesOptions;
-  readonly #places = new Tally();
+  readonly #places: ShareTree;
 
   constructor(options: SharedPlacesOptions) {
     this.#options = options;
+    this.#places = new ShareTree(options.placesMax, options.share);
   }
 
   /** @throws StoreError OVERLOADED when no place is left for anybody. */
@@ -38,11 +34,13 @@ export class SharedPlaces {
    */
   enter(sender: string, count = 1): () => void {
     this.requireAny();
-    const { limit, placesMax, share } = this.#options;
-    const held = this.#places.of(sender);
-    const part = held === 0 ? 1 : share(sender);
-    const heldMax = Math.ceil(part * this.#places.leftFor(sender, placesMax));
-    if (held + count > heldMax) throw limitReached(`${limit}OfSender`, held, heldMax);
+    const { limit, placesMax } = this.#options;
+    for (const level of levelsOf(sender)) {
+      const held = this.#places.of(level);
+      const heldMax =
+        held === 0 ? placesMax - this.#places.total : Math.ceil(this.#places.limitOf(level));
+      if (held + count > heldMax) throw limitReached(`${limit}OfSender`, held, heldMax);
+    }
     this.#places.add(sender, count);
     let left = count;
     return () => {

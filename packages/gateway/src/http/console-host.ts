@@ -1,4 +1,5 @@
 import { ANONYMOUS } from '@azimuth/access';
+import { accountOf } from '@azimuth/common';
 import type { ConsoleHost } from '@azimuth/console';
 import { parseRequestHead } from '@azimuth/messages';
 import type { RequestHead } from '@azimuth/messages';
@@ -19,8 +20,8 @@ export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): Con
     async charge(principal) {
       const place = new RequestPlace(places, new AbortController().signal);
       try {
-        place.takeFor(principal);
-        await places.slices.take(place.sender);
+        place.takeControlFor(principal);
+        await places.slices.take(accountOf(place.sender));
       } finally {
         place.leave();
       }

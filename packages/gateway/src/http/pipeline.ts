@@ -361,9 +361,10 @@ export class Pipeline {
       exchange.operation = 'Minio';
       return Promise.resolve(ofMinio);
     }
-    // Check this before any work: under overload, a refusal must cost almost nothing.
-    this.#places.shared.requireAny();
     const head = belowMinio ?? parse();
+    const isControlPlane = isQueryRequest(head) || isOwnRequest(head);
+    // Check this before any work: under overload, a refusal must cost almost nothing.
+    if (!isControlPlane) this.#places.shared.requireAny();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
     exchange.client = client;
@@ -379,8 +380,7 @@ export class Pipeline {
     if (typeof location === 'string')
       return Promise.resolve({ status: 302, headers: { location } });
     const nowMs = clock.wallMs();
-    if (isQueryRequest(head) || isOwnRequest(head))
-      return this.#handleQuery(exchange, head, client, nowMs);
+    if (isControlPlane) return this.#handleQuery(exchange, head, client, nowMs);
     exchange.isS3 = true;
     this.#countS3Requests(1);
     const held = awaitRecentView(context, this.#places.options.congestion.load);
@@ -506,7 +506,7 @@ export class Pipeline {
       },
       onCaller: (caller) => {
         exchange.principal = caller ?? ANONYMOUS;
-        place.takeFor(exchange.principal);
+        place.takeControlFor(exchange.principal);
         return place.takeTurn();
       },
     });

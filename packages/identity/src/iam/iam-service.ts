@@ -1,4 +1,4 @@
-import { NO_BUCKET } from '@azimuth/access';
+import { controlSenderOf, NO_BUCKET } from '@azimuth/access';
 import type { Authorizer } from '@azimuth/access';
 import type { IdentitySnapshot } from '@azimuth/clients';
 
@@ -62,5 +62,5 @@ async function serve(
     if (outcome.changes.length > 0) parameters.refuseUnknown();
     return outcome;
   };
-  return (await committer.commit(plan, signal, caller.accountId)).result;
+  return (await committer.commit(plan, signal, controlSenderOf(caller))).result;
 }

@@ -3,7 +3,7 @@ import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
-/** How many changes of one account may wait for their turn. */
+/** How many changes of one sender may wait for their turn. */
 const WAITING_MAX = 256;
 /** How often we compute the changes when other changes are committed first. */
 const ATTEMPTS_MAX = 8;
@@ -18,7 +18,7 @@ interface CommitterOptions {
 
 /**
  * Commits changes one after the other. So the changes of one gateway never conflict with each
- * other, however many arrive at once. Accounts take turns.
+ * other, however many arrive at once. Senders take turns.
  */
 export class IdentityCommitter {
   readonly view: CommitterOptions['view'];
@@ -36,14 +36,14 @@ export class IdentityCommitter {
    * contains them.
    *
    * @param plan must be a pure function.
-   * @param accountId the account that asks; empty for the system.
+   * @param sender see `controlSenderOf`; empty for the system.
    * @throws what `plan` throws; StoreError PRECONDITION_FAILED when other changes always came
    *   first, OVERLOADED, INVALID_ARGUMENT with `detail.limit`, and what commands throw.
    */
   async commit<Plan extends { readonly changes: readonly IdentityChange[] }>(
     plan: (snapshot: IdentitySnapshot) => Plan,
     signal: AbortSignal,
-    accountId = '',
+    sender = '',
   ): Promise<Plan> {
     // A plan without changes does not have to wait.
     const early = plan(this.view.identities());
@@ -66,7 +66,7 @@ export class IdentityCommitter {
           await this.#waitForRevision(Number(error.detail['revision']), signal);
         }
       }
-    }, accountId);
+    }, sender);
   }
 
   /** @throws StoreError UNAVAILABLE when the watch does not deliver the revision in time. */

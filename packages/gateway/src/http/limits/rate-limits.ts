@@ -7,12 +7,15 @@
  *    and anonymous senders at two thirds. So nobody can use up the budget of another account.
  * L3 Bytes count while they flow, never by a length that a client announces.
  * L4 The workers that use a budget divide it. Others never make the share of the owner smaller.
+ * L5 The control plane has separate budgets of the same size, so that a key that exhausts the limit
+ *    of its account can still be revoked.
  */
+import { controlSenderOf } from '@azimuth/access';
 import type { AccountDirectory, Principal } from '@azimuth/access';
 import { bucketConfiguration } from '@azimuth/bucket-rules';
 import type { RateLimit } from '@azimuth/bucket-rules';
 import type { Documents } from '@azimuth/clients';
-import { Demand, PaceCore, StoreError } from '@azimuth/common';
+import { accountOf, Demand, PaceCore, StoreError } from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import { Counter } from 'prom-client';
@@ -77,6 +80,17 @@ export class RateLimits {
     const budgets = found.filter((each): each is Budget => each !== null && !charges.has(each));
     const rank = sender.canonicalId === owner ? 'owner' : 'foreign';
     const reserveMs = RESERVE_MS[sender.kind === 'anonymous' ? 'anonymous' : rank];
+    this.#charge(budgets, reserveMs);
+    for (const budget of budgets) charges.set(budget, reserveMs);
+  }
+
+  /** Counts a request to the control plane (L5). @throws StoreError OVERLOADED above the limit */
+  admitControl(sender: Principal): void {
+    const budget = this.#ofAccount(sender.canonicalId, accountOf(controlSenderOf(sender)));
+    if (budget !== null) this.#charge([budget], RESERVE_MS.owner);
+  }
+
+  #charge(budgets: readonly Budget[], reserveMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     // Refused requests are demand too.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
@@ -86,7 +100,6 @@ export class RateLimits {
     }
     for (const [at, budget] of budgets.entries()) {
       budget.requests.reserve({ operations: 1, bytes: 0 }, shares[at] ?? 1, nowMs);
-      charges.set(budget, reserveMs);
     }
   }
 
@@ -118,12 +131,12 @@ export class RateLimits {
     return reserveMs === RESERVE_MS.owner ? this.#demand.claim(`${id}/owner`) : amongAll;
   }
 
-  #ofAccount(canonicalId: string): Budget | null {
+  #ofAccount(canonicalId: string, budgetId = canonicalId): Budget | null {
     const { ofAccounts, accounts } = this.#options;
     const limit = ofAccounts.all().get(canonicalId);
     if (limit === undefined) return null;
     const name = accounts.byCanonicalId(canonicalId)?.accountId ?? canonicalId;
-    return this.#budget(canonicalId, { scope: 'account', name }, limit);
+    return this.#budget(budgetId, { scope: 'account', name }, limit);
   }
 
   #ofBucket(bucket: BucketRecord): Budget | null {

@@ -1,7 +1,8 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
-import { ANONYMOUS, Turns } from '@azimuth/access';
+import { ANONYMOUS, ANONYMOUS_SENDER, controlSenderOf, senderOf, Turns } from '@azimuth/access';
 import type { Authorizer, Principal } from '@azimuth/access';
 import {
+  accountOf,
   admissionTimeout,
   FairSemaphore,
   getOrAdd,
@@ -23,8 +24,9 @@ import { TimeSlices } from './time-slices';
 /** Largest shares of the places that others leave: without credentials, and of one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
-/** Begins the name of a sender without credentials. The owner of its bucket follows. */
-const ANONYMOUS_SENDER = 'anonymous/';
+/** The capacity of the control plane, in addition to `requestsInFlightMax` and relative to it. */
+const CONTROL_PART = 1 / 4;
+const CONTROL_REQUESTS_MIN = 16;
 /** Each of these bodies may hold 1 MiB of a form. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
@@ -59,19 +61,16 @@ function shareOf(sender: string): number {
   return sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX;
 }
 
-function senderOf(principal: Principal, bucket: BucketRecord | null): string {
-  return principal.kind === 'anonymous'
-    ? ANONYMOUS_SENDER + (bucket?.owner ?? '')
-    : principal.canonicalId;
-}
-
 /** Limits what all requests together may occupy in a gateway, by what is known of their senders. */
 export class RequestPlaces {
   readonly options: RequestPlacesOptions;
+  /** For S3 and websites. */
   readonly shared: SharedPlaces;
+  /** For IAM, STS, KMS, the admin API and sign-in. */
+  readonly control: SharedPlaces;
   readonly slices: TimeSlices;
   readonly downloads: FairSemaphore;
-  /** Each waiting request holds one of the `shared` places, which bounds the queue. */
+  /** Each waiting request holds a place, which bounds the queue. */
   readonly turns = new FairSemaphore({ permits: TURNS_MAX, share: TURNS_SHARE_MAX });
   /**
    * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
@@ -90,6 +89,14 @@ export class RequestPlaces {
       placesMax: options.requestsInFlightMax,
       share: shareOf,
     });
+    this.control = new SharedPlaces({
+      limit: 'controlRequests',
+      placesMax: Math.max(
+        CONTROL_REQUESTS_MIN,
+        Math.ceil(CONTROL_PART * options.requestsInFlightMax),
+      ),
+      share: shareOf,
+    });
     this.#awaitedBodies = new WaitingRoom({
       placesMax: AWAITED_BODIES_MAX,
       stayMsMax: AWAITED_BODY_MS_MAX,
@@ -97,16 +104,17 @@ export class RequestPlaces {
     });
   }
 
-  /** Lets other senders run between the chunks, or the metadata calls, of all requests of one. */
+  /** Lets other accounts run between the chunks, or the metadata calls, of all requests of one. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
-    return getOrAdd(this.#steps, `${kind} ${sender}`, () => new Turns()).pass();
+    return getOrAdd(this.#steps, `${kind} ${accountOf(sender)}`, () => new Turns()).pass();
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
-        const slice = this.slices.pass(senderOf(request.principal, request.target.bucket));
+        const sender = senderOf(request.principal, request.target.bucket);
+        const slice = this.slices.pass(accountOf(sender));
         return slice?.then(() => authorizer.isAllowed(request)) ?? authorizer.isAllowed(request);
       },
     };
@@ -142,7 +150,7 @@ export class RequestPlace {
     return this.#sender ?? ANONYMOUS_SENDER;
   }
 
-  /** True for an admitted download while others of its sender wait for admission. */
+  /** True for an admitted download while others of its account wait for admission. */
   get isBlockingOthers(): boolean {
     return this.#endDownload !== null && this.#places.downloads.hasWaiting(this.sender);
   }
@@ -156,8 +164,16 @@ export class RequestPlace {
   takeFor(principal: Principal): void {
     this.#endWait?.();
     this.#principal = principal;
-    this.#enter(senderOf(principal, null));
+    this.#enter(senderOf(principal));
     this.#places.options.rateLimits.admit(principal, null, this.#charges);
+  }
+
+  /** Like `takeFor`, for a request to the control plane. @throws StoreError OVERLOADED */
+  takeControlFor(principal: Principal): void {
+    this.#endWait?.();
+    this.#principal = principal;
+    this.#enter(controlSenderOf(principal), this.#places.control);
+    this.#places.options.rateLimits.admitControl(principal);
   }
 
   /**
@@ -179,7 +195,10 @@ export class RequestPlace {
    * @throws StoreError CANCELLED
    */
   takeTurn(operation = ''): Promise<void> | undefined {
-    const isCongested = this.#places.options.congestion.meets(this.sender);
+    // An account alone is not throttled, however many keys it uses, and while its console polls.
+    const { kind, canonicalId } = this.#principal;
+    const account = kind === 'anonymous' ? this.sender : canonicalId;
+    const isCongested = this.#places.options.congestion.meets(account);
     if (operation.startsWith('List')) return this.#awaitTurn(isCongested ? TURNS_OF_LISTING : 1);
     return isCongested ? this.#awaitTurn(1) : undefined;
   }
@@ -203,7 +222,8 @@ export class RequestPlace {
    * @param address stands for the sender until that is known
    */
   sliced(body: ByteSource, address: string): ByteSource {
-    const takeSlice = (): Promise<void> => this.#places.slices.take(this.#sender ?? address);
+    const takeSlice = (): Promise<void> =>
+      this.#places.slices.take(accountOf(this.#sender ?? address));
     return {
       async readInto(sink) {
         let [sizeBytes, pieces] = [0, 0];
@@ -297,9 +317,9 @@ export class RequestPlace {
     };
   }
 
-  #enter(sender: string): void {
+  #enter(sender: string, places = this.#places.shared): void {
     this.#leaveShared();
-    this.#leave = this.#places.shared.enter(sender);
+    this.#leave = places.enter(sender);
     this.#sender = sender;
   }
 

@@ -1,3 +1,4 @@
+import { senderOf } from '@azimuth/access';
 import type { VersionDecision } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
 import { FairSemaphore, inBatches } from '@azimuth/common';
@@ -68,12 +69,13 @@ export const deleteObjects: Operation = {
     if (deletesKeys) await refuseMarkersOverQuota(bucket, context);
 
     const { principal, signal } = request;
+    const sender = senderOf(principal, bucket);
     const results: (XmlFragment | null)[] = [];
     const deletion = { bucket, isQuiet, request };
     for (const batch of inBatches(entries, BATCH_KEYS)) {
       const run = () => Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
       // This also ends the request of a client that has left.
-      const done = await context.bulkDeletes.run(run, principal.canonicalId, batch.length, signal);
+      const done = await context.bulkDeletes.run(run, sender, batch.length, signal);
       results.push(...done);
     }
     return xmlResponse(xmlDocument('DeleteResult', results));

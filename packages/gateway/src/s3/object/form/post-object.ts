@@ -1,4 +1,4 @@
-import { requiredAccess } from '@azimuth/access';
+import { requiredAccess, senderOf } from '@azimuth/access';
 import { admissionTimeout, FairSemaphore, required } from '@azimuth/common';
 import {
   checkHeaders,
@@ -49,7 +49,7 @@ import type { FileSizeRange } from './post-policy';
  */
 const FORMS_IN_FLIGHT_MAX = 96;
 const FORMS_SHARE_MAX = 2 / 3;
-/** Of one account. Each holds its fields in memory. */
+/** Of one access key. Each holds its fields in memory. */
 const FORMS_WAITING_MAX = 256;
 const forms = new FairSemaphore({
   permits: FORMS_IN_FLIGHT_MAX,
@@ -86,8 +86,7 @@ export const postObject: Operation = {
       const form = new PostFormReader(source, boundary);
       const fields = await readFields(form);
       const upload = await authorizeUpload(fields, request, context);
-      // The anonymous clients of each account are one sender.
-      const sender = upload.request.principal.accountId || upload.location.bucket.owner;
+      const sender = senderOf(upload.request.principal, upload.location.bucket);
       const timeout = admissionTimeout('formsInFlightMax', context.clock);
       const write = () => store(form, upload, requestBytes, context);
       return await forms.run(write, sender, 1, request.signal, timeout);

@@ -1,0 +1,68 @@
+/**
+ * Hierarchical fair sharing: accounts share a capacity, and the members of an account, such as its
+ * access keys, share its part. So more members never give an account more.
+ */
+import { Tally } from './tally';
+
+const SEPARATOR = '\t';
+/** A member holds at most this part of what its siblings leave. */
+const MEMBER_SHARE = 15 / 16;
+
+/** The name of a holder within the share of `parent`, which is an account or another member. */
+export function memberOf(parent: string, member: string): string {
+  return parent + SEPARATOR + member;
+}
+
+/** The top level of a holder's name. */
+export function accountOf(holder: string): string {
+  const end = holder.indexOf(SEPARATOR);
+  return end < 0 ? holder : holder.slice(0, end);
+}
+
+/** The names of all levels of a holder: its account first, and itself last. */
+export function levelsOf(holder: string): string[] {
+  const end = holder.lastIndexOf(SEPARATOR);
+  return end < 0 ? [holder] : [...levelsOf(holder.slice(0, end)), holder];
+}
+
+/** The amounts that the holders of a capacity have, at each level. */
+export class ShareTree {
+  readonly #capacity: number;
+  readonly #shareOf: (account: string) => number;
+  readonly #held = new Tally();
+  #total = 0;
+
+  /** @param shareOf the part of what other accounts leave that an account may hold */
+  constructor(capacity: number, shareOf: (account: string) => number) {
+    this.#capacity = capacity;
+    this.#shareOf = shareOf;
+  }
+
+  get total(): number {
+    return this.#total;
+  }
+
+  /** The amount of a holder, with those of its members. */
+  of(holder: string): number {
+    return this.#held.of(holder);
+  }
+
+  /** A negative amount releases. */
+  add(holder: string, amount: number): void {
+    for (const level of levelsOf(holder)) this.#held.add(level, amount);
+    this.#total += amount;
+  }
+
+  /**
+   * The most that a holder may have now. The limit falls while its siblings hold more, so busy
+   * holders converge to equal parts and leave some for a new one.
+   *
+   * @see Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches"
+   */
+  limitOf(holder: string): number {
+    const [held, end] = [this.of(holder), holder.lastIndexOf(SEPARATOR)];
+    if (end < 0) return this.#shareOf(holder) * (this.#capacity - this.#total + held);
+    const parent = holder.slice(0, end);
+    return Math.round(MEMBER_SHARE * (this.limitOf(parent) - this.of(parent) + held));
+  }
+}
