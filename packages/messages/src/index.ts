@@ -102,6 +102,7 @@ export {
   quotingElement,
   textDocument,
   textElement,
+  XML_DECLARATION,
   xmlDocument,
 } from './xml/xml-writer';
 export type { XmlFragment } from './xml/xml-writer';

@@ -32,7 +32,7 @@ import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { EventRequest } from '@azimuth/records';
 import type { ServedRequest } from '@azimuth/reports';
 
-import { charged } from '../s3/bucket-access';
+import { charged, chargedHeaders } from '../s3/bucket-access';
 import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
 import type { Operation, OperationContext } from '../s3/operation';
 import { isRefused } from '../s3/operations';
@@ -62,6 +62,7 @@ import { limitedSource, openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
 import { RequestSpans } from './request-spans';
+import { ResponseKeepAlive } from './response-keep-alive';
 import { clientGone, endAnswer, writeResponse } from './response-writer';
 import { notImplemented, routeRequest } from './router';
 import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
@@ -129,6 +130,7 @@ interface Exchange {
   signature: SignatureFacts | null;
   answer: S3Response | null;
   answeredMs: number;
+  keepAlive: ResponseKeepAlive | null;
 }
 
 /**
@@ -248,6 +250,7 @@ export class Pipeline {
       signature: null,
       answer: null,
       answeredMs: startedMs,
+      keepAlive: null,
     };
     // Connections are often reset. Without listeners, the error would end the process.
     request.on('error', ignore);
@@ -338,7 +341,7 @@ export class Pipeline {
       const answer = await this.#handle(exchange);
       return await this.#write(exchange, answer);
     } catch (error) {
-      if (exchange.response.headersSent) throw error;
+      if (exchange.response.headersSent && exchange.keepAlive?.hasBegun !== true) throw error;
       // The reason of the abort is more exact than the errors that follow from it.
       const { signal } = exchange.abort;
       const s3Error = toS3Error(signal.aborted && !isBug(error) ? signal.reason : error);
@@ -393,7 +396,7 @@ export class Pipeline {
     client: ClientFacts,
     nowMs: number,
   ): Promise<S3Response> {
-    const { operations, authenticator, authorizer, domains } = this.#options;
+    const { operations, authenticator, authorizer, domains, clock } = this.#options;
     const { requestId, notes, place } = exchange;
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
@@ -450,14 +453,33 @@ export class Pipeline {
       body: await prepareBody(operation, body, exchange),
       notes,
       signal,
+      keepAlive: async (early, delayMs) => {
+        const base = await this.#headersOf(exchange);
+        const all = { ...base, ...chargedHeaders(bucketRecord, s3Request), ...early };
+        exchange.keepAlive = new ResponseKeepAlive(exchange.response, all, delayMs, clock);
+      },
     };
+    return this.#run(operation, s3Request, { exchange, attempt, context });
+  }
+
+  async #run(
+    operation: Operation,
+    s3Request: S3Request,
+    {
+      exchange,
+      attempt,
+      context,
+    }: { exchange: Exchange; attempt: AccessAttempt; context: OperationContext },
+  ): Promise<S3Response> {
     exchange.spans?.admit();
     try {
       let answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
       if (operation.isEndless === true) answer = this.#guard(answer, exchange, attempt, s3Request);
       return charged(answer, s3Request);
     } catch (error) {
-      throw await concealMissing(error, attempt, access, bucketRecord);
+      throw await concealMissing(error, attempt, s3Request.access, s3Request.bucketRecord);
+    } finally {
+      exchange.keepAlive?.stop();
     }
   }
 
@@ -512,17 +534,26 @@ export class Pipeline {
     });
   }
 
-  async #write(exchange: Exchange, answer: S3Response): Promise<number> {
-    const { request, response, body, requestId, head, abort, place } = exchange;
-    place.endTurn();
+  /** The headers of every response to this request. */
+  async #headersOf({ requestId, head, abort }: Exchange): Promise<Record<string, string>> {
     const { view } = this.#options.context;
-    const baseHeaders: Record<string, string> = {
+    return {
       'x-amz-request-id': requestId,
       ...this.#baseHeaders,
       ...(head?.headers.has('origin') === true
         ? await crossOriginHeaders(head, view, abort.signal)
         : {}),
     };
+  }
+
+  async #write(exchange: Exchange, answer: S3Response): Promise<number> {
+    const { request, response, body, place, keepAlive } = exchange;
+    const { clock } = this.#options;
+    place.endTurn();
+    exchange.answer = answer;
+    exchange.answeredMs = clock.monotonicMs();
+    if (keepAlive?.hasBegun === true) return keepAlive.finish(answer);
+    const baseHeaders = await this.#headersOf(exchange);
     const { positions } = exchange;
     if (positions !== null && positions.length > 0) {
       baseHeaders['x-azimuth-log-positions'] = formatPositions(positions);
@@ -531,9 +562,6 @@ export class Pipeline {
       baseHeaders['connection'] = 'close';
     }
     const isHead = request.method === 'HEAD';
-    const { clock } = this.#options;
-    exchange.answer = answer;
-    exchange.answeredMs = clock.monotonicMs();
     return writeResponse(response, answer, { isHead, baseHeaders, clock, place });
   }
 

@@ -1,6 +1,6 @@
 import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
 import type { ByteSource } from '@azimuth/common';
-import type { Headers, RequestHead, RequestNotes } from '@azimuth/messages';
+import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
 import type { Caller } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -24,6 +24,11 @@ export interface S3Request extends Caller, RequestParts {
   readonly bucketUrl: string;
   readonly body: RequestBody;
   readonly notes: RequestNotes;
+  /**
+   * Starts the response early, with status 200 and these headers, if the operation has not ended
+   * after `delayMs` (G-22). Call it at most once, after all checks that need no long work.
+   */
+  readonly keepAlive?: (headers: S3Response['headers'], delayMs: number) => Promise<void>;
 }
 
 export interface SignedForm {

@@ -2,7 +2,8 @@
 const S3_NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
 const XSI_NAMESPACE = 'http://www.w3.org/2001/XMLSchema-instance';
 const CONTROL_NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
-const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
+/** The first line of every response document. */
+export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
 /**
  * Rendered XML. Only the functions below and the entries of a listing create it, so that every text
@@ -51,22 +52,22 @@ export function elementOfType(
 
 /** A whole S3 response document. */
 export function xmlDocument(name: string, children: readonly (XmlFragment | null)[]): string {
-  return `${DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${render(children)}</${name}>`;
+  return `${XML_DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${render(children)}</${name}>`;
 }
 
 /** A whole response document of S3 Control. */
 export function controlDocument(name: string, children: readonly (XmlFragment | null)[]): string {
-  return `${DECLARATION}<${name} xmlns="${CONTROL_NAMESPACE}">${render(children)}</${name}>`;
+  return `${XML_DECLARATION}<${name} xmlns="${CONTROL_NAMESPACE}">${render(children)}</${name}>`;
 }
 
 /** A whole S3 response document of one element with text, such as LocationConstraint. */
 export function textDocument(name: string, value: string): string {
-  return `${DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${escapeXml(value)}</${name}>`;
+  return `${XML_DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${escapeXml(value)}</${name}>`;
 }
 
 /** Error documents carry no namespace. */
 export function plainDocument(name: string, children: readonly (XmlFragment | null)[]): string {
-  return `${DECLARATION}<${name}>${render(children)}</${name}>`;
+  return `${XML_DECLARATION}<${name}>${render(children)}</${name}>`;
 }
 
 function render(children: readonly (XmlFragment | null)[]): string {

@@ -33,6 +33,8 @@ export interface VersionIntent extends NewVersion {
   /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
   readonly precondition: WritePrecondition | null;
+  /** Called after the early checks, before the first byte is read. */
+  readonly onPrepared?: (attributes: VersionAttributes) => Promise<void> | undefined;
 }
 
 export type StoredVersion = Readonly<Awaited<ReturnType<typeof storeVersion>>>;
@@ -56,6 +58,7 @@ export async function storeVersion(
   await refuseEarlyAt(location, precondition, caller, context);
   await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 1 }, context);
   const { attributes, dataKey } = await prepareVersion(location, intent, caller, context);
+  await intent.onPrepared?.(attributes);
   const options = { storageClass: attributes.storageClass, algorithm, dataKey, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
   const draft = { key: location.key, ...content, ...attributes };

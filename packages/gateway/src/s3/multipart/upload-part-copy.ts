@@ -14,7 +14,11 @@ import { checksumElement } from '../checksums/checksum-headers';
 import { encryptionHeaders } from '../headers/encryption-headers';
 import { quoteEtag } from '../headers/object-headers';
 import { requireUploader } from '../object/replica/received-replica';
-import { copiedContent, requireCopySource } from '../object/write/copied-version';
+import {
+  copiedContent,
+  COPY_KEEP_ALIVE_MS,
+  requireCopySource,
+} from '../object/write/copied-version';
 import type { Operation } from '../operation';
 import { requireUpload } from '../upload-id';
 import { parsePartNumber } from './part-number';
@@ -42,15 +46,17 @@ export const uploadPartCopy: Operation = {
       source: copiedContent(copied, range),
       algorithm: upload.checksumAlgorithm,
     };
+    const responseHeaders = {
+      ...versionIdHeader(location.bucket, version.head.versionId, 'x-amz-copy-source-version-id'),
+      ...encryptionHeaders(upload, headers),
+    };
+    await request.keepAlive?.(responseHeaders, COPY_KEEP_ALIVE_MS);
     const { etag, checksum, lastModifiedMs } = await receivePart(target, part, request, context);
     const document = xmlDocument('CopyPartResult', [
       textElement('LastModified', isoDate(lastModifiedMs)),
       textElement('ETag', quoteEtag(etag)),
       checksum && textElement(checksumElement(checksum.algorithm), checksum.value),
     ]);
-    return xmlResponse(document, {
-      ...versionIdHeader(location.bucket, version.head.versionId, 'x-amz-copy-source-version-id'),
-      ...encryptionHeaders(upload, headers),
-    });
+    return xmlResponse(document, responseHeaders);
   },
 };

@@ -175,3 +175,6 @@ export async function copiedTags(
   await access.require('s3:PutObjectTagging', to, requestTagConditions(tags));
   return tags;
 }
+
+/** A copy that takes longer starts its response early (G-22). */
+export const COPY_KEEP_ALIVE_MS = 10_000;

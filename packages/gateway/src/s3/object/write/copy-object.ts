@@ -9,7 +9,7 @@ import {
   xmlDocument,
 } from '@azimuth/messages';
 import { findVersion, storeVersion } from '@azimuth/objects';
-import type { ObjectLocation } from '@azimuth/objects';
+import type { ObjectLocation, VersionIntent } from '@azimuth/objects';
 
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import { checksumElements, parseObjectAlgorithm } from '../../checksums/checksum-headers';
@@ -25,9 +25,15 @@ import { parseAttributes, REDIRECT_HEADER, withMetadataOf } from '../../headers/
 import type { GivenAttributes } from '../../headers/version-attributes';
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
-import { copiedContent, copiedTags, requireCopySource } from './copied-version';
+import { copiedContent, copiedTags, COPY_KEEP_ALIVE_MS, requireCopySource } from './copied-version';
 import type { CopiedVersion } from './copied-version';
 import { newVersionOf } from './new-object';
+
+/**
+ * An early response cannot name the new version, because the commit assigns its id. So a copy into
+ * a versioned bucket waits as long as an idle timeout of 30 s allows.
+ */
+const VERSIONED_KEEP_ALIVE_MS = 25_000;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
 export const copyObject: Operation = {
@@ -57,11 +63,20 @@ export const copyObject: Operation = {
       // As in AWS, `x-amz-tagging` is used only with the directive REPLACE.
       tags: tagging === 'REPLACE' ? given.tags : await copiedTags(copied, target, request),
     };
-    const written = {
+    const ofSource = versionIdHeader(
+      location.bucket,
+      head.versionId,
+      'x-amz-copy-source-version-id',
+    );
+    const delayMs =
+      target.bucket.versioning === 'enabled' ? VERSIONED_KEEP_ALIVE_MS : COPY_KEEP_ALIVE_MS;
+    const written: VersionIntent = {
       source: copiedContent(copied, { from: 0, to: head.sizeBytes }),
       ...newVersionOf(attributes, target, request, context),
       algorithm,
       precondition,
+      onPrepared: (prepared) =>
+        request.keepAlive?.({ ...ofSource, ...encryptionHeaders(prepared, headers) }, delayMs),
     };
     const stored = await storeVersion(target, written, request, context);
     const document = xmlDocument('CopyObjectResult', [
@@ -73,7 +88,7 @@ export const copyObject: Operation = {
       status: 200,
       headers: {
         ...versionIdHeader(target.bucket, stored.versionId),
-        ...versionIdHeader(location.bucket, head.versionId, 'x-amz-copy-source-version-id'),
+        ...ofSource,
         ...expirationHeaders(target.bucket, stored, context),
         ...encryptionHeaders(stored, headers),
       },

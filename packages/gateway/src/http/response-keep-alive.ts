@@ -1,0 +1,63 @@
+import type { ServerResponse } from 'node:http';
+
+import { assert } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import { XML_DECLARATION } from '@azimuth/messages';
+import type { S3Response } from '@azimuth/messages';
+
+const INTERVAL_MS = 5_000;
+/** nginx would otherwise buffer the whitespace, and its own client would time out. */
+const HEADERS = { 'content-type': 'application/xml', 'x-accel-buffering': 'no' };
+
+/**
+ * The early response of a long operation (G-22): status 200, then whitespace against idle timeouts,
+ * and at last the result or the error. The XML declaration goes first, because nothing may precede
+ * it.
+ *
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html
+ */
+export class ResponseKeepAlive {
+  readonly #response: ServerResponse;
+  #cancelTimer: () => void;
+  #sentBytes = 0;
+
+  /** Sends `headers` after `delayMs`, unless it is stopped first. */
+  constructor(
+    response: ServerResponse,
+    headers: S3Response['headers'],
+    delayMs: number,
+    clock: Clock,
+  ) {
+    this.#response = response;
+    const tick = (): void => {
+      if (response.destroyed) return;
+      if (!this.hasBegun) response.writeHead(200, { ...headers, ...HEADERS });
+      this.#write(this.hasBegun ? ' ' : XML_DECLARATION);
+      this.#cancelTimer = clock.schedule(INTERVAL_MS, tick);
+    };
+    this.#cancelTimer = clock.schedule(delayMs, tick);
+  }
+
+  /** True once the status is sent. Only `finish` can then complete the response. */
+  get hasBegun(): boolean {
+    return this.#sentBytes > 0;
+  }
+
+  stop(): void {
+    this.#cancelTimer();
+  }
+
+  /** Sends the document of the result or the error. Returns the size of the body in bytes. */
+  finish({ status, body }: S3Response): number {
+    assert(body?.kind === 'xml', 'a long operation responds with a document');
+    this.#write(body.document.slice(XML_DECLARATION.length));
+    // Metrics and traces read this field, and must count a failure as one.
+    this.#response.statusCode = status;
+    return this.#sentBytes;
+  }
+
+  #write(text: string): void {
+    this.#response.write(text);
+    this.#sentBytes += Buffer.byteLength(text);
+  }
+}
