@@ -70,6 +70,9 @@ it('neither a client nor a node follows a fork, and the fork stops at the first 
 
   await start(C);
   await soon(20_000, () => expect(zonesOf(newcomer, { timeoutMs: 500 })).rejects.toThrow('older'));
-  const statuses = await newcomer.status();
-  expect(statuses.find(({ nodeId }) => nodeId === C)?.groups[0]?.leader).toBeNull();
+  // The client may still be reconnecting to C, and then has no status of it.
+  await soon(20_000, async () => {
+    const statuses = await newcomer.status();
+    expect(statuses.find(({ nodeId }) => nodeId === C)?.groups[0]?.leader).toBeNull();
+  });
 }, 90_000);
