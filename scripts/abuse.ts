@@ -24,6 +24,7 @@ import { Deliveries } from './abuse/deliveries';
 import { FLOODS } from './abuse/floods';
 import { GREEDY_LOADS } from './abuse/greedy-loads';
 import { LARGE_RECORDS } from './abuse/large-records';
+import { LEAKED_URL } from './abuse/leaked-url';
 import { RegularClient } from './abuse/regular-client';
 import { SHARED_LIMITS } from './abuse/shared-limits';
 import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './abuse/tenant';
@@ -35,6 +36,7 @@ const ATTACKS: readonly Attack[] = [
   ...CRAFTED_REQUESTS,
   ...SHARED_LIMITS,
   ...GREEDY_LOADS,
+  LEAKED_URL,
   ...LARGE_RECORDS,
 ];
 const P99_MS_MAX = 1_000;
@@ -82,7 +84,8 @@ async function attackInTurn(
     { ...HOSTILE, ...at },
     { ...REGULAR, ...at },
   ];
-  const scene = { port: Number(new URL(url).port), hostile, regular };
+  const operator = { ...at, accessKey: cluster.accessKey, secretKey: cluster.secretKey };
+  const scene = { port: Number(new URL(url).port), hostile, regular, operator };
   const deliveries = new Deliveries(regular, cluster);
   // By then the gateway has also committed the accounts.
   await cluster.waitUntilProtected(60_000);
@@ -116,9 +119,10 @@ async function measure(
   const sender = attack === null ? null : await begin(attack, scene);
   const early = await client.work(WARM_UP_SECONDS);
   const [report, delivered] = await Promise.all([client.work(seconds), deliveries.watch(seconds)]);
+  const failures = [...early.failures, ...report.failures, ...delivered.failures];
+  await attack?.meanwhile?.(scene).catch((error: unknown) => failures.push(String(error)));
   const { sent = 0, hasFailed = false } = sender?.stop() ?? {};
   await client.close();
-  const failures = [...early.failures, ...report.failures, ...delivered.failures];
   if (hasFailed) failures.push('the attacker got a wrong answer');
   if (pidsOf() !== pids) failures.push('a server ended');
   await attack?.check?.(scene, cluster).catch((error: unknown) => failures.push(String(error)));

@@ -1,5 +1,6 @@
 import type { DevCluster } from '@azimuth/testkit';
 
+import type { S3Target } from '../../test/bench/s3-client';
 import type { Tenant } from './tenant';
 
 /** What an attack knows. Plain data, because the attack runs in a process of its own. */
@@ -8,6 +9,8 @@ export interface Scene {
   readonly port: number;
   readonly hostile: Tenant;
   readonly regular: Tenant;
+  /** The root of the cluster. */
+  readonly operator: S3Target;
 }
 
 export interface Attack {
@@ -19,6 +22,8 @@ export interface Attack {
    * rejection fails the run.
    */
   readonly start: (scene: Scene, onSent: () => void) => Promise<void> | void;
+  /** Runs once after the measurement, while the attack goes on. A rejection fails the run. */
+  readonly meanwhile?: (scene: Scene) => Promise<void>;
   /** Runs once after the attack. A rejection fails the run. */
   readonly check?: (scene: Scene, cluster: DevCluster) => Promise<void>;
 }

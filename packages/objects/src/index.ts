@@ -40,7 +40,7 @@ export type { VersionCommit } from './write/commit-version';
 export { contentOf } from './write/store-content';
 export type { ContentSource } from './write/store-content';
 export { DEFAULT_CONTENT_TYPE, prepareVersion, storeVersion } from './write/store-version';
-export type { NewVersion, StoredVersion } from './write/store-version';
+export type { NewVersion, VersionIntent, StoredVersion } from './write/store-version';
 export { abortUpload, isCiphertext, noSuchUpload, storePart } from './write/upload-parts';
 export type { PartIntent, StoredPart } from './write/upload-parts';
 export {

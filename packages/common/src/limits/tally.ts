@@ -16,11 +16,6 @@ export class Tally<Holder = string> {
     return this.#held.get(holder) ?? 0;
   }
 
-  /** What all other holders leave of `capacity`. Shares are parts of this. */
-  leftFor(holder: Holder, capacity: number): number {
-    return capacity - this.#total + this.of(holder);
-  }
-
   /** A negative amount gives some back. */
   add(holder: Holder, amount: number): void {
     const held = this.of(holder) + amount;

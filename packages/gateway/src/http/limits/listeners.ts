@@ -1,4 +1,4 @@
-import { offAbort, onAbort, SharedPlaces, StoreError } from '@azimuth/common';
+import { accountOf, offAbort, onAbort, SharedPlaces, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import type { S3Response } from '@azimuth/messages';
@@ -8,7 +8,7 @@ const LISTENERS_MAX = 256;
 const LISTENERS_SHARE_MAX = 1 / 4;
 
 export interface Listener {
-  /** The name under which it shares the places. */
+  /** Its account has a share of the places. */
   readonly sender: string;
   /** Of its request. */
   readonly abort: AbortController;
@@ -49,7 +49,7 @@ export class Listeners {
   ): Promise<void> {
     const { signal } = this.#stop;
     signal.throwIfAborted();
-    const leave = this.#places.enter(sender);
+    const leave = this.#places.enter(accountOf(sender));
     const client = { hasAll: false };
     const checked: ByteSink = async (chunk) => {
       await requireAccess();

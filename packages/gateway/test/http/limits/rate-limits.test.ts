@@ -151,7 +151,7 @@ describe('a gateway with rate limits', () => {
         refusalOf(gateway.sts(keys).send(new GetCallerIdentityCommand()));
       expect(await ask({ ...ROOT, secretAccessKey: 'forged' })).toBe('SignatureDoesNotMatch');
       expect([await ask(), await ask()]).toEqual(['it was allowed', 'Throttling']);
-      expect(await get('free')).toBe('SlowDown');
+      expect([await get('free'), await get('free')]).toEqual(['NoSuchKey', 'SlowDown']);
     } finally {
       await gateway.close();
     }
@@ -191,4 +191,14 @@ describe('turns at a gateway', () => {
       (await begin(OWNER)).leave();
     },
   );
+});
+
+it('L5: a user that exhausts the rate limit cannot keep the root from the control plane', () => {
+  const { limits, admit } = open('account', { requestsPerSecond: 5 });
+  const user: Principal = { ...OWNER, kind: 'user', userId: 'AIDATHIEF' };
+  while (admit(user) !== null);
+  expect(() => {
+    for (let count = 0; count < 10; count += 1) limits.admitControl(user);
+  }).toThrow('OVERLOADED');
+  expect(() => limits.admitControl(OWNER)).not.toThrow();
 });
