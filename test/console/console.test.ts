@@ -536,7 +536,8 @@ step('shows the history of a damaged bucket, and rewinds it', async () => {
   await operator.sees('The window goes from 14 to 7 days.');
   await operator.inspect('shorter-window');
   await operator.submit();
-  await operator.sees('7 days', operator.section('Recovery window'));
+  await operator.sees('7 days from', operator.section('Recovery window'));
+  await operator.change('Keep the window');
 
   const names = ['2026/march.csv', '2026/page.html', '2026/\u202evsc.exe', 'readme'];
   for (const name of names) await put(name, SCRIPT);

@@ -70,6 +70,11 @@ export class RewindStory {
     return callOperation(accessTo(this.metadata, this.#clock), name, input);
   }
 
+  /** Calls as the admin API does, for somebody who has only an access key. */
+  callRemotely<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+    return callOperation(accessTo(this.metadata, this.#clock), name, input, { isRemote: true });
+  }
+
   setWindow(days: number) {
     return this.call('SetRecoveryWindow', { bucket: BUCKET.name, days, yes: true });
   }

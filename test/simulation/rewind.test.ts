@@ -344,3 +344,68 @@ it('the history tells when each access key began to overwrite and delete', async
   ]);
   expect(changes.map(({ step }) => step)).toEqual([20, 40]);
 });
+
+describe('an access key without the cluster secret', () => {
+  const off = { days: 0, yes: true };
+  const upgraded = async () => {
+    const kept = await withKeptObject();
+    await kept.story.metadata.root('RaiseApplyVersion', { applyVersion: 28 });
+    return kept;
+  };
+  const daysAfter = async (story: RewindStory, elapsedMs: number) => {
+    story.nowMs += elapsedMs;
+    await story.expire();
+    return (await story.call('ListRecoveryWindows', {})).buckets[0]?.days ?? 0;
+  };
+
+  it.each([
+    ['SetRecoveryWindow', { bucket, ...off }, bucketId],
+    ['SetDefaultRecoveryWindow', off, 'default'],
+  ] as const)('waits for the length of the window in %s', async (name, input, scope) => {
+    const { story, isKept } = await upgraded();
+    const pending = { days: 0, dueMs: story.nowMs + 2 * DAY_MS };
+    expect(await story.callRemotely(name, input)).toEqual(pending);
+    const { defaultPending, buckets } = await story.call('ListRecoveryWindows', {});
+    expect(defaultPending ?? buckets[0]?.pending).toEqual(pending);
+    await story.metadata.root('ApplyPendingWindow', { scope });
+    expect([await daysAfter(story, 2 * DAY_MS - 1), await isKept()]).toEqual([2, true]);
+    expect(await story.callRemotely(name, input)).toEqual(pending);
+    expect(await daysAfter(story, 1)).toBe(0);
+    expect(await story.call('CancelRecoveryWindowChanges', {})).toEqual({ cancelled: 0 });
+  });
+
+  it.each([
+    ['callRemotely', 'CancelRecoveryWindowChanges', {}, 2],
+    ['callRemotely', 'CancelRecoveryWindowChanges', { bucket }, 2],
+    ['callRemotely', 'SetRecoveryWindow', { bucket, days: 3 }, 3],
+    ['call', 'SetRecoveryWindow', { bucket, days: 1, yes: true }, 1],
+  ] as const)('loses its request to %s %s %j', async (route, name, input, days) => {
+    const { story } = await upgraded();
+    await story.callRemotely('SetRecoveryWindow', { bucket, ...off });
+    await story[route](name, input);
+    expect([await daysAfter(story, 0), await daysAfter(story, 9 * DAY_MS)]).toEqual([days, days]);
+  });
+
+  it('cannot move a bucket onto a default that is about to end', async () => {
+    const { story } = await upgraded();
+    await story.setWindow(2);
+    await story.callRemotely('SetDefaultRecoveryWindow', off);
+    story.nowMs += DAY_MS;
+    await story.callRemotely('SetRecoveryWindow', { bucket, days: null });
+    expect([await daysAfter(story, DAY_MS), await daysAfter(story, DAY_MS)]).toEqual([2, 0]);
+  });
+
+  it('cannot drop a deleted bucket early', async () => {
+    const { story, isKept } = await upgraded();
+    await deleteBucket(story);
+    await story.callRemotely('SetRecoveryWindow', { bucket, ...off });
+    expect([await daysAfter(story, DAY_MS), await isKept()]).toEqual([2, true]);
+  });
+
+  it('can only lengthen a window during a rolling upgrade', async () => {
+    const { story } = await withKeptObject();
+    await expect(story.callRemotely('SetDefaultRecoveryWindow', off)).rejects.toThrow('--data');
+    await story.callRemotely('SetDefaultRecoveryWindow', { days: 3 });
+    expect(await daysAfter(story, 0)).toBe(3);
+  });
+});

@@ -16,6 +16,8 @@ export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 export interface Call<Step = never> extends ClusterAccess {
   /** All regions that the caller can reach, this one first. */
   readonly regions: readonly ClusterAccess[];
+  /** True over the admin API: the caller has proven an access key, but not the cluster secret. */
+  readonly isRemote: boolean;
   /** Aborts when the caller gives up. `clock.sleep` and `report` reject from then on. */
   readonly signal: AbortSignal;
   /** Sends one step of the progress, or several. Resolves when the caller has taken them. */
@@ -33,7 +35,7 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly isReadOnly: boolean;
   /** True when it begins only after the cluster map has arrived, so that it can use `view`. */
   readonly needsQuorum: boolean;
-  /** True when a step that the network loses would be lost for good. The API refuses it. */
+  /** True when the API refuses it: it needs the cluster secret, or must not lose a step. */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;
 }

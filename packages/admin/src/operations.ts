@@ -80,6 +80,8 @@ export interface CallOptions<Step> {
   readonly signal?: AbortSignal;
   /** The operation waits for it, so a slow caller needs no queue. Its error ends the operation. */
   readonly onProgress?: (steps: readonly Step[]) => Promise<void> | void;
+  /** True for a call over the admin API. */
+  readonly isRemote?: boolean;
   /** For the operations that move the writes between regions. */
   readonly otherRegions?: readonly ClusterAccess[];
 }
@@ -111,6 +113,7 @@ export async function callOperation<Name extends OperationName>(
     ...cluster,
     clock: abortable(cluster.clock, signal),
     regions: [cluster, ...otherRegions],
+    isRemote: options.isRemote ?? false,
     signal,
     report: async (progress: unknown) => {
       signal.throwIfAborted();

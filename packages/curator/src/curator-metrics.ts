@@ -58,6 +58,7 @@ function createBackupGauges(registry: Registry) {
     keepsShards: gauge('keeps_shards', '0 when that backup has given up its deleted shards.'),
     keptBytes: gauge('kept_bytes', 'Size of the deleted shards that are kept for backups.'),
     keptBytesMax: gauge('kept_bytes_max', 'The bound for that size.'),
+    pendingWindows: gauge('pending_windows', 'Recovery windows that are about to be shortened.'),
     deletionHeld: gauge('deletion_held', '1 from a restore or a recovery until it is finished.'),
   };
   // A curator without the lease knows nothing, and 0 would mean a fresh backup.

@@ -147,3 +147,14 @@ it('describes each operation in its OpenAPI document', async () => {
   const described = Object.keys(paths).map((path) => path.split('/').at(-1));
   expect(described).toEqual(NAMES.filter((name) => !OPERATIONS.get(name)!.needsLocalCaller));
 });
+
+it('lets not even the root end a recovery window at once, or purge it', async () => {
+  await gateway.metadata.root('RaiseApplyVersion', { applyVersion: 28 });
+  await call(ROOT, 'SetDefaultRecoveryWindow', { days: 14 });
+  await call(ROOT, 'SetDefaultRecoveryWindow', { days: 0, yes: true });
+  expect(await call(ROOT, 'ListRecoveryWindows', {})).toMatchObject({
+    defaultDays: 14,
+    defaultPending: { days: 0 },
+  });
+  await expect(call(ROOT, 'PurgeKey', { bucket: 'photos', key: 'cat' })).rejects.toThrow('--data');
+});

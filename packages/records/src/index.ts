@@ -277,12 +277,14 @@ export {
   CHANGE_COUNT_MS,
   DEFAULT_WINDOW,
   KEYS_PER_COMMAND_MAX,
+  PENDING_WINDOW,
   RECOVERY_WINDOW,
   WINDOW_DAYS_MAX,
 } from './objects/past-records';
 export type {
   ChangeCount,
   PastTime,
+  PendingWindow,
   RemovedVersionId,
   RewindChange,
   RewindStep,

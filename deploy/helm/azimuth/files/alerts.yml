@@ -267,6 +267,15 @@ groups:
           summary: The last backup lacks a copy in a zone, or has given up its deleted shards
           action: Run `azimuth backup list`. Add disks, or raise the bound for deleted shards.
 
+      - alert: AzimuthRecoveryWindowShortening
+        expr: azimuth_backup_pending_windows > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          runbook_url: docs/operations/rewind.md
+          summary: Somebody has asked to shorten a recovery window
+          action: Run `azimuth recovery-window list`. If nobody intended it, revoke the key and run `azimuth recovery-window cancel`.
+
       - alert: AzimuthClockJump
         expr: azimuth_clock_jump_seconds != 0
         for: 1m

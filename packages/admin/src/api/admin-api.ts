@@ -198,7 +198,7 @@ export class AdminApi {
     const onProgress = (progress: readonly unknown[]) =>
       progress.length === 0 ? undefined : send?.({ progress });
     try {
-      return await call.run({ signal: ended.signal, onProgress });
+      return await call.run({ signal: ended.signal, onProgress, isRemote: true });
     } finally {
       offAbort(signal, leave);
       end(new StoreError('CANCELLED'));

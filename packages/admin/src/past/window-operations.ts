@@ -6,11 +6,12 @@ import { isBucketName } from '@azimuth/messages';
 import {
   DEFAULT_WINDOW,
   indexGroupOfKey,
+  PENDING_WINDOW,
   RECOVERY_WINDOW,
   sumAmounts,
   WINDOW_DAYS_MAX,
 } from '@azimuth/records';
-import type { IndexQueries } from '@azimuth/records';
+import type { IndexQueries, PendingWindow, RootCommands } from '@azimuth/records';
 import { readAccounts } from '@azimuth/reports';
 import * as z from 'zod';
 
@@ -28,6 +29,8 @@ import {
 
 type Listing = IndexQueries['ListKeptOfKey'];
 
+const DELAY_APPLY_VERSION = 28;
+
 const days = z.int().min(0).max(WINDOW_DAYS_MAX);
 const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
 const PURGE = { ...BUCKET_OR_DELETED, key: keyText.min(1) };
@@ -39,37 +42,75 @@ export const WINDOW_OPERATIONS = {
     async (call, input) => {
       const bucket = await bucketOrDeleted(call, input);
       const usual = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
-      requireConsent(bucket.windowDays ?? usual, input.days ?? usual, input.yes);
-      const { name, bucketId } = bucket;
-      await call.metadata.root('SetRecoveryWindow', { name, bucketId, days: input.days });
-      return { days: input.days ?? usual };
+      const { name, bucketId, windowDays: before = usual } = bucket;
+      const change = { ...input, scope: bucketId, before, after: input.days ?? usual };
+      return changeWindow(call, change, () =>
+        call.metadata.root('SetRecoveryWindow', { name, bucketId, days: input.days }),
+      );
     },
   ),
   /** For all buckets that have no window of their own. */
   SetDefaultRecoveryWindow: writes({ days, yes: flag }, async (call, input) => {
-    await defaultWindow(call).update(DEFAULT_WINDOW, (before) => {
-      requireConsent(before ?? 0, input.days, input.yes);
-      return input.days === 0 ? null : input.days;
-    });
-    return { days: input.days };
+    const before = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
+    return changeWindow(call, { ...input, scope: DEFAULT_WINDOW, before, after: input.days }, () =>
+      defaultWindow(call).update(DEFAULT_WINDOW, () => input.days || null),
+    );
   }),
+  /** Cancels the pending shortening of one bucket's window. Default: of all windows. */
+  CancelRecoveryWindowChanges: writes(
+    { ...BUCKET_OR_DELETED, bucket: text.optional() },
+    async (call, { bucket, id }) => {
+      const only =
+        bucket === undefined ? id : (await bucketOrDeleted(call, { bucket, id })).bucketId;
+      const pending = pendingWindows(call);
+      const scopes = [...pending.all().keys()].filter((scope) => scope === (only ?? scope));
+      await mapLimited(scopes, PARALLEL_MAX, (scope) => pending.update(scope, () => null));
+      return { cancelled: scopes.length };
+    },
+  ),
   ListRecoveryWindows: reads({}, listWindows),
   /** The bucket comes back with its settings, and empty. A rewind then brings its objects back. */
   UndeleteBucket: writes(UNDELETE, undelete),
   /** Erases what the window keeps of a key. The versions that the key still has stay. */
-  PurgeKey: writes(PURGE, purge),
+  PurgeKey: { ...writes(PURGE, purge), needsLocalCaller: true },
 };
 
 function defaultWindow(call: Call): Documents<number> {
   return new Documents(call, RECOVERY_WINDOW);
 }
 
-function requireConsent(before: number, after: number, isConfirmed: boolean): void {
-  if (after >= before || isConfirmed) return;
-  throw invalidArgument(
-    `this shortens the window from ${before} to ${after} days, and destroys what was removed earlier`,
-    'pass --yes to do it',
-  );
+/** The requests to shorten a recovery window that are not due yet. */
+export function pendingWindows(call: Call): Documents<PendingWindow> {
+  return new Documents(call, PENDING_WINDOW);
+}
+
+/** `before` and `after` are the effective days, with the default resolved. */
+type WindowChange = RootCommands['RequestRecoveryWindow']['args'] & {
+  readonly before: number;
+  readonly after: number;
+  readonly yes: boolean;
+};
+
+/** Only the cluster secret shortens a window at once. `dueMs` is set when the change is pending. */
+async function changeWindow(call: Call, change: WindowChange, setNow: () => Promise<unknown>) {
+  const { scope, before, after } = change;
+  if (after < before && !change.yes)
+    throw invalidArgument(
+      `this shortens the window from ${before} to ${after} days, and destroys what was removed earlier`,
+      'pass --yes to do it',
+    );
+  if (call.isRemote && (call.view.map().settings.applyVersion ?? 0) >= DELAY_APPLY_VERSION) {
+    const args = { scope, days: change.days };
+    return { days: after, ...(await call.metadata.root('RequestRecoveryWindow', args)) };
+  }
+  if (call.isRemote && after < before)
+    throw new StoreError('PRECONDITION_FAILED', {
+      reason: 'a metadata node may still run an older release, which cannot delay this change',
+      hint: 'finish the upgrade, or run it on a server, with --data',
+    });
+  await pendingWindows(call).update(scope, () => null);
+  await setNow();
+  return { days: after, dueMs: null };
 }
 
 /** The buckets that have a window or still keep versions, and the deleted ones. */
@@ -79,6 +120,13 @@ async function listWindows(call: Call) {
   const all = [...(await listBuckets(call)), ...deleted];
   const usages = await readUsage(call, all, call.clock.wallMs());
   const documents = call.view.documents();
+  const defaultDays = windowDaysOf({}, documents);
+  const requests = pendingWindows(call).all();
+  const pendingOf = (scope: string, windowMs: number) => {
+    const request = requests.get(scope);
+    if (request === undefined) return null;
+    return { days: request.days ?? defaultDays, dueMs: request.requestedMs + windowMs };
+  };
   const buckets = all.map((bucket, index) => {
     const deletedMs = 'deletedMs' in bucket ? bucket.deletedMs : null;
     return {
@@ -87,6 +135,7 @@ async function listWindows(call: Call) {
       accountId: accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner,
       days: windowDaysOf(bucket, documents),
       isDefault: bucket.windowDays === undefined,
+      pending: pendingOf(bucket.bucketId, windowMsOf(bucket, call.view)),
       kept: required(usages[index], 'usage').kept,
       deletedMs,
       /** The end of the window of a deleted bucket. Versions that were removed earlier go earlier. */
@@ -94,7 +143,8 @@ async function listWindows(call: Call) {
     };
   });
   return {
-    defaultDays: windowDaysOf({}, documents),
+    defaultDays,
+    defaultPending: pendingOf(DEFAULT_WINDOW, windowMsOf({}, call.view)),
     buckets: buckets.filter((each) => !each.isDefault || each.days + each.kept.versions > 0),
   };
 }

@@ -6,6 +6,7 @@ import { admissionFaults } from '../gateways/admission-faults';
 import { jobsOf } from '../job-operations';
 import { rootKeyFaults } from '../keys/root-key-faults';
 import type { Call } from '../operation';
+import { pendingWindows } from '../past/window-operations';
 import { collectStatus } from './collect-status';
 import { healthOf } from './health';
 
@@ -18,6 +19,7 @@ export async function checkHealth(call: Call) {
     backup: collected.clusterId === null ? null : backupStatusOf(call),
     pausedJobs: jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name)),
     isDeletionHeld: isDeletionHeld(call.view),
+    pendingWindows: pendingWindows(call).all().size,
     keyFaults: rootKeyFaults(call, call.clock.wallMs()),
     serverFaults: [...call.serverFaults(), ...overloads],
     replicationFaults: horizonFaults(call),

@@ -147,11 +147,29 @@ export function describeKept({ versions, bytes }: Amount): string[] {
   return [`${counted(versions, 'removed version')} in the recovery window, ${renderBytes(bytes)}`];
 }
 
-export function renderWindows({ defaultDays, buckets }: ResultOf<'ListRecoveryWindows'>): string[] {
+/** Describes a window that was set, or with `dueMs` one that is pending. */
+export function describeWindow(
+  whose: string,
+  { days, dueMs }: ResultOf<'SetRecoveryWindow'>,
+): string {
+  const window = days === 0 ? 'no recovery window' : `a recovery window of ${counted(days, 'day')}`;
+  if (dueMs == null) return `${whose}: ${window}`;
+  return `pending for ${whose}: ${window} from ${renderTime(dueMs)}; \`azimuth recovery-window cancel\` stops that, and \`set\` with --data applies it now`;
+}
+
+export function renderWindows({
+  defaultDays,
+  defaultPending,
+  buckets,
+}: ResultOf<'ListRecoveryWindows'>): string[] {
   const usual = `the default is ${defaultDays === 0 ? 'no window' : counted(defaultDays, 'day')}`;
-  if (buckets.length === 0) return [usual];
+  const changes = [{ bucket: 'the default', pending: defaultPending }, ...buckets].flatMap(
+    ({ bucket, pending }) => (pending ? describeWindow(bucket, pending) : []),
+  );
+  if (buckets.length === 0) return [usual, ...changes];
   return [
     usual,
+    ...changes,
     ...renderColumns(buckets, {
       ACCOUNT: ({ accountId }) => accountId,
       BUCKET: ({ bucket }) => bucket,

@@ -29,6 +29,11 @@ export function renderSummary(
     ...problems.slice(1).map((problem) => `also: ${problem.reason}; ${problem.advice}`),
     ...(status.isDeletionHeld ? [HOLD_LINE] : []),
     ...downtimeNotice(status.clock),
+    ...(status.pendingWindows > 0
+      ? [
+          `${counted(status.pendingWindows, 'recovery window')} will be shortened; see \`azimuth recovery-window list\``,
+        ]
+      : []),
     ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
   ];
   if (isVerbose) return [...head, '', ...renderStatus(status, nowMs, lifecycle, backup)];

@@ -14,19 +14,24 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
   const { defaultDays = 0, buckets = [] } = query.data ?? {};
   const own = buckets.find((each) => each.bucket === bucket && each.deletedMs === null);
   const { days = defaultDays, isDefault = true, kept } = own ?? {};
+  const pending = own?.pending ?? (isDefault ? query.data?.defaultPending : null);
   const change = async (wanted: number | null) => {
     const set = (yes: boolean) => admin('SetRecoveryWindow', { bucket, days: wanted, yes });
     const after = wanted ?? defaultDays;
     if (after >= days) return set(false);
     const question = {
       title: 'Shorten the recovery window',
-      text: `The window goes from ${days} to ${counted(after, 'day')}. What was removed before that is destroyed within seconds, and no rewind can bring it back.`,
+      text: `The window goes from ${days} to ${counted(after, 'day')}. This takes effect in ${counted(days, 'day')}, and can be cancelled until then. Older removed versions are then destroyed.`,
       action: 'Shorten',
       isDangerous: true,
       run: () => set(true),
     };
     return <NextQuestion question={question} />;
   };
+  const cancel = () =>
+    own?.pending
+      ? admin('CancelRecoveryWindowChanges', { bucket })
+      : admin('SetDefaultRecoveryWindow', { days: defaultDays });
   const button = query.isSuccess && (
     <AskButton
       question={{
@@ -55,6 +60,7 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
               {days === 0 ? 'Off' : counted(days, 'day')}
               {isDefault && ', by default'}
             </State>
+            {pending && <PendingChange {...pending} cancel={cancel} />}
             {kept !== undefined && kept.versions > 0 && (
               <Text size="sm">
                 It keeps {bytes(kept.bytes)} in {counted(kept.versions, 'version')}.
@@ -64,6 +70,24 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
         )}
       </Loaded>
     </Section>
+  );
+}
+
+interface PendingChangeProps {
+  readonly days: number;
+  readonly dueMs: number;
+  readonly cancel: () => Promise<unknown>;
+}
+
+function PendingChange({ days, dueMs, cancel }: PendingChangeProps) {
+  const text = 'This cancels the pending change.';
+  return (
+    <>
+      <State tone="warn">
+        {days === 0 ? 'Off' : counted(days, 'day')} from {time(dueMs)}
+      </State>
+      <AskButton question={{ title: 'Keep the window', text, action: 'Keep', run: cancel }} />
+    </>
   );
 }
 

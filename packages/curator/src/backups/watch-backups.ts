@@ -8,8 +8,10 @@ import {
   zonesWithoutCopy,
 } from '@azimuth/backup';
 import type { BackupEntry } from '@azimuth/backup';
+import { Documents } from '@azimuth/clients';
 import { isDeletionHeld } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
+import { PENDING_WINDOW } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 import { elapsedMsOf, markSuspectDates } from './backup-plan';
@@ -43,6 +45,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.keepsShards.set(newest?.keepsShards === false ? 0 : 1);
   gauges.keptBytes.set(keptBytes);
   gauges.keptBytesMax.set(bytesMax);
+  gauges.pendingWindows.set(new Documents(context, PENDING_WINDOW).all().size);
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));

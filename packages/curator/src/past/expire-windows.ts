@@ -1,4 +1,6 @@
 import { windowMsOf } from '@azimuth/bucket-rules';
+import { Documents } from '@azimuth/clients';
+import { DEFAULT_WINDOW, PENDING_WINDOW } from '@azimuth/records';
 
 import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
@@ -11,12 +13,26 @@ const COMMANDS_PER_BUCKET = 20;
  * bucket has now counts, so an operator who has noticed damage can still make it longer.
  */
 export async function expireWindows(context: CuratorContext): Promise<void> {
+  await applyPendingWindows(context);
   for (let hasMore = true; hasMore;) {
     await forgetBuckets(context);
     hasMore = false;
     await forEachIndexGroup(context, async (group) => {
       if (await expireIn(context, group)) hasMore = true;
     });
+  }
+}
+
+async function applyPendingWindows(context: CuratorContext): Promise<void> {
+  const { metadata, view, signal } = context;
+  const pending = new Documents(context, PENDING_WINDOW).all();
+  if (pending.size === 0) return;
+  const deleted = await metadata.queryRoot('ListDeletedBuckets', {}, { signal });
+  const buckets = new Map([...view.buckets(), ...deleted].map((each) => [each.bucketId, each]));
+  for (const [scope, { requestedMs }] of pending) {
+    const bucket = scope === DEFAULT_WINDOW ? {} : (buckets.get(scope) ?? { windowDays: 0 });
+    if (requestedMs + windowMsOf(bucket, view) <= context.trustedNowMs())
+      await metadata.root('ApplyPendingWindow', { scope }, { signal });
   }
 }
 

@@ -47,6 +47,8 @@ const LEAST_ROOMS: { readonly [Name in keyof Commands]: LeastRoom<Commands[Name]
   ForgetBucket: 'scarce',
   // A shorter window is a way to make room.
   SetRecoveryWindow: 'scarce',
+  RequestRecoveryWindow: 'scarce',
+  ApplyPendingWindow: 'scarce',
   BeginRewind: 'ample',
   RegisterNode: 'scarce',
   SetNodeState: 'scarce',

@@ -25,7 +25,7 @@ import {
 } from '../field-schemas';
 import type { Commands } from '../field-schemas';
 import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-records';
-import { WINDOW_DAYS_MAX } from '../objects/past-records';
+import { DEFAULT_WINDOW, WINDOW_DAYS_MAX } from '../objects/past-records';
 import { isObjectKey } from './plain-commit';
 
 /** S3 allows 20 KiB for the largest kind of document, and a thousand rules for another kind. */
@@ -35,6 +35,8 @@ const IDENTITY_CHANGES_MAX = 1_000;
 const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
+/** A bucket id, or the default recovery window. */
+const windowScope = z.union([hexId, z.literal(DEFAULT_WINDOW)]);
 /** As `sealText` returns it. It needs no escapes in JSON. */
 const sealed = z.string().regex(/^[\w-]{16,4096}$/);
 const purpose = z.enum(Object.keys(SCAN_RESULTS) as ScanPurpose[]);
@@ -156,6 +158,16 @@ export const ROOT_ARGS = {
     bucketId: hexId,
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
+  /**
+   * Sets a recovery window for a caller without the cluster secret: a shorter one becomes pending,
+   * and any other applies at once. Since apply version 28. Errors: BUCKET_NOT_FOUND.
+   */
+  RequestRecoveryWindow: z.strictObject({
+    scope: windowScope,
+    days: count.max(WINDOW_DAYS_MAX).nullable(),
+  }),
+  /** Applies a pending recovery window, if it is due by the log's trusted time. */
+  ApplyPendingWindow: z.strictObject({ scope: windowScope }),
   /**
    * Asks the curator for a rewind, as a scan. Returns the running one if it has the same time and
    * prefix. Errors: BUCKET_NOT_FOUND; ALREADY_EXISTS while another runs.
@@ -355,6 +367,8 @@ interface RootResults {
   readonly CreateBucket: BucketRecord;
   readonly CommitIdentities: { readonly revision: number };
   readonly MarkBucketDeleting: { readonly mark: number };
+  /** `dueMs` is null when the window was set at once. */
+  readonly RequestRecoveryWindow: { readonly dueMs: number | null };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
   /** The holder also gets the trusted and the elapsed time. Each defaults to the entry's time. */

@@ -8,6 +8,16 @@ export const RECOVERY_WINDOW: DocumentKind<number> = 'recovery-window';
 export const DEFAULT_WINDOW = 'default';
 export const WINDOW_DAYS_MAX = 3_650;
 
+/** A request to shorten a recovery window. It is due when it is as old as the window is long. */
+export interface PendingWindow {
+  /** The new length. Null gives a bucket the default. */
+  readonly days: number | null;
+  readonly requestedMs: number;
+}
+
+/** The documents of pending requests, named by bucket id or {@link DEFAULT_WINDOW}. */
+export const PENDING_WINDOW: DocumentKind<PendingWindow> = 'pending-window';
+
 /** The time that one count of changes covers. */
 export const CHANGE_COUNT_MS = 60_000;
 /** A command for several keys has at most so many, so that it holds up no other for long. */

@@ -1,4 +1,4 @@
-import type { InputOf } from '@azimuth/admin';
+import type { InputOf, ResultOf } from '@azimuth/admin';
 import { counted, invalidArgument } from '@azimuth/common';
 import { Option } from 'commander';
 
@@ -14,6 +14,7 @@ import {
   describePurge,
   describeRewind,
   describeUndelete,
+  describeWindow,
   renderHistory,
   renderWindows,
 } from '../../output/rewind-text';
@@ -69,7 +70,7 @@ export function addPastCommands(bucket: CliCommand): void {
     .calls('UndeleteBucket', { text: describeUndelete });
   bucket
     .command('purge <bucket> <key>')
-    .summary('erase for good what the recovery window keeps of a key')
+    .summary('erase for good what the recovery window keeps of a key; needs --data')
     .option(...ID)
     .calls('PurgeKey', { text: describePurge });
 }
@@ -109,14 +110,16 @@ interface WindowOptions extends Omit<InputOf<'SetRecoveryWindow'>, 'bucket' | 'd
 
 export function recoveryWindowCommand(context: CliContext): CliCommand {
   const command = new CliCommand('recovery-window', context);
-  const describe = (whose: string, days: number): string =>
-    `${whose}: ${days === 0 ? 'no recovery window' : `a recovery window of ${counted(days, 'day')}`}`;
   const ofBucket = {
-    text: ({ days }: { days: number }, { bucket }: { bucket: string }) => describe(bucket, days),
+    text: (result: ResultOf<'SetRecoveryWindow'>, { bucket }: { bucket: string }) =>
+      describeWindow(bucket, result),
   };
   command
     .command('set [bucket]')
     .summary('set the window of a bucket, or the default')
+    .description(
+      'Without --data, a shorter window begins only after the current length has passed.',
+    )
     .requiredOption(
       '--days <count>',
       '0 turns it off',
@@ -131,7 +134,7 @@ export function recoveryWindowCommand(context: CliContext): CliCommand {
       if (bucket !== undefined)
         return admin.call('SetRecoveryWindow', { bucket, ...input }, ofBucket);
       return admin.call('SetDefaultRecoveryWindow', input, {
-        text: ({ days }) => describe('the default', days),
+        text: (result) => describeWindow('the default', result),
       });
     });
   command
@@ -142,6 +145,13 @@ export function recoveryWindowCommand(context: CliContext): CliCommand {
     .runs((admin, input: Omit<InputOf<'SetRecoveryWindow'>, 'days'>) =>
       admin.call('SetRecoveryWindow', { ...input, days: null }, ofBucket),
     );
+  command
+    .command('cancel [bucket]')
+    .summary('cancel the pending shortening of a window; without a bucket, of all')
+    .option(...ID)
+    .calls('CancelRecoveryWindowChanges', {
+      text: ({ cancelled }) => `cancelled ${counted(cancelled, 'pending change')}`,
+    });
   command
     .command('list')
     .summary('show the windows, what they keep, and the deleted buckets')

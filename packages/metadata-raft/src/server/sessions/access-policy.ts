@@ -4,6 +4,7 @@ import {
   DETAILED_CONSUMER,
   IMPORT_LEASE,
   PAUSED_JOB,
+  PENDING_WINDOW,
   RECOVERY,
   RECOVERY_WINDOW,
   REPORTS_LEASE,
@@ -61,6 +62,7 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   ['AcceptClock', ['admin']],
   ['SetErasureProfile', ['admin']],
   ['SetRecoveryWindow', ['admin']],
+  ['RequestRecoveryWindow', ['admin']],
   ['PurgeVersions', ['admin']],
   ['MarkBlobsLost', ['admin']],
   ['AcceptGroupLoss', ['admin']],
@@ -72,6 +74,9 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   ['SplitGroup', ['metadata']],
   ['SweepGroup', []],
 ]);
+
+/** The kinds of documents that only operators may set. */
+const OPERATOR_DOCUMENTS = [PAUSED_JOB, RECOVERY, RECOVERY_WINDOW, PENDING_WINDOW];
 
 /** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
@@ -130,13 +135,11 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // The only document of a worker is its report of its root keys. Only operators pause jobs,
-  // finish a recovery, and set the recovery window.
+  // The only document of a worker is its report of its root keys.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`
-      : role === 'admin' ||
-        ![PAUSED_JOB, RECOVERY, RECOVERY_WINDOW].some((kind) => name.startsWith(`${kind}/`));
+      : role === 'admin' || !OPERATOR_DOCUMENTS.some((kind) => name.startsWith(`${kind}/`));
   if (!isAllowed) throw new StoreError('PERMISSION_DENIED', { command, role });
 }
 

@@ -78,6 +78,7 @@ const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'RemoveBucket',
   'UndeleteBucket',
   'SetRecoveryWindow',
+  'RequestRecoveryWindow',
   'CommitIdentities',
   'SetStorageClass',
   'SetDocument',

@@ -118,7 +118,7 @@ export const BUCKET_COMMANDS = {
 } satisfies Partial<RootHandlers>;
 
 /** The length of the recovery window of a bucket; 0 when it has none. */
-export function windowMsIn(state: RootState, bucket: BucketRecord): number {
+export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowDays'>): number {
   const documents = { get: (name: string) => state.get('document', name)?.[1] };
   return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });
 }

@@ -20,6 +20,7 @@ import { RootState } from './root-state';
 import type { RootHandlers } from './root-state';
 import { beginRewind, beginScan, saveScan } from './scan-commands';
 import { TOPOLOGY_COMMANDS } from './topology-commands';
+import { WINDOW_COMMANDS } from './window-commands';
 
 const TOPOLOGY: Pick<RootHandlers, keyof typeof TOPOLOGY_COMMANDS> = TOPOLOGY_COMMANDS;
 
@@ -28,6 +29,7 @@ const HANDLERS: RootHandlers = {
   ...TOPOLOGY,
   ...GROUP_COMMANDS,
   ...BUCKET_COMMANDS,
+  ...WINDOW_COMMANDS,
   RegisterNode: withChecks(TOPOLOGY.RegisterNode),
   SetNodeState: withChecks(TOPOLOGY.SetNodeState),
   SetDiskState: withChecks(TOPOLOGY.SetDiskState),
