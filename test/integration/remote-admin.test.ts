@@ -55,7 +55,7 @@ it('refuses a zone that no server could join', async () => {
 
 it('puts each change into the audit trail, without its secrets', async () => {
   const trail = join(server.directory, 'trail');
-  await laptop('audit', 'trail', 'set', '--directory', trail);
+  await server.azimuth('audit', 'trail', 'set', '--directory', trail);
   await laptop('notification', 'target', 'set', 'hook', '--url', 'https://hook.test/canary');
   await soon(30_000, () => {
     const files = readdirSync(trail, { recursive: true, withFileTypes: true });

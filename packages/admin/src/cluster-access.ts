@@ -28,6 +28,8 @@ export interface ClusterAccess {
   readonly region: string | null;
   /** The faults that only the data directory of this server shows, one sentence for each. */
   readonly serverFaults: () => readonly string[];
+  /** True for a path among the files of this server. Absent outside `azimuth server`. */
+  readonly isReservedPath?: ((path: string) => boolean) | undefined;
   /** Where the curators serve their metrics. Empty when that is unknown. */
   readonly curatorUrls: () => readonly string[];
   /** Where the launcher of a development cluster takes orders. Absent in any other cluster. */

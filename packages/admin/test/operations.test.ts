@@ -68,6 +68,8 @@ describe('a refused call changes nothing', () => {
     ['SetAuditReport', { bucket, baseline: { rules: [{ buckets: '*', versoning: 'enabled' }] } }],
     ['SetStorageClass', { storageClass: 'GLACIER', profile: { k: 1, m: 1, zones: 3 } }],
     ['SetNotificationTarget', { name: 'hook', url: `ftp://me:${SECRET}@test` }],
+    ['SetNotificationTarget', { name: 'hook', url: 'redis:///0' }],
+    ['SetNotificationTarget', { name: 'hook', url: 'nats://test', topic: 'a 0\r\n\r\nPUB b' }],
     ['SetReplicationTarget', { ...TARGET, kind: SECRET }],
     ['SetReplicationTarget', { ...TARGET, secretKey: SECRET.repeat(1_000) }],
     ['CountBucketUsage', { bucket, timeLimitSeconds: Number.NaN }],

@@ -11,7 +11,7 @@ export type { BackupEntry, BackupSettings, Catalog, CompleteBackup } from './bac
 export { backupTimeOf, OBJECT_BYTES_MAX } from './backup-format';
 export { stateHashOf } from './borrow-snapshots';
 export type { BackupContext } from './borrow-snapshots';
-export { restoreKeyring } from './keyring-backup';
+export { isSignedKeyring, restoreKeyring, signKeyring } from './keyring-backup';
 export { pruneStore } from './prune-store';
 export { findBackups, StoredBackup } from './stored-backup';
 export type { Verification } from './stored-backup';

@@ -8,7 +8,7 @@ import type { ConfigSources } from '@azimuth/common';
 import { adminConfigPath, clusterDocumentPath, readClusterDocument } from '@azimuth/dev-cluster';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
-import { adminSettingsOf, serverFaultsOf } from '@azimuth/server';
+import { adminSettingsOf, isReservedPath, serverFaultsOf } from '@azimuth/server';
 import * as z from 'zod';
 
 import type { RemoteLocation } from './aws-settings';
@@ -92,6 +92,7 @@ export function openCluster(
     rootAccessKeyId,
     region: region ?? null,
     serverFaults: () => (config === undefined ? serverFaultsOf(data ?? DEFAULT_DATA) : []),
+    isReservedPath: (path) => config === undefined && isReservedPath(data ?? DEFAULT_DATA, path),
     curatorUrls: () => (data === undefined ? [] : curatorUrlsOf(data)),
     map: async (timeoutMs) => {
       const deadlineMs = clock.monotonicMs() + timeoutMs;

@@ -22,7 +22,13 @@ export interface NodeHost {
   /** The identity that the host gives to the node, instead of files. */
   readonly tls?: TlsMaterial | undefined;
   /** What a gateway needs of its server to serve the admin API. */
-  readonly admin?: { readonly tls: TlsMaterial; serverFaults(): readonly string[] } | undefined;
+  readonly admin?:
+    | {
+        readonly tls: TlsMaterial;
+        serverFaults(): readonly string[];
+        readonly isReservedPath: (path: string) => boolean;
+      }
+    | undefined;
   /** True while the host starts other nodes, and so would keep requests waiting. */
   readonly isBusy?: () => boolean;
   /** Present when the node is one of the workers of a server. */

@@ -3,7 +3,7 @@ export { KEY_SERVER_SHAPE } from './drivers/open-driver';
 export { lockEndOfKey } from './key-locks';
 export { keyIdOfCiphertext } from './kms';
 export type { EncryptionContext, Kms } from './kms';
-export { Keyring, keyNotFound, requireEnabled } from './keyring';
+export { isValidKey, Keyring, keyNotFound, requireEnabled } from './keyring';
 export type { KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { DecryptGuard, Envelope, Wrapping } from './object-keys';

@@ -302,6 +302,23 @@ function managedPolicy(accountId: string): string {
   return JSON.stringify({ Version: '2012-10-17', Statement });
 }
 
+/**
+ * True when the record under `name` could have come from `Keyring.create`. Release 1.0 let callers
+ * of the admin API store arbitrary JSON as a key.
+ */
+export function isValidKey(name: string, key: KeyRecord): boolean {
+  const { keyId, arn, accountId, description, policy, externalKey = '', materials } = key;
+  return (
+    [keyId, arn, accountId, description, policy, externalKey].every(
+      (each) => typeof each === 'string',
+    ) &&
+    keyId === name &&
+    KEY_ID.test(keyId) &&
+    arn.endsWith(`:${accountId}:key/${keyId}`) &&
+    (externalKey === '' ? materials.length > 0 : materials.length === 0)
+  );
+}
+
 export function keyNotFound(name: string): StoreError {
   return new StoreError('KMS_KEY_NOT_FOUND', { reason: `Key '${name}' does not exist` });
 }

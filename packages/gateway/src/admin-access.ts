@@ -42,6 +42,7 @@ export function openAdminAccess(
     region: config.region,
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
+    isReservedPath: nodeHost.admin?.isReservedPath,
     curatorUrls: () => [],
     // This view has been watching all along, so a wait would not bring a leader.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),

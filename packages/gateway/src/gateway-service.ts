@@ -149,7 +149,12 @@ function reportsOf(config: GatewayConfig, parts: GatewayParts, context: Operatio
   const [{ nodeId }, hostId] = [config, hostIdOf(config)];
   const logger = limitedWarnings(parts.logger, parts.clock);
   const options = { logIntervalMs: config.logIntervalMs, mayLead: parts.siblings.index === 0 };
-  return new Reports({ context, nodeId, hostId, boundary, logger }, options, registry);
+  const { isReservedPath } = parts.admin ?? {};
+  return new Reports(
+    { context, nodeId, hostId, boundary, logger, isReservedPath },
+    options,
+    registry,
+  );
 }
 
 function endpointsOf(

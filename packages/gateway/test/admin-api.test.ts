@@ -8,7 +8,7 @@ import type { OperationName } from '@azimuth/admin';
 import { systemClock } from '@azimuth/common';
 import type { StoreError } from '@azimuth/common';
 
-import { OPERATIONS } from '../../admin/src/operations';
+import { callOperation, OPERATIONS } from '../../admin/src/operations';
 import { accessTo } from '../../admin/test/memory-cluster';
 import { CLUSTER_REGION, ClusterGateway, ROOT } from './support/cluster-gateway';
 import type { Keys } from './support/cluster-gateway';
@@ -157,4 +157,13 @@ it('lets not even the root end a recovery window at once, or purge it', async ()
     defaultPending: { days: 0 },
   });
   await expect(call(ROOT, 'PurgeKey', { bucket: 'photos', key: 'cat' })).rejects.toThrow('--data');
+});
+
+it('lets only a local caller choose the directory of the audit trail', async () => {
+  const input = { directory: join(directory, 'trail') };
+  await expect(call(ROOT, 'SetAuditTrail', input)).rejects.toThrow('with --data');
+  await callOperation(accessTo(gateway.metadata, systemClock), 'SetAuditTrail', input);
+  await call(ROOT, 'SetAuditTrail', { ...input, dataEvents: 'writes' });
+  const outside = { directory: `${input.directory}/..` };
+  await expect(call(ROOT, 'SetAuditTrail', outside)).rejects.toThrow('with --data');
 });

@@ -18,6 +18,8 @@ export interface ReportContext {
   readonly hostId: string;
   readonly logger: Logger;
   readonly boundary: { report(scope: 'background', error: unknown): void };
+  /** True for a path among the files of this server, where no report may be written. */
+  readonly isReservedPath?: ((path: string) => boolean) | undefined;
   /** `dropped` counts lines or events, the other outcomes count deliveries. */
   readonly count: (
     report: (typeof REPORT_KINDS)[number],

@@ -1,3 +1,6 @@
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
 import { AuditTrail, findStops, TRAIL_NAME, trailDocuments, verifyTrail } from '@azimuth/reports';
@@ -94,4 +97,21 @@ it('shows that it has stopped, until its gateway delivers again', async () => {
   await store.deleteBucket(TARGET);
   restarted.record(CHANGE);
   expect(await stopsAfter(6, restarted)).toContain('has stopped');
+});
+
+it('writes nothing among the files of the server, and keeps the events', async () => {
+  const { reports, counts, setProbe } = await open('none');
+  const directory = mkdtempSync(join(tmpdir(), 'azimuth-trail-'));
+  await trailDocuments(reports.context).settings.update(TRAIL_NAME, (old) => ({
+    ...old!,
+    destination: { directory },
+  }));
+  const trail = new AuditTrail({ ...reports, isReservedPath: () => true }, 0);
+  trail.record(CHANGE);
+  await trail.flush(signal);
+  expect(readdirSync(directory)).toEqual([]);
+  rmSync(directory, { recursive: true });
+  await setProbe(2);
+  await trail.flush(signal);
+  expect(counts).toEqual({ failed: 1, delivered: 1, dropped: 0 });
 });

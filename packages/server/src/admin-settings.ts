@@ -1,3 +1,5 @@
+import { relative, sep } from 'node:path';
+
 import type { NodeHost } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
@@ -11,6 +13,10 @@ import { parseServerConfig } from './server-config';
 import type { ServerConfig } from './server-config';
 import { readState } from './server-state';
 import type { KnownCluster } from './server-state';
+
+/** The names that a server uses in its data directory. `writeDurably` appends `.new`. */
+const RESERVED_NAME =
+  /^(metadata|disk|declared-lost|cluster-secret|certificates\.sealed|server.*\.json)(\.new)?$/;
 
 /**
  * Returns what the command line needs to open the cluster of the server with these settings; null
@@ -46,13 +52,30 @@ export function serverFaultsOf(data: string): string[] {
   ];
 }
 
+/**
+ * True for a path on a disk of the server in `data`, or among its files. A foreign directory there
+ * can stop the next startup. Symbolic links are not followed, because a disk may hang.
+ */
+export function isReservedPath(data: string, path: string): boolean {
+  const firstName = (parent: string): string => relative(parent, path).split(sep)[0] ?? '';
+  const { disks = [] } = readState(data) ?? {};
+  return RESERVED_NAME.test(firstName(data)) || disks.some((disk) => firstName(disk.path) !== '..');
+}
+
 /** The parts of a `NodeHost` that come from the identity of a node. */
 export function hostIdentitiesOf({
   tls,
   adminTls,
   data,
 }: NodeIdentity): Pick<NodeHost, 'tls' | 'admin'> {
-  return { tls, admin: { tls: adminTls, serverFaults: () => serverFaultsOf(data) } };
+  return {
+    tls,
+    admin: {
+      tls: adminTls,
+      serverFaults: () => serverFaultsOf(data),
+      isReservedPath: (path) => isReservedPath(data, path),
+    },
+  };
 }
 
 /** Returns the cluster secret of the server, as the setting. @throws as `adminSettingsOf` */

@@ -1,6 +1,7 @@
 export {
   adminSettingsOf,
   clusterSecretOf,
+  isReservedPath,
   provenCredentialsOf,
   rootCredentialsOf,
   serverFaultsOf,

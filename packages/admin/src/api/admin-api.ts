@@ -29,7 +29,7 @@ import type { AnswerLine, Refusal } from './protocol';
 
 const CALLS_MAX = 128;
 /** The fields of inputs that may hold a secret. The audit trail leaves them out. */
-const SECRET_FIELDS: ReadonlySet<string> = new Set(['secretKey', 'url', 'keyring']);
+const SECRET_FIELDS: ReadonlySet<string> = new Set(['secretKey', 'url', 'keyring', 'signature']);
 const TRAIL_FIELDS_MAX = 16;
 const TRAIL_TEXT_MAX = 1_024;
 

@@ -16,7 +16,7 @@ const PROBE_WAIT_MS = 10_000;
 
 const TRAIL = {
   bucket: text.optional(),
-  /** On the machine of each gateway. */
+  /** On the machine of each gateway. Only a local caller may choose it. */
   directory: text.refine(isAbsolute, 'not an absolute path').optional(),
   /** The name of a notification target. */
   target: text.optional(),
@@ -51,10 +51,42 @@ async function destinationOf(
     throw invalidArgument('a trail has one destination');
   if (bucket !== undefined)
     return { bucket: { name: bucket, bucketId: (await bucketNamed(call, bucket)).bucketId } };
-  if (directory !== undefined) return { directory };
+  if (directory !== undefined) {
+    await requireSafeDirectory(call, directory);
+    return { directory };
+  }
   if (target === undefined) throw invalidArgument('pass --bucket, --directory or --target');
   await notificationTargetNamed(call, target);
   return { target };
+}
+
+async function requireSafeDirectory(call: Call, directory: string): Promise<void> {
+  if (
+    call.isRemote &&
+    directory !== directoryOf(await trailDocuments(call).settings.read(TRAIL_NAME))
+  )
+    throw invalidArgument(
+      'the admin API cannot choose a directory on the servers',
+      'run it on a server, with --data, or pass --bucket or --target',
+    );
+  if (call.isReservedPath?.(directory) === true)
+    throw invalidArgument(`${directory} is reserved for the data of this server`);
+}
+
+/** The fault that `status` reports for a trail among the files of this server. */
+export function trailFaults(call: Call): readonly string[] {
+  const directory = directoryOf(trailDocuments(call).settings.all().get(TRAIL_NAME) ?? null);
+  if (directory === null || call.isReservedPath?.(directory) !== true) return [];
+  return [
+    `the audit trail is not written, because ${directory} is reserved for the data of this server; ` +
+      'see "A trail in a directory" in docs/operations/audit.md',
+  ];
+}
+
+function directoryOf(settings: TrailSettings | null): string | null {
+  return settings !== null && 'directory' in settings.destination
+    ? settings.destination.directory
+    : null;
 }
 
 function chainsOf(call: Call): ReadonlyMap<string, ChainAnchor> {

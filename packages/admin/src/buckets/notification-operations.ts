@@ -23,8 +23,8 @@ const TARGET = {
   name: text,
   /** May have credentials, so it is stored sealed. */
   url: text,
-  /** Default: the name. */
-  topic: text.optional(),
+  /** Default: the name. A line break would end the command of a text protocol such as NATS. */
+  topic: text.refine((topic) => !/\p{Cc}/u.test(topic), 'has a control character').optional(),
   format: z.enum(['s3', 'eventbridge']).default('s3'),
   /** The ids of the accounts that may use it, or `*`. Default: the root account. */
   accounts: z.array(text).optional(),
@@ -73,6 +73,8 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
     throw invalidArgument('a name has 1 to 80 letters, digits, dots, hyphens or underscores');
   if (url === null || !PROTOCOLS.includes(url.protocol))
     throw invalidArgument(`the URL must begin with one of ${PROTOCOLS.join(' ')}`);
+  // Client libraries would connect to the machine of the gateway.
+  if (url.hostname === '') throw invalidArgument('the URL has no host');
   if (unknown !== undefined) throw invalidArgument(`there is no account ${unknown}`);
   const bucket = deadLetters === undefined ? undefined : await bucketNamed(call, deadLetters);
   const afterMs = input.deadAfterSeconds * 1_000;

@@ -1,8 +1,8 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
-import { restoreKeyring } from '@azimuth/backup';
+import { isSignedKeyring, restoreKeyring } from '@azimuth/backup';
 import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
 import { invalidArgument } from '@azimuth/common';
-import { keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
+import { isValidKey, keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { changeIdentities, defaultKeyPolicy } from '@azimuth/identity';
 import type { EncryptionProgress } from '@azimuth/records';
@@ -14,19 +14,27 @@ import { scanBucket } from '../buckets/scan-bucket';
 import { requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
+import { pruneKeyring } from './invalid-keys';
 import { keyImpact } from './key-impact';
 import { resealSecrets } from './reseal-secrets';
 
 /** The id of a key of any account, its ARN or an alias. */
 const KEY = { key: text };
+/** What a list shows of an invalid record, whose fields may have any type. */
+const INVALID_KEY = { accountId: '', state: 'Invalid', externalKey: undefined, description: '' };
 
 /** `total` is the number of versions that the bucket had at the start. */
 type Conversion = EncryptionProgress & { readonly bucket: string; readonly total: number };
 
 export const KEY_OPERATIONS = {
   ListKeys: reads({}, (call) =>
-    [...new Keyring(call).keys.all().values()].map((key) => {
-      const { keyId, accountId, state, externalKey = null, description } = key;
+    [...new Keyring(call).keys.all()].map(([keyId, key]) => {
+      const {
+        accountId,
+        state,
+        externalKey = null,
+        description,
+      } = isValidKey(keyId, key) ? key : INVALID_KEY;
       return { keyId, accountId, state, externalKey, versions: key.materials.length, description };
     }),
   ),
@@ -80,25 +88,43 @@ export const KEY_OPERATIONS = {
     }));
     return { removed: changes.length };
   }),
-  /** `keyring` comes from a backup elsewhere. Default: that of the backup `id` on the disks. */
+  /**
+   * `keyring` comes from a backup elsewhere, and needs the `signature` of a holder of the root key.
+   * Default: the keyring of the backup `id` on the disks.
+   */
   RestoreKeyring: writes(
-    { id: text.optional(), keyring: z.string().optional() },
-    async (call, input) => {
+    { id: text.optional(), keyring: z.string().optional(), signature: text.default('') },
+    async (call, { id, keyring: given, signature }) => {
       await requireRootKey(call);
-      const keyring = input.keyring ?? (await openOnDisks(call, input.id)).manifest.keyring;
-      return { arns: await restoreKeyring(new Keyring(call), keyring) };
+      const keyring = new Keyring(call);
+      if (given !== undefined && !isSignedKeyring(given, signature, keyring.rootKey.opening()))
+        throw invalidArgument(
+          'the keyring is not signed with a root key of this server',
+          'use `azimuth kms restore --from` of this release, with the root key of the servers',
+        );
+      const copy = given ?? (await openOnDisks(call, id)).manifest.keyring;
+      return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
+  /** Skips the waiting period of a key deletion, so an access key is not enough. */
+  PruneKeyring: {
+    ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
+    needsLocalCaller: true,
+  },
 };
 
+/** An id or an ARN names at most one key, whatever other records and aliases claim. */
 function keyNamed(call: Call, name: string): KeyRecord {
   const keyring = new Keyring(call);
-  const aliased = [...keyring.aliases.all()]
-    .filter(([alias]) => `:${keyring.arnPrefix}${alias}`.endsWith(`:${name}`))
-    .map(([, keyId]) => keyId);
-  const [key, other] = [...keyring.keys.all().values()].filter(
-    ({ keyId, arn }) => name === keyId || name === arn || aliased.includes(keyId),
+  const keys = [...keyring.keys.all()].flatMap(([id, key]) => (isValidKey(id, key) ? key : []));
+  const exact = keys.find(({ keyId, arn }) => name === keyId || name === arn);
+  if (exact !== undefined) return exact;
+  const aliased = new Set(
+    [...keyring.aliases.all()]
+      .filter(([alias]) => `:${keyring.arnPrefix}${alias}`.endsWith(`:${name}`))
+      .map(([, keyId]) => keyId),
   );
+  const [key, other] = keys.filter(({ keyId }) => aliased.has(keyId));
   if (key !== undefined && other === undefined) return key;
   const reason = key === undefined ? `there is no key ${name}` : `several accounts have ${name}`;
   throw invalidArgument(reason, '`azimuth kms list` shows the ids');

@@ -1,9 +1,11 @@
 import { Documents, NEEDED_HORIZONS } from '@azimuth/clients';
 import { isDeletionHeld } from '@azimuth/jobs';
 
+import { trailFaults } from '../audit/trail-operations';
 import { backupStatusOf } from '../backups/backup-operations';
 import { admissionFaults } from '../gateways/admission-faults';
 import { jobsOf } from '../job-operations';
+import { keyringFaults } from '../keys/invalid-keys';
 import { rootKeyFaults } from '../keys/root-key-faults';
 import type { Call } from '../operation';
 import { pendingWindows } from '../past/window-operations';
@@ -20,8 +22,8 @@ export async function checkHealth(call: Call) {
     pausedJobs: jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name)),
     isDeletionHeld: isDeletionHeld(call.view),
     pendingWindows: pendingWindows(call).all().size,
-    keyFaults: rootKeyFaults(call, call.clock.wallMs()),
-    serverFaults: [...call.serverFaults(), ...overloads],
+    keyFaults: [...rootKeyFaults(call, call.clock.wallMs()), ...keyringFaults(call)],
+    serverFaults: [...call.serverFaults(), ...trailFaults(call), ...overloads],
     replicationFaults: horizonFaults(call),
   };
   return { health: healthOf(status), ...status };

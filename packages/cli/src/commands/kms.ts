@@ -41,6 +41,17 @@ export function kmsCommand(context: CliContext): CliCommand {
     .command('enable <key>')
     .description('enable a key, and cancel its deletion')
     .calls('EnableKey', { text: ({ keyId }) => `${keyId} is enabled` });
+  kms
+    .command('prune [ids...]')
+    .description('remove invalid records from the keyring; default: those without key material')
+    .calls('PruneKeyring', {
+      text: ({ removed, kept }) => [
+        `removed ${counted(removed, 'record')}`,
+        ...kept.map(
+          (id) => `kept ${JSON.stringify(id)}, which may encrypt data; name it to remove it`,
+        ),
+      ],
+    });
   addRootKeyCommands(kms);
   return kms.summary('list, rotate and restore the keys that encrypt objects');
 }
@@ -70,10 +81,10 @@ function addRootKeyCommands(kms: CliCommand): void {
     .option(...FROM)
     .option(...ID)
     .runs(async (admin, { from, id }: Choice) => {
-      const keyring = from && (await readKeyringIn({ from, id }, keysOf(restore)));
+      const signed = from && (await readKeyringIn({ from, id }, keysOf(restore)));
       await admin.call(
         'RestoreKeyring',
-        { id, keyring },
+        { id, ...signed },
         {
           text: ({ arns }) => [
             `restored ${counted(arns.length, 'key')}; \`aws kms enable-key\` enables them`,

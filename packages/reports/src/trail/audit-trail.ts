@@ -5,7 +5,7 @@ import { gzip } from 'node:zlib';
 
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
-import { formatUuid, SharedRoom, StoreError, writeDurably } from '@azimuth/common';
+import { formatUuid, invalidArgument, SharedRoom, StoreError, writeDurably } from '@azimuth/common';
 
 import { deliverToChosen, reasonOf } from '../report-context';
 import type { ChosenBucket, ReportContext } from '../report-context';
@@ -206,6 +206,9 @@ export class AuditTrail {
         signal,
       );
     } else if ('directory' in destination) {
+      // The setting may come from release 1.0, or from a server with other paths.
+      if (this.#reports.isReservedPath?.(destination.directory) === true)
+        throw invalidArgument(`${destination.directory} is reserved for the data of this server`);
       await mkdir(join(destination.directory, day), { recursive: true, mode: 0o700 });
       writeDurably(join(destination.directory, day, `${id}.json`), text);
     } else {

@@ -9,6 +9,7 @@ import {
   DirectoryStore,
   findBackups,
   openDisks,
+  signKeyring,
   StoredBackup,
 } from '@azimuth/backup';
 import type { BackupStore, Verification } from '@azimuth/backup';
@@ -96,9 +97,10 @@ export async function verifyBackupIn(at: BackupAt, sources: ConfigSources): Prom
   return (await openBackup(at, sources)).verify(pacing);
 }
 
-/** The sealed keyring of a backup in some places. @throws StoreError as `StoredBackup.open` */
-export async function readKeyringIn(at: BackupAt, sources: ConfigSources): Promise<string> {
-  return (await openBackup(at, sources)).manifest.keyring;
+/** The keyring of a backup, signed with the root key. @throws StoreError as `StoredBackup.open` */
+export async function readKeyringIn(at: BackupAt, sources: ConfigSources) {
+  const { keyring } = (await openBackup(at, sources)).manifest;
+  return { keyring, signature: signKeyring(keyring, rootKeyOf(sources)) };
 }
 
 async function openBackup({ from, id }: BackupAt, sources: ConfigSources): Promise<StoredBackup> {

@@ -28,7 +28,7 @@ export function addAuditTrail(audit: CliCommand): void {
       new Option('--bucket <name>', 'deliver to this bucket').conflicts(['directory', 'target']),
     )
     .addOption(
-      new Option('--directory <path>', 'write files on the machine of each gateway')
+      new Option('--directory <path>', 'write files on the machine of each gateway; needs --data')
         .argParser((path) => resolve(path))
         .conflicts('target'),
     )

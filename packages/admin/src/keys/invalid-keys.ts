@@ -1,0 +1,58 @@
+/** Forged records that release 1.0 let into the keyring. See docs/operations/encryption.md. */
+import { counted, getOrAdd, invalidArgument } from '@azimuth/common';
+import { isValidKey, Keyring, lockEndOfKey } from '@azimuth/encryption';
+import type { KeyRecord } from '@azimuth/encryption';
+
+import type { Call } from '../operation';
+import { keyImpact } from './key-impact';
+
+/** By view, so that each status parses only the keys that have changed. */
+const cachedKeys = new WeakMap<object, Keyring['keys']>();
+
+/** The fault that `status` reports while the keyring has invalid records, as `reason; advice`. */
+export function keyringFaults(call: Call): readonly string[] {
+  const keys = getOrAdd(cachedKeys, call.view, () => new Keyring(call).keys);
+  const { length } = invalidKeys(keys);
+  if (length === 0) return [];
+  return [
+    `the keyring has ${counted(length, 'invalid record')}; run \`azimuth kms prune\` on a server`,
+  ];
+}
+
+/**
+ * Removes the invalid records that cannot have encrypted anything, or else those with these `ids`.
+ * An id may also be that of an external key, because a forged one can look valid. The curator
+ * removes the aliases later. `kept` has the ids of the invalid records that remain.
+ *
+ * @throws StoreError INVALID_ARGUMENT, before any change, for a key that is genuine or in use
+ */
+export async function pruneKeyring(call: Call, { ids }: { readonly ids: readonly string[] }) {
+  const { keys } = new Keyring(call);
+  const invalid = invalidKeys(keys);
+  for (const id of ids) await requireRemovable(call, id, await keys.read(id));
+  const chosen = new Set(
+    ids.length > 0 ? ids : invalid.flatMap(([id, key]) => (canEncrypt(key) ? [] : id)),
+  );
+  for (const id of chosen) await keys.update(id, () => null);
+  return { removed: chosen.size, kept: invalid.flatMap(([id]) => (chosen.has(id) ? [] : id)) };
+}
+
+function invalidKeys(keys: Keyring['keys']): (readonly [id: string, key: KeyRecord])[] {
+  return [...keys.all()].filter(([id, key]) => !isValidKey(id, key));
+}
+
+function canEncrypt({ materials, externalKey }: KeyRecord): boolean {
+  return materials.length > 0 || externalKey !== undefined;
+}
+
+async function requireRemovable(call: Call, keyId: string, key: KeyRecord | null): Promise<void> {
+  if (key === null) throw invalidArgument(`there is no key ${keyId}`);
+  if (isValidKey(keyId, key) && key.externalKey === undefined)
+    throw invalidArgument(`${keyId} is a valid key`, 'use `aws kms schedule-key-deletion`');
+  if (!canEncrypt(key)) return;
+  // A record may claim the ARN of another key, whose versions do not need this record.
+  const arn = typeof key.arn === 'string' && key.arn.endsWith(`:key/${keyId}`) ? key.arn : keyId;
+  const isLocked = (await lockEndOfKey(call, arn)) > call.clock.wallMs();
+  if (isLocked || (await keyImpact(call, { ...key, keyId, arn })).length > 0)
+    throw invalidArgument(`stored versions may need the key ${keyId}`);
+}
