@@ -25,6 +25,7 @@ import { FLOODS } from './abuse/floods';
 import { GREEDY_LOADS } from './abuse/greedy-loads';
 import { LARGE_RECORDS } from './abuse/large-records';
 import { LEAKED_URL } from './abuse/leaked-url';
+import { OPERATOR_WORK } from './abuse/operator-work';
 import { RegularClient } from './abuse/regular-client';
 import { SHARED_LIMITS } from './abuse/shared-limits';
 import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './abuse/tenant';
@@ -34,6 +35,8 @@ import { wholeNumberOption } from './number-option';
 const ATTACKS: readonly Attack[] = [
   ...FLOODS,
   ...CRAFTED_REQUESTS,
+  // Before the hostile account has filled its share of identities.
+  ...OPERATOR_WORK,
   ...SHARED_LIMITS,
   ...GREEDY_LOADS,
   LEAKED_URL,

@@ -1,4 +1,4 @@
-import type { ClusterView, MetadataAdministration } from '@azimuth/clients';
+import type { ClusterView, IdentitySnapshot, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
 import type { Clock, MetadataPeer } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
@@ -17,6 +17,8 @@ export const PARALLEL_MAX = 8;
 export interface ClusterAccess {
   readonly metadata: MetadataAdministration;
   readonly view: ClusterView;
+  /** Present when the view has the identities, so that no operation needs a copy of them. */
+  readonly identities?: () => IdentitySnapshot;
   readonly clock: Clock;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];

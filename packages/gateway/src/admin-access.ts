@@ -34,6 +34,7 @@ export function openAdminAccess(
   return {
     metadata,
     view,
+    identities: () => view.identities(),
     clock,
     storage,
     metadataPeers,

@@ -158,8 +158,8 @@ export interface RootQueries {
     { readonly bucketIds: readonly string[] },
     readonly (number | null)[]
   >;
-  /** All identities but access keys and token keys, which are secret. */
-  readonly ListIdentities: Of<Record<string, never>, readonly IdentityEntry[]>;
+  /** All identities but access keys and token keys, which are secret. 1.0 ignores `kind`. */
+  readonly ListIdentities: Of<{ readonly kind?: IdentityEntry['kind'] }, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
   readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
   /** The leases whose name begins with `prefix`, also those that have expired. */

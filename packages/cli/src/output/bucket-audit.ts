@@ -36,13 +36,14 @@ export function renderBucketAudit(
     ...renderColumns(buckets, OVERVIEW),
     '',
     ...(showsReach
-      ? buckets.flatMap(({ name, reach }) => [
+      ? buckets.flatMap(({ name, reach, isReachTruncated }) => [
           ...renderColumns(reach, {
             [`WHO MAY REACH ${name}`]: ({ who }) => who,
             RIGHTS: ({ rights }) => rights.join(' ') || 'other',
             WHY: ({ why }) => why,
             'LIMITED BY': ({ limits }) => limits.join(', ') || '-',
           }),
+          ...(isReachTruncated ? ['INCOMPLETE: more principals may reach it'] : []),
           '',
         ])
       : []),

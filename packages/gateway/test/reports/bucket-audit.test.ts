@@ -93,6 +93,9 @@ it.each([
   ['audited/home/${aws:username}/*', true],
   ['audited-too/*', false],
   ['audit', false],
+  ['audited', true],
+  ['aud/*', false],
+  ['audited?', true],
 ])('a group policy for %s reaches the bucket: %s', async (resource, reaches) => {
   const iam = new IAM(gateway.settings(ROOT));
   const [UserName, GroupName] = ['alice', 'readers'];

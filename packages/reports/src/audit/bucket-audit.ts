@@ -18,8 +18,8 @@ import {
   windowDaysOf,
 } from '@azimuth/bucket-rules';
 import { Documents, IdentityTable, indexGroupsOf, readUsage } from '@azimuth/clients';
-import type { DocumentAccess } from '@azimuth/clients';
-import { hasCode, required } from '@azimuth/common';
+import type { DocumentAccess, IdentitySnapshot } from '@azimuth/clients';
+import { countEach, hasCode, required, TimeSlicer } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
 import { Targets } from '@azimuth/notifications';
 import { describeLosses, survivalClasses, weakestLosses } from '@azimuth/placement';
@@ -37,6 +37,19 @@ import { BucketReach } from './bucket-reach';
 
 const BUCKETS_PER_STEP = 200;
 const BUCKETS_PER_FILE = 1_000;
+const MIB = 1024 * 1024;
+const FILE_LENGTH_MAX = 8 * MIB;
+/**
+ * Limits for the lists of principals, in characters of JSON. Accounts get equal shares of an audit,
+ * and buckets equal shares of their account, so no policy shortens the list of another bucket.
+ * A response is held in memory, and a report is not.
+ */
+const REACH_LENGTH_MAX = {
+  bucket: 4 * MIB,
+  account: 32 * MIB,
+  response: 64 * MIB,
+  report: 1024 * MIB,
+};
 export const AUDIT_SCHEDULE_NAME = 'daily';
 
 export interface AuditedBucket extends BucketFacts {
@@ -49,19 +62,25 @@ export interface AuditSchedule {
   readonly writtenMs: number;
 }
 
-type AuditAccess = Pick<DeliveryContext, 'metadata' | 'view' | 'clock'>;
+interface AuditAccess extends Pick<DeliveryContext, 'metadata' | 'view' | 'clock'> {
+  /** The identities, in a process that watches them. Others fetch them from the root leader. */
+  readonly identities?: () => IdentitySnapshot;
+  readonly signal?: AbortSignal;
+}
 
 export function auditSchedules(access: DocumentAccess): Documents<AuditSchedule> {
   return new Documents(access, 'bucket-audit');
 }
 
-/** The identities without their secrets, also for processes that are not gateways. */
+/** The accounts, also for processes that are not gateways. */
 export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'>) {
   const { settings } = view.map();
-  const identities = IdentityTable.of(0, await metadata.queryRoot('ListIdentities', {}));
+  const identities = IdentityTable.of(
+    0,
+    await metadata.queryRoot('ListIdentities', { kind: 'account' }),
+  );
   const root = clusterRootPrincipal(settings.clusterId);
   return {
-    identities,
     accounts: accountDirectory({ identities: () => identities }, root),
     rootAccountId: root.accountId,
   };
@@ -72,14 +91,20 @@ export async function* auditBuckets(
   access: AuditAccess,
   baseline: Baseline,
   chosen: Iterable<BucketRecord> = access.view.buckets(),
+  reachLengthMax = REACH_LENGTH_MAX.response,
 ): AsyncGenerator<AuditedBucket> {
-  const { view, clock } = access;
-  const { identities, accounts } = await readAccounts(access);
-  const reach = new BucketReach(identities, accounts);
+  const { metadata, view, clock, signal } = access;
+  const { accounts } = await readAccounts(access);
+  const identities =
+    access.identities?.() ?? IdentityTable.of(0, await metadata.queryRoot('ListIdentities', {}));
+  const slicer = new TimeSlicer(clock, 'operator', signal);
+  const reach = new BucketReach(identities, accounts, slicer);
   const keyring = new Keyring(access);
   const targets = new Targets(access);
   const durability = await durabilityOf(access);
   const buckets = [...chosen].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const counts = countEach(buckets.map(({ owner }) => owner));
+  const accountShare = Math.min(REACH_LENGTH_MAX.account, reachLengthMax / counts.size);
   while (buckets.length > 0) {
     const some = buckets.splice(0, BUCKETS_PER_STEP);
     const usages = await readUsage(access, some, clock.wallMs());
@@ -87,7 +112,13 @@ export async function* auditBuckets(
       const { bytes, versions, weekBytes, isExact, kept } = required(usages[index], 'usage');
       const accountId = accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner;
       const logging = bucketConfiguration(bucket, 'logging');
-      const facts: BucketFacts = {
+      const share = Math.min(
+        REACH_LENGTH_MAX.bucket,
+        accountShare / (counts.get(bucket.owner) ?? 1),
+      );
+      const { grants, ...listed } = await reach.of(bucket, share);
+      const kmsKey = await kmsKeyOf(bucket, accountId, keyring);
+      const facts = await slicer.run((): BucketFacts => ({
         name: bucket.name,
         accountId,
         settings: {
@@ -95,14 +126,14 @@ export async function* auditBuckets(
           recoveryWindow: windowDaysOf(bucket, view.documents()) > 0,
         },
         publicBy: reach.publicBy(bucket),
-        reach: reach.of(bucket),
+        ...listed,
         durability,
         usage: { bytes, versions, weekBytes, isExact, kept },
         quota: bucketConfiguration(bucket, 'quota'),
         inventories: inventoriesOf(bucket)
           .filter(({ isEnabled }) => isEnabled)
           .map((each) => ({ id: each.id, ...lastRunOf(each), stamp: undefined })),
-        kmsKey: await kmsKeyOf(bucket, accountId, keyring),
+        kmsKey,
         logTarget: logging && {
           name: logging.bucket,
           exists: view.knownBucket(logging.bucket)?.owner === bucket.owner,
@@ -110,8 +141,10 @@ export async function* auditBuckets(
         missingTargets: notificationTargetsOf(notificationOf(bucket)).filter(
           (name) => targets.find(name, accountId) === null,
         ),
-      };
-      yield { ...facts, findings: findingsOf(facts, baseline) };
+      }));
+      // The checks see all grants, so that a tenant cannot hide one behind the end of the list.
+      const findings = await slicer.run(() => findingsOf({ ...facts, reach: grants }, baseline));
+      yield { ...facts, findings };
     }
   }
 }
@@ -133,18 +166,23 @@ export async function writeDueAudit(
   const [nowMs, dayMs] = [context.clock.wallMs(), dayMsOf(context.view.map().settings)];
   if (schedule === undefined || !isAuditDue(schedule.writtenMs, nowMs, dayMs)) return;
   const lines: string[] = [];
-  let part = 0;
+  let [part, length] = [0, 0];
   const deliver = (): Promise<void> => {
-    part += 1;
+    [part, length] = [part + 1, 0];
     const day = new Date(nowMs).toISOString().slice(0, 10);
     const key = `bucket-audit/${context.region}/${day}/part-${part}.jsonl`;
     const content = Buffer.from(lines.splice(0).join(''));
     return deliverToChosen(schedule.bucket, key, content, context, signal);
   };
+  const { view } = context;
+  const access = { ...context, signal, identities: () => view.identities() };
+  const audit = auditBuckets(access, schedule.baseline, view.buckets(), REACH_LENGTH_MAX.report);
   try {
-    for await (const bucket of auditBuckets(context, schedule.baseline)) {
-      if (lines.length === BUCKETS_PER_FILE) await deliver();
-      lines.push(`${JSON.stringify(bucket)}\n`);
+    for await (const bucket of audit) {
+      if (lines.length === BUCKETS_PER_FILE || length >= FILE_LENGTH_MAX) await deliver();
+      const line = `${JSON.stringify(bucket)}\n`;
+      lines.push(line);
+      length += line.length;
     }
     await deliver();
   } catch (error) {

@@ -7,8 +7,8 @@ import type { Amount, MeteredUsage } from '@azimuth/records';
 import * as z from 'zod';
 
 import type { InventoryRun } from '../inventory/inventory-schedule';
-import { EVERYBODY } from './bucket-reach';
-import type { Reach } from './bucket-reach';
+import { EVERYBODY } from './reach';
+import type { Reach } from './reach';
 
 /** The worst first. */
 export const SEVERITIES = ['critical', 'high', 'medium', 'low'] as const;
@@ -37,6 +37,8 @@ export interface BucketFacts {
   readonly settings: Settings;
   readonly publicBy: 'policy' | 'ACL' | null;
   readonly reach: readonly Reach[];
+  /** True when more principals may reach the bucket than `reach` lists. */
+  readonly isReachTruncated: boolean;
   readonly durability: {
     readonly profile: string;
     readonly survives: string;
@@ -204,6 +206,12 @@ const CHECKS: Readonly<
       ]
     );
   },
+  'reach-truncated': ({ name, isReachTruncated }) =>
+    isReachTruncated && [
+      'medium',
+      'more principals may reach it than this audit can list',
+      `azimuth audit buckets ${name}`,
+    ],
   'kms-key': ({ name, kmsKey }) => {
     if (kmsKey === null || kmsKey.state === 'Enabled') return false;
     const { keyId, state } = kmsKey;

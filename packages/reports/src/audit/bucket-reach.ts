@@ -1,14 +1,6 @@
-/** Finds who may reach a bucket, and by which rule. It may name too many, never too few. Pure. */
-import {
-  isPublicPolicy,
-  managedPolicyDocument,
-  matchesPattern,
-  PolicyCache,
-  roleArn,
-  rootArn,
-  userArn,
-} from '@azimuth/access';
-import type { AccountDirectory, PolicyDocument, PolicyPrincipal, Statement } from '@azimuth/access';
+/** Finds who may reach a bucket, and by which rule. It may name too many, never too few. */
+import { isPublicPolicy, PolicyCache, roleArn, rootArn, userArn } from '@azimuth/access';
+import type { AccountDirectory, PolicyDocument, PolicyPrincipal } from '@azimuth/access';
 import {
   bucketConfiguration,
   effectiveAcl,
@@ -18,30 +10,13 @@ import {
 } from '@azimuth/bucket-rules';
 import type { AccessControlList, AclPermission } from '@azimuth/bucket-rules';
 import type { IdentitySnapshot } from '@azimuth/clients';
-import { identityName } from '@azimuth/records';
-import type { BucketRecord, GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
+import type { TimeSlicer } from '@azimuth/common';
+import type { BucketRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
-const ACTIONS = {
-  list: ['ListBucket', 'ListBucketVersions'],
-  read: ['GetObject', 'GetObjectVersion'],
-  write: ['PutObject', 'ReplicateObject'],
-  delete: [
-    'DeleteObject',
-    'DeleteObjectVersion',
-    'ReplicateDelete',
-    'PutLifecycleConfiguration',
-    'DeleteBucket',
-  ],
-  administer: [
-    'PutBucketPolicy',
-    'DeleteBucketPolicy',
-    'PutBucketAcl',
-    'PutObjectAcl',
-    'PutReplicationConfiguration',
-  ],
-};
-type Right = keyof typeof ACTIONS;
-const RIGHTS = Object.keys(ACTIONS) as Right[];
+import { IdentityReach } from './identity-reach';
+import { conditionsOf, EVERYBODY, RIGHTS, rightsOf, truncateLabel } from './reach';
+import type { Reach, Right } from './reach';
+
 const ACL_RIGHTS: Readonly<Record<AclPermission, readonly Right[]>> = {
   READ: ['list'],
   WRITE: ['write'],
@@ -49,89 +24,50 @@ const ACL_RIGHTS: Readonly<Record<AclPermission, readonly Right[]>> = {
   WRITE_ACP: ['administer'],
   FULL_CONTROL: ['list', 'write', 'administer'],
 };
-export const EVERYBODY = 'everybody';
-
-export interface Reach {
-  readonly who: string;
-  /** Absent for everybody and for services. */
-  readonly accountId?: string | undefined;
-  /** Empty when the rule allows only lesser actions. */
-  readonly rights: readonly Right[];
-  readonly why: string;
-  /** Conditions, denials and boundaries that may narrow the access. */
-  readonly limits: readonly string[];
-}
 
 type Grantee = Pick<Reach, 'who' | 'accountId'>;
 
 export class BucketReach {
+  readonly #identities: IdentitySnapshot;
   readonly #accounts: AccountDirectory;
-  readonly #cache = new PolicyCache();
+  readonly #slicer: TimeSlicer;
+  /** It retains only the policy of the current bucket. */
+  readonly #cache = new PolicyCache(0);
+  /** Only for the owners of the audited buckets, so that other accounts cost nothing. */
+  readonly #byAccount = new Map<string, IdentityReach>();
   /** Users and roles by their unique ids, which stored policies have instead of ARNs. */
-  readonly #byId = new Map<string, Grantee>();
-  /** The allowing statements of users and roles, by account. */
-  readonly #allows = new Map<string, { readonly statement: Statement; readonly reach: Reach }[]>();
+  #byId: ReadonlyMap<string, UserRecord | RoleRecord> | undefined;
 
-  constructor(identities: IdentitySnapshot, accounts: AccountDirectory) {
+  constructor(identities: IdentitySnapshot, accounts: AccountDirectory, slicer: TimeSlicer) {
+    this.#identities = identities;
     this.#accounts = accounts;
-    for (const user of identities.list('user', '')) {
-      const groups = user.groups.flatMap(
-        (name) => identities.get('group', identityName(user.accountId, name)) ?? [],
-      );
-      this.#add(
-        user.userId,
-        userArn(user),
-        user,
-        [user, ...groups].flatMap((each) => policiesOf(each, identities)),
-      );
-    }
-    for (const role of identities.list('role', ''))
-      this.#add(role.roleId, roleArn(role), role, policiesOf(role, identities));
+    this.#slicer = slicer;
   }
 
-  /** ACLs of single objects are not read. An inventory lists them. */
-  of(bucket: BucketRecord): readonly Reach[] {
-    const owner = this.#ofAccount(bucket.owner);
-    const statements = this.#policyOf(bucket)?.statements ?? [];
-    const denials = statements.some(({ effect }) => effect === 'Deny')
-      ? ['a Deny in the bucket policy']
-      : [];
-    const isRestricted = this.#hasPublicPolicy(bucket) && this.publicBy(bucket) !== 'policy';
-    const byPolicy = statements.flatMap((statement, index) => {
-      const { effect, principal, sid } = statement;
-      if (effect === 'Deny' || principal === null) return [];
-      const grantees: Grantee[] = principal.isNegated
-        ? [{ who: EVERYBODY }]
-        : principal.principals.map((each) => this.#granteeOf(each));
-      return grantees.map((grantee) => ({
-        ...grantee,
-        rights: rightsOf(statement),
-        why: `bucket policy, statement ${sid ?? index + 1}`,
-        limits: [...conditionsOf(statement), ...(isRestricted ? ['RestrictPublicBuckets'] : [])],
-      }));
-    });
-    const byAcl = this.#aclOf(bucket)
-      .grants.map(({ grantee, permission }): Reach => ({
-        ...(grantee.type === 'group'
-          ? { who: grantee.uri === LOG_DELIVERY_URI ? grantee.uri : EVERYBODY }
-          : this.#ofAccount(grantee.canonicalId)),
-        rights: ACL_RIGHTS[permission],
-        why: `bucket ACL, ${permission}`,
-        limits: [],
-      }))
-      .filter(({ who }) => who !== owner.who);
-    const byIdentity = (this.#allows.get(owner.accountId ?? '') ?? [])
-      .filter(({ statement }) => mayName(statement, bucket.name))
-      .map(({ reach }) => reach);
-    const all = [
-      { ...owner, rights: RIGHTS, why: 'owner', limits: [] },
-      ...byPolicy,
-      ...byAcl,
-      ...byIdentity,
-    ];
-    return denials.length === 0
-      ? all
-      : all.map((reach) => ({ ...reach, limits: [...reach.limits, ...denials] }));
+  /**
+   * `grants` has all that the policy and the ACL of the bucket allow, and so all access from outside
+   * its account. `reach` adds the policies of the owner's users and roles, but may be truncated.
+   * ACLs of single objects are not read. An inventory lists them.
+   *
+   * @param lengthMax the size of `reach`, in characters of JSON
+   */
+  async of(bucket: BucketRecord, lengthMax: number) {
+    const grants = await this.#slicer.run(() => this.#grantsOf(bucket));
+    const hasDeny = this.#policyOf(bucket)?.statements.some(({ effect }) => effect === 'Deny');
+    const denials = hasDeny === true ? ['a Deny in the bucket policy'] : [];
+    const identities = await this.#identitiesOf(this.#ofAccount(bucket.owner).accountId ?? '');
+    let left = lengthMax;
+    function* listed(): Generator<Reach> {
+      for (const source of [grants, identities.of(bucket.name)])
+        for (const found of source) {
+          const entry = { ...found, limits: [...found.limits, ...denials] };
+          left -= JSON.stringify(entry).length;
+          if (left < 0) return;
+          yield entry;
+        }
+    }
+    const reach = await this.#slicer.collect(listed());
+    return { grants, reach, isReachTruncated: left < 0 };
   }
 
   /** The rule that makes a bucket public in spite of Block Public Access (P-5, P-6, P-7). */
@@ -144,33 +80,44 @@ export class BucketReach {
     return isPublicAcl(this.#aclOf(bucket)) ? 'ACL' : null;
   }
 
-  #add(
-    id: string,
-    who: string,
-    { accountId, permissionsBoundaryArn }: UserRecord | RoleRecord,
-    policies: readonly NamedPolicy[],
-  ): void {
-    this.#byId.set(id, { who, accountId });
-    const statements = policies
-      .flatMap(([why, text]) =>
-        this.#cache
-          .compile(text, 'identity')
-          .statements.map((statement) => ({ why, statement, rights: rightsOf(statement) })),
-      )
-      .filter(({ rights }) => rights.length > 0);
-    const limits = statements
-      .filter(({ statement }) => statement.effect === 'Deny')
-      .map(({ why }) => `a Deny in ${why}`);
-    if (permissionsBoundaryArn !== null) limits.push(`the boundary ${permissionsBoundaryArn}`);
-    const allows = this.#allows.get(accountId) ?? [];
-    this.#allows.set(accountId, allows);
-    for (const { why, statement, rights } of statements) {
-      if (statement.effect === 'Allow')
-        allows.push({
-          statement,
-          reach: { who, accountId, rights, why, limits: [...conditionsOf(statement), ...limits] },
-        });
+  async #identitiesOf(accountId: string): Promise<IdentityReach> {
+    let index = this.#byAccount.get(accountId);
+    if (index === undefined) {
+      index = new IdentityReach(this.#identities);
+      await this.#slicer.collect(index.load(accountId));
+      this.#byAccount.set(accountId, index);
     }
+    return index;
+  }
+
+  #grantsOf(bucket: BucketRecord): readonly Reach[] {
+    const owner = this.#ofAccount(bucket.owner);
+    const statements = this.#policyOf(bucket)?.statements ?? [];
+    const isRestricted = this.#hasPublicPolicy(bucket) && this.publicBy(bucket) !== 'policy';
+    const byPolicy = statements.flatMap((statement, index) => {
+      const { effect, principal, sid } = statement;
+      if (effect === 'Deny' || principal === null) return [];
+      const grantees: Grantee[] = principal.isNegated
+        ? [{ who: EVERYBODY }]
+        : principal.principals.map((each) => this.#granteeOf(each));
+      const rule = {
+        rights: rightsOf(statement),
+        why: `bucket policy, statement ${sid === null ? index + 1 : truncateLabel(sid)}`,
+        limits: [...conditionsOf(statement), ...(isRestricted ? ['RestrictPublicBuckets'] : [])],
+      };
+      return grantees.map((grantee) => ({ ...grantee, ...rule }));
+    });
+    const byAcl = this.#aclOf(bucket)
+      .grants.map(({ grantee, permission }): Reach => ({
+        ...(grantee.type === 'group'
+          ? { who: grantee.uri === LOG_DELIVERY_URI ? grantee.uri : EVERYBODY }
+          : this.#ofAccount(grantee.canonicalId)),
+        rights: ACL_RIGHTS[permission],
+        why: `bucket ACL, ${permission}`,
+        limits: [],
+      }))
+      .filter(({ who }) => who !== owner.who);
+    return [{ ...owner, rights: RIGHTS, why: 'owner', limits: [] }, ...byPolicy, ...byAcl];
   }
 
   #policyOf(bucket: BucketRecord): PolicyDocument | null {
@@ -195,6 +142,16 @@ export class BucketReach {
     return { who: rootArn(accountId), accountId };
   }
 
+  #ofId(id: string): Grantee {
+    this.#byId ??= new Map<string, UserRecord | RoleRecord>([
+      ...this.#identities.list('user', '').map((user) => [user.userId, user] as const),
+      ...this.#identities.list('role', '').map((role) => [role.roleId, role] as const),
+    ]);
+    const found = this.#byId.get(id.replace(/:.*/, ''));
+    if (found === undefined) return { who: `${id} (deleted)` };
+    return { who: 'userId' in found ? userArn(found) : roleArn(found), accountId: found.accountId };
+  }
+
   #granteeOf(principal: PolicyPrincipal): Grantee {
     switch (principal.kind) {
       case 'everybody':
@@ -204,9 +161,7 @@ export class BucketReach {
       case 'canonical-user':
         return this.#ofAccount(principal.canonicalId);
       case 'id':
-        return (
-          this.#byId.get(principal.id.replace(/:.*/, '')) ?? { who: `${principal.id} (deleted)` }
-        );
+        return this.#ofId(principal.id);
       case 'arn':
         return { who: principal.arn, accountId: principal.arn.split(':')[4] };
       case 'service':
@@ -215,46 +170,4 @@ export class BucketReach {
         return { who: principal.provider };
     }
   }
-}
-
-type NamedPolicy = readonly [name: string, text: string];
-
-function policiesOf(
-  holder: UserRecord | GroupRecord | RoleRecord,
-  identities: IdentitySnapshot,
-): NamedPolicy[] {
-  const attached = holder.attachedPolicyArns.map((arn): NamedPolicy => [
-    arn,
-    managedPolicyDocument(identities, arn) ?? '',
-  ]);
-  const via = 'groupName' in holder ? ` of group ${holder.groupName}` : '';
-  return [...Object.entries(holder.inlinePolicies), ...attached].map(([name, text]) => [
-    `policy ${name}${via}`,
-    text,
-  ]);
-}
-
-function rightsOf({ action: { patterns, isNegated } }: Statement): readonly Right[] {
-  return RIGHTS.filter((right) =>
-    ACTIONS[right].some(
-      (name) =>
-        patterns.some((pattern) =>
-          matchesPattern(pattern, `s3:${name.toLowerCase()}`, () => undefined),
-        ) !== isNegated,
-    ),
-  );
-}
-
-function conditionsOf({ conditions }: Statement): readonly string[] {
-  return conditions.map(({ key }) => `a condition on ${key}`);
-}
-
-/** Only the text before the first wildcard or variable can rule a bucket out. */
-function mayName({ resource }: Statement, bucket: string): boolean {
-  if (resource === null || resource.isNegated) return true;
-  const objects = `arn:aws:s3:::${bucket}/`;
-  return resource.patterns.some(
-    ({ prefix, literal }) =>
-      `${prefix}/`.startsWith(objects) || (literal === null && objects.startsWith(prefix)),
-  );
 }

@@ -33,8 +33,10 @@ const HANDLERS: Handlers = {
   ListBuckets: listBuckets,
   ListDeletedBuckets: listDeletedBuckets,
   GetRecoveryWindows: getRecoveryWindows,
-  ListIdentities: (state) =>
-    [...state.all('identity')].filter(({ kind }) => PUBLIC_IDENTITIES.includes(kind)),
+  ListIdentities: (state, args) =>
+    [...state.all('identity')].filter(
+      ({ kind }) => PUBLIC_IDENTITIES.includes(kind) && kind === (args.kind ?? kind),
+    ),
   GetDocument: (state, { name }) => state.get('document', name)?.[1] ?? null,
   GetLease: (state, { name }) => state.get('lease', name),
   ListLeases: (state, { prefix }) =>
