@@ -145,7 +145,13 @@ export interface RootQueries {
   readonly GetBucket: Of<{ readonly name: string }, BucketRecord | null>;
   /** Ascending by name, strictly after `after`. */
   readonly ListBuckets: Of<
-    { readonly after: string | null; readonly prefix: string; readonly limit: number },
+    {
+      readonly after: string | null;
+      readonly prefix: string;
+      readonly limit: number;
+      /** Ends the page once its configurations have so many characters. 1.0 ignores it. */
+      readonly lengthMax?: number;
+    },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
   >;
   /** The deleted buckets that a recovery window keeps; with `owner`, only those of this account. */

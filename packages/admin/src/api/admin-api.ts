@@ -5,10 +5,11 @@ import type { ClusterView } from '@azimuth/clients';
 import {
   invalidArgument,
   isBug,
-  onAbort,
   offAbort,
+  onAbort,
   SharedPlaces,
   StoreError,
+  TimeSlicer,
 } from '@azimuth/common';
 import type { ByteSink, Clock, Siblings, StoreErrorCode } from '@azimuth/common';
 import { readForm, toQueryError } from '@azimuth/identity';
@@ -26,6 +27,7 @@ import type { CallOptions, OperationName } from '../operations';
 import { openApiDocument } from './openapi';
 import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
 import type { AnswerLine, Refusal } from './protocol';
+import { writeJson } from './write-json';
 
 const CALLS_MAX = 128;
 /** The fields of inputs that may hold a secret. The audit trail leaves them out. */
@@ -73,10 +75,12 @@ export class AdminApi {
     share: () => 1 / 2,
   });
   readonly #askWorkers: AskWorkers;
+  readonly #slicer: TimeSlicer;
   #openApi: string | undefined;
 
   constructor(options: AdminApiOptions) {
     this.#options = options;
+    this.#slicer = new TimeSlicer(options.clock, 'admin-responses');
     this.#askWorkers = shareRequestLog(options.requests, options.siblings);
   }
 
@@ -92,7 +96,7 @@ export class AdminApi {
       }
       const call = await this.#admit(request);
       if (head.headers.get('accept')?.includes(STREAM_TYPE) !== true)
-        return textAnswer(200, JSON.stringify({ result: await this.#watch(call, signal) }));
+        return this.#resultResponse(await this.#watch(call, signal));
       const write = (sink: ByteSink): Promise<void> => this.#stream(call, request, sink);
       // Some proxies would hold the progress back.
       const headers = { 'content-type': STREAM_TYPE, 'x-accel-buffering': 'no' };
@@ -102,6 +106,15 @@ export class AdminApi {
       const status = STATUSES[refusal.code] ?? (refusal.isRetryable ? 503 : 400);
       return textAnswer(status, JSON.stringify({ error: wireForm(refusal) }));
     }
+  }
+
+  #resultResponse(result: unknown): S3Response {
+    const write = (sink: ByteSink): Promise<void> => writeJson({ result }, sink, this.#slicer);
+    return {
+      status: 200,
+      headers: { 'content-type': 'application/json' },
+      body: { kind: 'stream', write },
+    };
   }
 
   async #servePeer(request: QueryRequest): Promise<S3Response> {
@@ -178,7 +191,8 @@ export class AdminApi {
       (result) => ({ result }),
       (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
     );
-    await send(last);
+    // The heartbeats have ended, so none can come between the chunks.
+    await writeJson(last, sink, this.#slicer);
   }
 
   /** Runs a call. It may last for days, so each heartbeat checks its permission again. */

@@ -1,13 +1,14 @@
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
 import { indexGroupsOf, scanVersions } from '@azimuth/clients';
 import type { MetadataClient, VersionPage } from '@azimuth/clients';
-import { mapLimited, StoreError, sumOf } from '@azimuth/common';
+import { mapLimited, StoreError, sumOf, TimeSlicer } from '@azimuth/common';
 import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
 
 import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-const PAGE_BUCKETS_MAX = 1_000;
+/** The root leader encodes a page on its Raft thread, and one bucket can have 4 MiB. */
+const PAGE = { limit: 1_000, lengthMax: 1024 * 1024 };
 
 export interface WithMetadata {
   readonly metadata: MetadataClient;
@@ -48,11 +49,20 @@ export async function configureBucket<Name extends BucketConfigurationName>(
 export async function listBuckets({ metadata }: WithMetadata): Promise<readonly BucketRecord[]> {
   const all: BucketRecord[] = [];
   for (;;) {
-    const args = { after: all.at(-1)?.name ?? null, prefix: '', limit: PAGE_BUCKETS_MAX };
+    const args = { after: all.at(-1)?.name ?? null, prefix: '', ...PAGE };
     const { buckets, isTruncated } = await metadata.queryRoot('ListBuckets', args);
     all.push(...buckets);
     if (!isTruncated) return all;
   }
+}
+
+/** Maps all buckets in time slices, for work that parses their configurations. */
+export function mapBuckets<Result>(
+  { clock, view }: Pick<ClusterAccess, 'clock' | 'view'>,
+  map: (bucket: BucketRecord) => Result,
+): Promise<Result[]> {
+  const slicer = new TimeSlicer(clock, 'operator');
+  return mapLimited([...view.buckets()], 1, (bucket) => slicer.run(() => map(bucket)));
 }
 
 /** Sends a query to all index groups, and returns their answers. */

@@ -4,17 +4,21 @@ import { isPaused } from '@azimuth/jobs';
 import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/reports';
 
 import { reads, text, writes } from '../operation';
+import { mapBuckets } from './bucket-records';
 
 const POLL_MS = 500;
 
 export const INVENTORY_OPERATIONS = {
-  ListInventories: reads({}, ({ view }) =>
-    [...view.buckets()].flatMap(inventoriesOf).map((inventory) => {
-      const { delivery, id, isEnabled } = inventory;
-      const { written = null, failure = null } = lastRunOf(inventory) ?? {};
-      return { bucket: delivery.source.name, id, isEnabled, written, failure };
-    }),
-  ),
+  ListInventories: reads({}, async (call) => {
+    const byBucket = await mapBuckets(call, (bucket) =>
+      inventoriesOf(bucket).map((inventory) => {
+        const { delivery, id, isEnabled } = inventory;
+        const { written = null, failure = null } = lastRunOf(inventory) ?? {};
+        return { bucket: delivery.source.name, id, isEnabled, written, failure };
+      }),
+    );
+    return byBucket.flat();
+  }),
   /** Lets a gateway write an inventory now, and waits for it. */
   RunInventory: writes({ bucket: text, id: text }, async (call, { bucket: name, id }) => {
     const { metadata, view, signal } = call;

@@ -10,7 +10,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { PlannedVersion } from '@azimuth/bucket-rules';
 import { indexGroupsOf, scanUploads } from '@azimuth/clients';
-import { TimeSlicer } from '@azimuth/common';
+import { mapLimited, TimeSlicer } from '@azimuth/common';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
 
 import type { Call } from '../operation';
@@ -48,7 +48,10 @@ export async function previewLifecycle(
   for await (const page of versionPages(call, bucket)) {
     const planned = await slicer.collect(planner.plan(page, nowMs));
     progress = addToProgress(progress, planned, nowMs);
-    await report(planned.flatMap((version) => [...linesOf(version, nowMs)]));
+    const lines = await mapLimited(planned, 1, (version) =>
+      slicer.collect(linesOf(version, nowMs)),
+    );
+    await report(lines.flat());
   }
   const scan = { indexGroups: indexGroupsOf(map), bucketId: bucket.bucketId };
   for await (const { upload } of scanUploads(metadata, scan)) {

@@ -3,7 +3,6 @@ import {
   dayMsOf,
   isMassExpiry,
   lifecycleLagSeconds,
-  lifecycleOf,
   NO_PROGRESS,
 } from '@azimuth/bucket-rules';
 import { findScans } from '@azimuth/clients';
@@ -19,7 +18,7 @@ const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;
 /** @throws StoreError UNAVAILABLE, TIMEOUT */
 export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs: number) {
   const dayMs = dayMsOf(view.map().settings);
-  const buckets = [...view.buckets()].filter((bucket) => lifecycleOf(bucket) !== null);
+  const buckets = [...view.buckets()].filter(({ configurations }) => 'lifecycle' in configurations);
   const bucketIds = buckets.map(({ bucketId }) => bucketId);
   const previews = await findScans(metadata, { bucketIds, purpose: 'lifecycle-preview' });
   const passes = await findScans(metadata, { bucketIds, purpose: 'lifecycle' });

@@ -2,7 +2,7 @@
 import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS, bucketConfiguration } from '@azimuth/bucket-rules';
 import type { Quota, RateLimit } from '@azimuth/bucket-rules';
 import { Documents, readUsage, recountUsage, startMeters } from '@azimuth/clients';
-import { invalidArgument, required } from '@azimuth/common';
+import { groupBy, invalidArgument, required } from '@azimuth/common';
 import { sumUsages } from '@azimuth/records';
 import { readAccounts } from '@azimuth/reports';
 import * as z from 'zod';
@@ -78,10 +78,11 @@ async function listQuotas(call: Call) {
   const { accounts } = await readAccounts(call);
   const quotas = new Documents<Quota>(call, ACCOUNT_QUOTAS).all();
   const all = [...call.view.buckets()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  const byOwner = groupBy(all, ({ owner }) => owner);
   const entries = [];
-  for (const owner of new Set([...all.map((bucket) => bucket.owner), ...quotas.keys()])) {
+  for (const owner of new Set([...byOwner.keys(), ...quotas.keys()])) {
     const accountId = accounts.byCanonicalId(owner)?.accountId ?? owner;
-    const buckets = all.filter((bucket) => bucket.owner === owner);
+    const buckets = byOwner.get(owner) ?? [];
     const usages = await readUsage(call, buckets, call.clock.wallMs());
     entries.push(
       { accountId, bucket: '*', ...sumUsages(usages), quota: quotas.get(owner) ?? null },

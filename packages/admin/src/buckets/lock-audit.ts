@@ -13,6 +13,8 @@ import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/r
 const PAGE_ENTRIES = 250;
 /** The most entries that a check keeps in memory. With more, it reads ahead in the trail. */
 const UNEXPLAINED_MAX = 50_000;
+/** The same limit in characters, because tenants choose the keys in the entries. */
+const UNEXPLAINED_LENGTH_MAX = 32 * 1024 * 1024;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
 type Metadata = Pick<MetadataClient, 'queryIndex'>;
@@ -65,14 +67,20 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   let isAnchored = anchor === undefined || anchor.length === 0;
   /** By version: it was on hold and is gone. A later entry must explain that. */
   const unexplained = new Map<string, string>();
+  let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
     if (!entry.isAllowed) return;
     const id = versionOf(entry);
+    unexplainedLength -= unexplained.get(id)?.length ?? 0;
     unexplained.delete(id);
     const problem = await problemOf(entry, metadata, check);
     if (problem === null) return;
     if (problem !== HOLD_IS_GONE) await report(textOf(problem));
-    else if (check.isOwn?.(entry) ?? true) unexplained.set(id, textOf(problem));
+    else if (check.isOwn?.(entry) ?? true) {
+      const text = textOf(problem);
+      unexplained.set(id, text);
+      unexplainedLength += text.length;
+    }
   };
   for await (const { decision, hash } of readLockTrail(metadata, group, signal)) {
     const textOf = (problem: string) => `${group}, entry ${end.length}: ${problem}: ${decision}`;
@@ -82,10 +90,11 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
     } else await report(textOf('the hash does not match'));
     end = { length: end.length + 1, hash };
     isAnchored ||= end.length === anchor?.length && hash === anchor.hash;
-    if (unexplained.size < unexplainedMax) continue;
+    if (unexplained.size < unexplainedMax && unexplainedLength < UNEXPLAINED_LENGTH_MAX) continue;
     await explainAhead(metadata, check, end, unexplained);
     for (const text of unexplained.values()) await report(text);
     unexplained.clear();
+    unexplainedLength = 0;
   }
   for (const text of unexplained.values()) await report(text);
   if (!isAnchored)

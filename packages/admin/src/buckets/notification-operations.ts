@@ -1,7 +1,7 @@
 /** The receivers of events. Bucket owners choose among them through S3. */
 import { notificationOf, notificationTargetsOf, targetOfArn } from '@azimuth/bucket-rules';
 import { indexGroupsOf, readEventLogs } from '@azimuth/clients';
-import { invalidArgument, sealText } from '@azimuth/common';
+import { addTo, getOrAdd, invalidArgument, sealText } from '@azimuth/common';
 import {
   describeFailure,
   notificationConsumer,
@@ -17,7 +17,7 @@ import * as z from 'zod';
 import { requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
-import { bucketNamed } from './bucket-records';
+import { bucketNamed, mapBuckets } from './bucket-records';
 
 const TARGET = {
   name: text,
@@ -52,7 +52,7 @@ export const NOTIFICATION_OPERATIONS = {
   RemoveNotificationTarget: writes({ name: text }, async (call, { name }) => {
     await notificationTargetNamed(call, name);
     await new Targets(call).records.update(name, () => null);
-    return { buckets: bucketsOf(call, name) };
+    return { buckets: (await bucketsByTarget(call)).get(name) ?? [] };
   }),
 };
 
@@ -91,27 +91,27 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
 }
 
 async function listNotificationTargets(call: Call) {
-  const groups = indexGroupsOf(call.view.map());
-  const logs = await Promise.all(
-    groups.map((group) => readEventLogs(call.metadata, group, call.signal)),
-  );
-  const waitingFor = (consumer: string): number =>
-    logs.flat().reduce((sum, { next, consumers }) => {
-      const position = consumers.find(({ name }) => name === consumer)?.position ?? next;
-      return sum + next - position;
-    }, 0);
+  const waiting = new Map<string, number>();
+  // One group at a time, because each can have a log for every bucket.
+  for (const group of indexGroupsOf(call.view.map()))
+    for (const { next, consumers } of await readEventLogs(call.metadata, group, call.signal))
+      for (const { name, position } of consumers) addTo(waiting, name, next - position);
+  const buckets = await bucketsByTarget(call);
   return [...new Targets(call).records.all()].map(([name, { shownUrl, topic, deadLetters }]) => ({
     name,
     shownUrl,
     topic,
     deadLetters: deadLetters?.name ?? null,
-    buckets: bucketsOf(call, name),
-    waitingEvents: waitingFor(notificationConsumer(name)),
+    buckets: buckets.get(name) ?? [],
+    waitingEvents: waiting.get(notificationConsumer(name)) ?? 0,
   }));
 }
 
-function bucketsOf({ view }: Call, target: string): readonly string[] {
-  return [...view.buckets()]
-    .filter((bucket) => notificationTargetsOf(notificationOf(bucket)).includes(target))
-    .map(({ name }) => name);
+async function bucketsByTarget(call: Call): Promise<ReadonlyMap<string, readonly string[]>> {
+  const names = new Map<string, string[]>();
+  await mapBuckets(call, (bucket) => {
+    for (const target of new Set(notificationTargetsOf(notificationOf(bucket))))
+      getOrAdd(names, target, () => []).push(bucket.name);
+  });
+  return names;
 }

@@ -22,6 +22,8 @@ import { explainedCluster } from './object-explanation';
 const LISTED_PER_GROUP_MAX = 1_000;
 /** Maximum versions whose manifests are read, over all index groups. */
 const READ_MAX = 256;
+/** The sample ends after this many blobs, because one version can have 10,000. */
+const BLOBS_MAX = 50_000;
 
 /** One version of the sample, and where its bytes are stored. */
 export interface SampledVersion {
@@ -105,19 +107,23 @@ async function sampleBucket(
   groups: readonly string[],
 ): Promise<BucketSample> {
   const readMax = Math.max(1, Math.floor(READ_MAX / groups.length));
+  let blobs = 0;
   const samples = await mapLimited(groups, PARALLEL_MAX, async (group) => {
     const page = { bucketId, prefix: '', delimiter: '', after: null, limit: LISTED_PER_GROUP_MAX };
     const listed = await metadata.queryIndex(group, 'ListVersions', page, IN_TIME);
     const chosen = evenlySpaced(listed.entries, readMax);
-    const found = await mapLimited(chosen, PARALLEL_MAX, ({ key, versionId }) => {
+    const found = await mapLimited(chosen, 1, async ({ key, versionId }) => {
+      if (blobs >= BLOBS_MAX) return null;
       const query = { bucketId, key, versionId, withBody: true };
-      return metadata.queryIndex(group, 'GetVersion', query, IN_TIME);
+      const version = await metadata.queryIndex(group, 'GetVersion', query, IN_TIME);
+      blobs += version?.body?.blobs.length ?? 0;
+      return version;
     });
-    return { listed, found };
+    return { count: listed.entries.length, isTruncated: listed.isTruncated, found };
   });
   return {
-    versionsListed: samples.reduce((sum, { listed }) => sum + listed.entries.length, 0),
-    isListComplete: samples.every(({ listed }) => !listed.isTruncated),
+    versionsListed: samples.reduce((sum, { count }) => sum + count, 0),
+    isListComplete: samples.every(({ isTruncated }) => !isTruncated),
     // Skip versions that were deleted after they were listed.
     versions: samples
       .flatMap(({ found }) => found)

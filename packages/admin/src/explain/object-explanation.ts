@@ -1,5 +1,5 @@
 import { listingGroupOf } from '@azimuth/clients';
-import { mapLimited, StoreError } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 import { describeReason, groupDurability, isDiskReadable } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
@@ -15,7 +15,8 @@ import { metadataDurability, stated, weakestOf } from '../status/durability-stat
  * for further versions.
  */
 const VERSIONS_MAX = 100;
-const VERSIONS_AT_ONCE = 4;
+/** No further version is explained after this many blobs. Each takes about a kilobyte. */
+const BLOBS_MAX = 10_000;
 
 interface ObjectAddress {
   readonly bucket: string;
@@ -61,12 +62,15 @@ export async function explainVersions(call: Call, { bucket, key }: ObjectAddress
   // The query matches a prefix, but the key itself sorts before all longer keys.
   const found = entries.filter((entry) => entry.key === key);
   if (found.length === 0) throw new StoreError('KEY_NOT_FOUND', { bucket, key });
-  const versions = await mapLimited(
-    found.slice(0, VERSIONS_MAX),
-    VERSIONS_AT_ONCE,
-    ({ versionId }) => explainVersion(explained, key, versionId),
-  );
-  return { bucket, key, versions, isTruncated: found.length > VERSIONS_MAX };
+  const versions: Explanation[] = [];
+  let blobs = 0;
+  for (const { versionId } of found.slice(0, VERSIONS_MAX)) {
+    const version = await explainVersion(explained, key, versionId);
+    versions.push(version);
+    blobs += version.blobs.length;
+    if (blobs >= BLOBS_MAX) break;
+  }
+  return { bucket, key, versions, isTruncated: found.length > versions.length };
 }
 
 /** Where one version is stored, and which losses it survives now. */

@@ -1,7 +1,7 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
 import { isSignedKeyring, restoreKeyring } from '@azimuth/backup';
 import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
-import { invalidArgument } from '@azimuth/common';
+import { hasCode, invalidArgument } from '@azimuth/common';
 import { isValidKey, keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { changeIdentities, defaultKeyPolicy } from '@azimuth/identity';
@@ -55,11 +55,20 @@ export const KEY_OPERATIONS = {
   /** Rotates the bucket keys and re-wraps all data keys. Default: of all buckets. */
   RewrapDataKeys: writes({ bucket: text.optional() }, async (call: Call<Conversion>, input) => {
     await requireRootKey(call);
-    const all = [...call.view.buckets()].map(({ name }) => name);
-    return convert(call, input.bucket === undefined ? all : [input.bucket], 'rewrap');
+    if (input.bucket !== undefined) return convert(call, input.bucket, 'rewrap');
+    let failed = 0;
+    for (const { name } of [...call.view.buckets()]) {
+      try {
+        failed += (await convert(call, name, 'rewrap')).failed;
+      } catch (error) {
+        // A tenant that deletes a bucket must not stop the rotation of the others.
+        if (!hasCode(error, 'BUCKET_NOT_FOUND')) throw error;
+      }
+    }
+    return { failed };
   }),
   EncryptBucket: writes({ bucket: text }, (call: Call<Conversion>, { bucket }) =>
-    convert(call, [bucket], 'encrypt'),
+    convert(call, bucket, 'encrypt'),
   ),
   // A client can make locked versions unreadable through their key. The next two undo that.
   ResetKeyPolicy: writes(KEY, async (call, input) => {
@@ -130,21 +139,11 @@ function keyNamed(call: Call, name: string): KeyRecord {
   throw invalidArgument(reason, '`azimuth kms list` shows the ids');
 }
 
-/** Lets the curator convert one bucket after the other. Returns how many versions have failed. */
-async function convert(
-  call: Call<Conversion>,
-  buckets: readonly string[],
-  purpose: 'encrypt' | 'rewrap',
-) {
-  let failed = 0;
-  for (const bucket of buckets) {
-    const total = await countStoredVersions(call, (await bucketNamed(call, bucket)).bucketId);
-    const { result } = await scanBucket(
-      call,
-      { bucket, purpose, timeLimitSeconds: Infinity },
-      (at) => call.report({ bucket, total, ...at }),
-    );
-    failed += result.failed;
-  }
-  return { failed };
+/** Lets the curator convert a bucket. Returns how many versions have failed. */
+async function convert(call: Call<Conversion>, bucket: string, purpose: 'encrypt' | 'rewrap') {
+  const total = await countStoredVersions(call, (await bucketNamed(call, bucket)).bucketId);
+  const { result } = await scanBucket(call, { bucket, purpose, timeLimitSeconds: Infinity }, (at) =>
+    call.report({ bucket, total, ...at }),
+  );
+  return { failed: result.failed };
 }

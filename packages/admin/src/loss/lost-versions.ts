@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto';
+
 import { isLocked } from '@azimuth/bucket-rules';
 
 import { listBuckets } from '../buckets/bucket-records';
@@ -48,7 +50,8 @@ export async function versionFinder(call: Call) {
     const query = { bucketId, key, bodyId };
     const holders = await metadata.queryIndex(indexGroup, 'ListBodyHolders', query, { signal });
     if (holders.length === 0) return [{ ...common, state: 'unknown' }];
-    const id = [bucketId, bodyId, common.isAccepted, key].join('/');
+    // A digest, so that long keys take no more memory.
+    const id = hash('sha256', [bucketId, bodyId, common.isAccepted, key].join('/'), 'base64');
     if (seen.has(id)) return [];
     const hasOtherBlobs = holders.some(
       (each) => each.partsCount > 1 || each.sizeBytes > common.sizeBytes,

@@ -1,10 +1,10 @@
 import { replicationTargetsOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
-import { invalidArgument, sumOf, tryAll } from '@azimuth/common';
+import { invalidArgument, mapLimited, sumOf, tryAll } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';
-import type { BucketRecord, RuleBacklog } from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
 
 import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
 import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, requireMap } from '../cluster-access';
@@ -54,42 +54,43 @@ export class ClusterRegion implements RegionAccess {
 
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
-    const rules: RuleBacklog[] = [];
-    const times: number[] = [];
-    for (const bucket of await listBuckets(this.#cluster)) {
+    // Running totals, because buckets times rules times index groups can be millions.
+    const totals = { versions: 0, bytes: 0, failedVersions: 0, sinceMs: null as number | null };
+    await mapLimited(await listBuckets(this.#cluster), PARALLEL_MAX, async (bucket) => {
       const destinations = destinationsIn(bucket, to);
       if (destinations.size === 0) {
         bucketsWithoutCopy.push(bucket.name);
-        continue;
+        return;
       }
       const { bucketId } = bucket;
       const isThere = ({ destination }: { destination: string }) => destinations.has(destination);
       for (const found of await askIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId })) {
-        rules.push(...found.rules.filter(isThere));
-        times.push(...found.oldest.filter(isThere).map(({ sinceMs }) => sinceMs));
+        for (const { pendingVersions, pendingBytes, failed } of found.rules.filter(isThere)) {
+          totals.versions += pendingVersions;
+          totals.bytes += pendingBytes;
+          totals.failedVersions += sumOf(Object.values(failed));
+        }
+        for (const { sinceMs } of found.oldest.filter(isThere))
+          totals.sinceMs = Math.min(sinceMs, totals.sinceMs ?? Infinity);
       }
-    }
-    return {
-      versions: sumOf(rules.map(({ pendingVersions }) => pendingVersions)),
-      bytes: sumOf(rules.map(({ pendingBytes }) => pendingBytes)),
-      failedVersions: sumOf(rules.flatMap(({ failed }) => Object.values(failed))),
-      sinceMs: times.length === 0 ? null : Math.min(...times),
-      bucketsWithoutCopy,
-    };
+    });
+    return { ...totals, bucketsWithoutCopy };
   }
 
   async recoveryPoints(from: string): Promise<readonly RecoveryPoint[]> {
-    const times: RecoveryPoint[] = [];
-    for (const { name, bucketId } of await listBuckets(this.#cluster)) {
-      const answers = await askIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
-      const points = answers.flat().filter(([region]) => region === from);
-      // A future-dated point is from a wrong clock, and proves nothing.
-      const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
-      const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));
-      const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);
-      times.push({ bucket: name, from, completeMs: isRevoked ? 0 : latestMs });
-    }
-    return times;
+    return mapLimited(
+      await listBuckets(this.#cluster),
+      PARALLEL_MAX,
+      async ({ name, bucketId }) => {
+        const answers = await askIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
+        const points = answers.flat().filter(([region]) => region === from);
+        // A future-dated point is from a wrong clock, and proves nothing.
+        const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
+        const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));
+        const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);
+        return { bucket: name, from, completeMs: isRevoked ? 0 : latestMs };
+      },
+    );
   }
 }
 

@@ -26,7 +26,7 @@ export async function replicationReports(
 ): Promise<readonly ReplicationReport[]> {
   const buckets =
     name === undefined
-      ? (await listBuckets(cluster)).filter((bucket) => replicationOf(bucket) !== null)
+      ? (await listBuckets(cluster)).filter(({ configurations }) => 'replication' in configurations)
       : [await bucketNamed(cluster, name)];
   return mapLimited(buckets, PARALLEL_MAX, (bucket) => reportOf(cluster, bucket, nowMs));
 }

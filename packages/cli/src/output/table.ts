@@ -1,5 +1,8 @@
 type Cell = string | number;
 
+/** A longer cell overflows its column. Otherwise one text of a tenant would pad every row. */
+const COLUMN_WIDTH_MAX = 256;
+
 /** For each heading, how to get the cell of an item. */
 export type Columns<Item> = Readonly<Record<string, (item: Item) => Cell>>;
 
@@ -16,7 +19,10 @@ export function renderTable(
 ): string[] {
   const cells = [headings, ...rows];
   const widths = headings.map((_heading, column) =>
-    Math.max(...cells.map((row) => String(row[column] ?? '').length)),
+    cells.reduce((width, row) => {
+      const { length } = String(row[column] ?? '');
+      return length > COLUMN_WIDTH_MAX ? width : Math.max(width, length);
+    }, 0),
   );
   return cells.map((row) =>
     widths

@@ -6,7 +6,7 @@ import { admin, useAdmin } from '../api/admin';
 import { AskButton, useAsk } from '../parts/dialog';
 import type { Question } from '../parts/dialog';
 import { bytes, counted, time } from '../parts/format';
-import { Loaded, Rows, Section } from '../parts/layout';
+import { Loaded, PagedRows, Section } from '../parts/layout';
 import { Name, Problem, State } from '../parts/text';
 
 export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
@@ -117,7 +117,7 @@ export function DeletedBuckets() {
   });
   return (
     <Section title="Deleted buckets" about="Of all accounts, until their recovery windows end.">
-      <Rows
+      <PagedRows
         rows={deleted}
         empty={null}
         columns={[

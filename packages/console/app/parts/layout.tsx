@@ -1,5 +1,16 @@
-import { Group, Loader, Paper, Stack, Table, Text, Title, VisuallyHidden } from '@mantine/core';
+import {
+  Group,
+  Loader,
+  Pagination,
+  Paper,
+  Stack,
+  Table,
+  Text,
+  Title,
+  VisuallyHidden,
+} from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
+import { useState } from 'react';
 import type { ReactNode } from 'react';
 
 import { Problem, visible } from './text';
@@ -125,6 +136,23 @@ export function Rows<Row>({ rows, columns, empty }: RowsProps<Row>) {
         ))}
       </Table.Tbody>
     </Table>
+  );
+}
+
+const PAGE_ROWS_MAX = 200;
+
+/** As `Rows`, in pages, for a list that tenants can make long enough to freeze the browser. */
+export function PagedRows<Row>({ rows, ...rest }: RowsProps<Row>) {
+  const [wanted, setPage] = useState(1);
+  const total = Math.max(1, Math.ceil(rows.length / PAGE_ROWS_MAX));
+  const page = Math.min(wanted, total);
+  return (
+    <>
+      <Rows rows={rows.slice((page - 1) * PAGE_ROWS_MAX, page * PAGE_ROWS_MAX)} {...rest} />
+      {total > 1 && (
+        <Pagination total={total} value={page} onChange={setPage} withControls={false} />
+      )}
+    </>
   );
 }
 

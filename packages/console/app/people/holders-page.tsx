@@ -9,7 +9,7 @@ import { textAt } from '../api/xml';
 import { addressOf, useParameters } from '../parts/address';
 import { AskButton } from '../parts/dialog';
 import { time } from '../parts/format';
-import { Empty, Loaded, Page, Rows, Section } from '../parts/layout';
+import { Empty, Loaded, Page, PagedRows, Section } from '../parts/layout';
 import { Name, PageLink } from '../parts/text';
 import { AccessKeys } from './access-keys';
 import { usePolicies } from './policies-page';
@@ -58,7 +58,7 @@ export function HoldersPage({ kind }: { readonly kind: Kind }) {
       <Loaded query={useHolders(kind)}>
         {(holders) => (
           <Paper withBorder p="md">
-            <Rows
+            <PagedRows
               rows={holders}
               empty={EMPTY[kind]}
               columns={[
@@ -151,7 +151,7 @@ function Policies({ kind, name }: Holder) {
       <Loaded query={query}>
         {({ attached, inline }) => (
           <>
-            <Rows
+            <PagedRows
               rows={attached}
               empty="None is attached. Only a policy gives permissions; a user also has those of its groups."
               columns={[
@@ -223,7 +223,7 @@ function Memberships({ kind, name }: Holder) {
     <Section title={`${other}s`} actions={button}>
       <Loaded query={query}>
         {(names) => (
-          <Rows
+          <PagedRows
             rows={names}
             empty={kind === 'User' ? 'The user is in no group.' : 'The group has no user yet.'}
             columns={[

@@ -9,7 +9,7 @@ import { textAt } from '../api/xml';
 import { PolicyText } from '../buckets/protection-settings';
 import { addressOf, useParameters } from '../parts/address';
 import { AskButton } from '../parts/dialog';
-import { Empty, Loaded, Page, Rows } from '../parts/layout';
+import { Empty, Loaded, Page, PagedRows } from '../parts/layout';
 import { policyOf } from '../parts/policy-editor';
 import { Name, PageLink } from '../parts/text';
 
@@ -56,7 +56,7 @@ export function PoliciesPage() {
       <Loaded query={usePolicies()}>
         {(policies) => (
           <Paper withBorder p="md">
-            <Rows
+            <PagedRows
               rows={policies}
               empty="There is no policy yet."
               columns={[

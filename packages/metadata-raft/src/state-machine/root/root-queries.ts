@@ -61,7 +61,7 @@ export function queryRoot<Name extends RootQueryName>(
 }
 
 function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListBuckets'> {
-  const { after, prefix, limit } = args;
+  const { after, prefix, limit, lengthMax = Infinity } = args;
   if (limit < 0 || limit > BUCKETS_LIMIT_MAX) throw new StoreError('INVALID_ARGUMENT', { limit });
   const found: BucketRecord[] = [];
   for (const bucket of state.all('bucket')) {
@@ -70,7 +70,14 @@ function listBuckets(state: RootState, args: Args<'ListBuckets'>): Result<'ListB
   }
   // Bucket names are ASCII, where the order of strings is the order of bytes.
   found.sort((a, b) => (a.name < b.name ? -1 : 1));
-  return { buckets: found.slice(0, limit), isTruncated: limit > 0 && found.length > limit };
+  const buckets: BucketRecord[] = [];
+  let length = 0;
+  for (const bucket of found.slice(0, limit)) {
+    buckets.push(bucket);
+    for (const document of Object.values(bucket.configurations)) length += document.length;
+    if (length >= lengthMax) break;
+  }
+  return { buckets, isTruncated: limit > 0 && found.length > buckets.length };
 }
 
 function listDeletedBuckets(
