@@ -46,6 +46,12 @@ it('leaves out the forged records of a genuine backup', async () => {
   expect(await restore(text, signKeyring(text, TEST_ROOT_KEY))).toEqual({ arns: [] });
 });
 
+it('restores a destroyed key whose id a forged record has taken', async () => {
+  await keyring.keys.update(key.keyId, () => ({ ...key, materials: [], externalKey: 'x' }));
+  const text = encoded(key);
+  expect(await restore(text, signKeyring(text, TEST_ROOT_KEY))).toEqual({ arns: [key.arn] });
+});
+
 describe('with forged records in the keyring', () => {
   beforeEach(async () => {
     for (const each of forgeries()) await keyring.keys.update(each.keyId, () => each);

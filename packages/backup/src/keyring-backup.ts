@@ -45,7 +45,13 @@ export async function restoreKeyring(keyring: Keyring, text: string): Promise<st
   for (const key of valid.map((each) => keyring.resealed(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
-    if ((await keyring.keys.update(key.keyId, (present) => present ?? back)) !== back) continue;
+    // A key never loses its material, so a record without it has only taken the id of this key.
+    const isImpostor = ({ materials }: KeyRecord): boolean =>
+      materials.length === 0 && key.materials.length > 0;
+    const stored = await keyring.keys.update(key.keyId, (present) =>
+      present === null || isImpostor(present) ? back : present,
+    );
+    if (stored !== back) continue;
     restored.push(key.arn);
     for (const [name, keyId] of aliases)
       if (keyId === key.keyId) await keyring.aliases.update(name, (present) => present ?? keyId);

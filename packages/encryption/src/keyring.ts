@@ -315,7 +315,7 @@ export function isValidKey(name: string, key: KeyRecord): boolean {
     keyId === name &&
     KEY_ID.test(keyId) &&
     arn.endsWith(`:${accountId}:key/${keyId}`) &&
-    (externalKey === '' ? materials.length > 0 : materials.length === 0)
+    (materials.length > 0 || externalKey !== '')
   );
 }
 
