@@ -38,7 +38,7 @@ export class ReadThrough implements ImportSource {
   readonly #links: SourceLinks;
   readonly #stop = new AbortController();
   readonly #fetching = new Map<string, Promise<void>>();
-  readonly #fetches = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: 8 * FETCHES_MAX });
+  readonly #fetches = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: LIMITS.socketsMax });
   #failedMs = -Infinity;
   #isProbing = false;
 
@@ -112,7 +112,17 @@ export class ReadThrough implements ImportSource {
     return this.#ask(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
   }
 
-  async fetch(...[{ bucket, key }]: Args<'fetch'>): Promise<void> {
+  async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
+    const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
+    // Most writes create a key, and cost one HEAD. An ambiguous key needs a listing, unless the
+    // source is MinIO, which cannot store such a key and rejects it as a prefix.
+    const isMissing = isPlainKey(at.key)
+      ? (await this.find(at, { versionId, here }, signal)) !== null
+      : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
+    if (isMissing) await this.fetch(at, waitMs);
+  }
+
+  async fetch({ bucket, key }: Args<'fetch'>[0], waitMs = FETCH_WAIT_MS): Promise<void> {
     const { signal } = this.#stop;
     if ((await this.#statesOf(bucket, [key], signal))[0] === 'sealed') return;
     const id = `${bucket.bucketId}/${key}`;
@@ -126,7 +136,7 @@ export class ReadThrough implements ImportSource {
       this.#fetches.run(run, bucket.name, 1, signal).finally(() => this.#fetching.delete(id));
     this.#fetching.set(id, fetching);
     // The copy goes on, so a retry finds it done.
-    await withTimeout(fetching, FETCH_WAIT_MS, this.#context.clock).catch((error: unknown) => {
+    await withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
       const message = 'The key is being copied from the source of the import. Please try again.';
       throw hasCode(error, 'TIMEOUT') ? new S3Error('SlowDown', {}, { message }) : error;
     });

@@ -11,6 +11,7 @@ import { findVersion, requireReading, writeDecided } from './find-version';
 import { actorOf, trackingFor } from './lock-actor';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
+import { preserveUncopied } from './write/preserve-uncopied';
 
 /** Conditions of a DELETE (C-10). Null means absent. */
 export interface DeleteConditions {
@@ -64,6 +65,7 @@ export async function deleteVersion(
     ...trackingFor(bucket, principal, context),
   };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
+  if (versionId === null) Object.assign(args, await preserveUncopied(location, args, caller, context));
   const ofCurrent = precondition === null ? 'nothing' : 'version';
   const needs = versionId === null ? ofCurrent : 'all';
   return writeDecided(location, { versionId, needs }, caller, context, (condition) =>

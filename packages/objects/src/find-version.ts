@@ -68,16 +68,16 @@ function lookUpVersion(
 ): Promise<FoundVersion | null | 'gone'> {
   const { bucket, group, address, past } = location;
   const { metadata } = context;
-  if (past !== undefined)
-    return metadata.queryIndex(
-      group,
-      'GetVersionAt',
-      { ...address, ...past, withBody },
-      { signal },
-    );
+  const source = sourceOf(bucket, context);
+  if (past !== undefined) {
+    const lookUpPast = () =>
+      metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
+    if (source === undefined) return lookUpPast();
+    // The version of that time may not have been imported yet.
+    return lookUpPast().then((found) => found ?? source.fetch(location).then(lookUpPast));
+  }
   const lookUpHere = () =>
     metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal });
-  const source = sourceOf(bucket, context);
   if (source === undefined) return lookUpHere();
   return readThrough(lookUpHere, (here) => source.find(location, { versionId, here }, signal));
 }

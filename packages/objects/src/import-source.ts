@@ -35,6 +35,16 @@ export interface ImportSource {
   ): Promise<ListObjectsResult>;
   /** Imports all versions of a key now, so that a write can refer to them. */
   fetch(at: BucketKey): Promise<void>;
+  /**
+   * Like `fetch`, but only if the source has a `null` version that is newer than `here`.
+   *
+   * @param waitMs how long to wait for the copy before throwing S3Error SlowDown
+   */
+  fetchNullVersion(
+    at: BucketKey,
+    { here, waitMs }: { readonly here: VersionHead | null; readonly waitMs?: number | undefined },
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
 /** Undefined unless the bucket is being imported. */

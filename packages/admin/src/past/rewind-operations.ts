@@ -1,7 +1,8 @@
 /** See docs/operations/rewind.md. */
-import { defaultRetentionOf, refusalOfTime } from '@azimuth/bucket-rules';
+import { defaultRetentionOf, isImporting, refusalOfTime } from '@azimuth/bucket-rules';
 import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/clients';
 import { hasCode, invalidArgument, required, StoreError } from '@azimuth/common';
+import { ImportDocuments } from '@azimuth/import';
 import { isPaused } from '@azimuth/jobs';
 import { exactDate } from '@azimuth/messages';
 import { regionStateOf } from '@azimuth/placement';
@@ -83,6 +84,7 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const now = { nowMs: call.clock.wallMs(), documents: call.view.documents() };
   const refusal = refusalOfTime(bucket, toMs, now, exactDate);
   if (refusal !== null) throw invalidArgument(refusal);
+  await requireImportedHistory(call, bucket, toMs);
   const { bucketId } = bucket;
   const forgottenMs = Math.max(...(await askIndexGroups(call, 'GetForgottenTime', { bucketId })));
   if (toMs >= forgottenMs) return { bucket, toMs, exactSinceMs: null };
@@ -91,6 +93,20 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   throw invalidArgument(
     'the bucket has no record of what was overwritten or deleted at that time',
     `choose ${exactDate(forgottenMs)} or a later time`,
+  );
+}
+
+/**
+ * With versioning, a write does not wait for the import of the older versions of its key. Until
+ * they arrive, a rewind would mistake the key for a new one, and delete it.
+ */
+async function requireImportedHistory(call: Call, bucket: BucketRecord, toMs: number) {
+  if (!isImporting(bucket) || bucket.versioning === 'unversioned') return;
+  const record = await new ImportDocuments(call).buckets.read(bucket.name);
+  if (toMs <= (record?.last?.startedMs ?? 0)) return;
+  throw invalidArgument(
+    'the import has not yet copied all versions that the bucket had at that time',
+    'run `azimuth import verify` first; if the source is lost, `azimuth import finish --force`',
   );
 }
 

@@ -15,6 +15,8 @@ export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
   readonly tracking?: Tracking | undefined;
+  /** Set when the replaced version may exist only at the source of an import. */
+  readonly mayReplaceUncopied?: true | undefined;
   /** Set for the changes of a rewind: the time at which it began. */
   readonly rewindMs?: number | undefined;
 }

@@ -9,6 +9,13 @@ import { actorOf, trackingFor } from '../lock-actor';
 import type { Caller, ObjectContext } from '../object-context';
 import { bucketTarget } from '../object-location';
 import type { ObjectLocation } from '../object-location';
+import { preserveUncopied } from './preserve-uncopied';
+
+/**
+ * How long a commit waits for the import of the object that it replaces. A retry uploads the body
+ * again, so this is just under the usual 60 s read timeout of clients and proxies.
+ */
+const IMPORT_WAIT_MS = 50_000;
 
 /** A version whose bytes are stored, and the condition for its commit. */
 export interface VersionCommit {
@@ -25,7 +32,7 @@ type CommitArgs = Omit<IndexCommands['CommitVersion']['args'], 'data'>;
  * durable at this point. So a crash before the commit leaves garbage for the collector, but never a
  * key without its data.
  *
- * @throws S3Error ConditionalRequestConflict, and as `writeDecided`.
+ * @throws S3Error ConditionalRequestConflict, and as `preserveUncopied` and `writeDecided`.
  */
 export async function commitVersion<Result>(
   { location, draft, precondition }: VersionCommit,
@@ -45,6 +52,9 @@ export async function commitVersion<Result>(
     ...trackingFor(bucket, caller.principal, context),
     ...(defaultRetention && { defaultRetention }),
   };
+  const preserving = { tracking: args.tracking, waitMs: IMPORT_WAIT_MS };
+  if (draft.imported === undefined)
+    Object.assign(args, await preserveUncopied(location, preserving, caller, context));
   try {
     const needs = precondition === null ? 'nothing' : 'version';
     return await writeDecided(location, { versionId: null, needs }, caller, context, (condition) =>

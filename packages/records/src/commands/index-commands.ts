@@ -127,6 +127,8 @@ const actor = z.strictObject({
   allowance: z.strictObject({ account: text, entriesPerDay: count }).optional(),
 }) as z.ZodType<Actor>;
 const tracking = z.custom<Tracking>(isTracking);
+/** The `null` version may exist only at the source of an import. Since apply version 28. */
+const mayReplaceUncopied = z.literal(true).optional();
 const removal = { sequence: count, serial: count };
 /** For a write whose permission depends on the version that it replaces or changes. */
 const decided = {
@@ -191,6 +193,7 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     tracking: tracking.optional(),
+    mayReplaceUncopied,
     versioning,
     draft,
     defaultRetention,
@@ -205,6 +208,7 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     tracking: tracking.optional(),
+    mayReplaceUncopied,
     versioning,
     versionId: text.nullable(),
     owner: text,
@@ -436,6 +440,7 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     tracking: tracking.optional(),
+    mayReplaceUncopied,
     uploadId,
     versioning,
     draft,

@@ -285,7 +285,10 @@ export class IndexState {
    */
   removeVersion(at: KeyAddress, versionId: string, context: CommandContext): VersionHead | null {
     const version = this.versions.find(at, versionId);
-    if (version === null) return null;
+    if (version === null) {
+      if (context.mayReplaceUncopied) this.usage.noteForgotten(at.bucketId, context.nowMs);
+      return null;
+    }
     const before = version.head;
     const isAllowed = !isLocked(before, context.trustedMs, context.actor?.bypassesGovernance);
     this.locks.enforce(at, { versionId, action: 'delete', isAllowed, before, after: {} }, context);

@@ -1,0 +1,37 @@
+import type { Tracking } from '@azimuth/records';
+
+import { sourceOf } from '../import-source';
+import type { Caller, ObjectContext } from '../object-context';
+import type { ObjectLocation } from '../object-location';
+
+/** Older metadata nodes do not know `mayReplaceUncopied`. */
+const UNCOPIED_APPLY_VERSION = 28;
+
+/**
+ * Prepares an overwrite or a delete of a key in a bucket that is being imported, and returns extra
+ * arguments for its command. Unless versioning is enabled, the command replaces the `null` version,
+ * which the import then never copies. With a recovery window, that version is copied first, so that
+ * the window keeps it. Without one, the index records that its history is incomplete, so that a
+ * later rewind does not mistake the key for a new one.
+ *
+ * @throws S3Error ServiceUnavailable when the source fails; SlowDown when the copy exceeds `waitMs`
+ */
+export async function preserveUncopied(
+  location: ObjectLocation,
+  { tracking, waitMs }: { readonly tracking?: Tracking | undefined; readonly waitMs?: number },
+  { signal }: Pick<Caller, 'signal'>,
+  context: ObjectContext,
+): Promise<{ readonly mayReplaceUncopied: true } | null> {
+  const { bucket, group, address } = location;
+  const source = sourceOf(bucket, context);
+  if (source === undefined || bucket.versioning === 'enabled') return null;
+  if (tracking?.hasWindow !== true) {
+    const { applyVersion = 0 } = context.view.map().settings;
+    return applyVersion < UNCOPIED_APPLY_VERSION ? null : { mayReplaceUncopied: true };
+  }
+  const query = { ...address, versionId: 'null', withBody: false };
+  const found = await context.metadata.queryIndex(group, 'GetVersion', query, { signal });
+  if (found === null || found.head.isImported === true)
+    await source.fetchNullVersion(location, { here: found?.head ?? null, waitMs }, signal);
+  return null;
+}
