@@ -49,6 +49,8 @@ gateways:
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 4Gi }
+# Accepts requests that MinIO accepts and AWS rejects, without granting more access. See docs/from-minio.md.
+minioCompatibility: false
 # Further settings of `azimuth server`, as in its `--config` file.
 settings: {}
 # Further variables, as `env` of a container. Use them for settings with secrets.

@@ -132,6 +132,7 @@ export interface DevGatewaySettings {
   readonly identitiesFile?: string | undefined;
   readonly buckets?: readonly string[];
   readonly allowLockWithoutDigest?: boolean;
+  readonly minioCompatibility?: boolean;
   readonly allowSignatureV2?: boolean;
   readonly refusePresignedV2?: boolean;
 }

@@ -64,6 +64,11 @@ export const gatewayConfigSchema = z.object({
   refusePresignedV2: z.boolean().default(false),
   /** Lets a PUT or a part that will be locked come without a digest, as MinIO does (O-14). */
   allowLockWithoutDigest: z.boolean().default(false),
+  /**
+   * Accepts requests that MinIO accepts and AWS rejects, without granting more access. Implies
+   * `allowSignatureV2` and `allowLockWithoutDigest`. See docs/from-minio.md.
+   */
+  minioCompatibility: z.boolean().default(false),
   /** Buckets of the root account that a start creates, unless they exist. */
   buckets: listOf(bucketNameSchema).default([]),
   /** File that declares accounts and users. See docs/operations/identities.md. */

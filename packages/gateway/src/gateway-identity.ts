@@ -51,8 +51,8 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   const root = { accessKeyId: accessKey, secretKey, accountId: clusterRoot.accountId };
   const credentials = identityCredentialStore({ view, accounts, root, rootKey });
   const authenticator = new Authenticator(credentials, region, {
-    otherRegions: config.otherRegions,
-    allowsSignatureV2: config.allowSignatureV2,
+    otherRegions: config.minioCompatibility ? 'any' : config.otherRegions,
+    allowsSignatureV2: config.allowSignatureV2 || config.minioCompatibility,
     refusesPresignedV2: config.refusePresignedV2,
   });
   const authorizer = new PolicyAuthorizer({ view, accounts, region });

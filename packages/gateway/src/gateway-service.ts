@@ -242,7 +242,7 @@ async function startServers(
 }
 
 function operationContextOf(
-  { region, encryptByDefault, rootKey, allowLockWithoutDigest }: GatewayConfig,
+  { region, encryptByDefault, rootKey, allowLockWithoutDigest, minioCompatibility }: GatewayConfig,
   { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
@@ -260,7 +260,8 @@ function operationContextOf(
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),
-    allowLockWithoutDigest,
+    allowLockWithoutDigest: allowLockWithoutDigest || minioCompatibility,
+    minioCompatibility,
   };
 }
 

@@ -65,7 +65,8 @@ export async function deleteVersion(
     ...trackingFor(bucket, principal, context),
   };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
-  if (versionId === null) Object.assign(args, await preserveUncopied(location, args, caller, context));
+  if (versionId === null)
+    Object.assign(args, await preserveUncopied(location, args, caller, context));
   const ofCurrent = precondition === null ? 'nothing' : 'version';
   const needs = versionId === null ? ofCurrent : 'all';
   return writeDecided(location, { versionId, needs }, caller, context, (condition) =>

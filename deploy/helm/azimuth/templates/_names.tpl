@@ -59,5 +59,8 @@ labels:
 {{- if include "azimuth.tlsSecret" . }}
 {{- $settings = merge $settings (dict "httpsPort" 9443 "httpsCertificate" "/tls/tls.crt" "httpsKey" "/tls/tls.key") }}
 {{- end }}
+{{- if .Values.minioCompatibility }}
+{{- $settings = set $settings "minioCompatibility" true }}
+{{- end }}
 {{- mergeOverwrite $settings .Values.settings | toJson }}
 {{- end }}

@@ -56,7 +56,7 @@ export interface AuthenticatorOptions {
    * Regions whose signatures are accepted too: those behind the same failover endpoint. Their
    * clients keep their settings after a failover.
    */
-  readonly otherRegions?: readonly string[];
+  readonly otherRegions?: ExpectedScope['otherRegions'];
   /** Accepts it in headers. Off by default. */
   readonly allowsSignatureV2?: boolean;
   /** Refuses it in URLs and POST forms, where SDKs still use it. Off by default. */
@@ -80,9 +80,9 @@ const LIKE_SIGNED: SignatureFacts = {
 export class Authenticator {
   readonly #credentials: CredentialStore;
   readonly #region: string;
-  readonly #otherRegions: readonly string[];
+  readonly #otherRegions: ExpectedScope['otherRegions'];
   /** With the region that clients sign for before they know any other. */
-  readonly #defaultRegions: readonly string[];
+  readonly #defaultRegions: ExpectedScope['otherRegions'];
   readonly #options: AuthenticatorOptions;
   readonly #signingKeys = new SigningKeyCache();
   readonly #vouched = new WeakMap<RequestHead, CredentialName>();
@@ -91,7 +91,8 @@ export class Authenticator {
     this.#credentials = credentials;
     this.#region = region;
     this.#otherRegions = options.otherRegions ?? [];
-    this.#defaultRegions = [DEFAULT_REGION, ...this.#otherRegions];
+    this.#defaultRegions =
+      this.#otherRegions === 'any' ? 'any' : [DEFAULT_REGION, ...this.#otherRegions];
     this.#options = options;
   }
 

@@ -7,13 +7,15 @@ import type { CredentialScope } from './sigv4';
 
 export const CLOCK_SKEW_MS_MAX = 15 * 60 * 1000;
 const TERMINAL = 'aws4_request';
+/** Bounded, because the region is part of a cache key. DuckDB signs for the empty region. */
+const ANY_REGION = /^[ -~]{0,64}$/;
 
 /** The credential scope that a request must have. */
 export interface ExpectedScope {
   readonly service: string;
   readonly region: string;
   /** Regions that are accepted too. */
-  readonly otherRegions: readonly string[];
+  readonly otherRegions: readonly string[] | 'any';
 }
 
 /** @throws S3Error AuthorizationHeaderMalformed, AuthorizationQueryParametersError (G-2) */
@@ -49,7 +51,10 @@ export function requireScope(
       `incorrect terminal "${scope.terminal}". This endpoint uses "${TERMINAL}".`,
     );
   }
-  if (scope.region === expected.region || expected.otherRegions.includes(scope.region)) return;
+  const { region, otherRegions } = expected;
+  if (scope.region === region) return;
+  if (otherRegions === 'any' ? ANY_REGION.test(scope.region) : otherRegions.includes(scope.region))
+    return;
   throw malformedScope(
     mechanism,
     `the region '${scope.region}' is wrong; expecting '${expected.region}'`,

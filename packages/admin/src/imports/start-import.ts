@@ -22,6 +22,7 @@ import type { Call, Fields } from '../operation';
 import { followIdentities } from './follow-identities';
 import type { FollowedIdentities } from './follow-identities';
 import { keyNote } from './import-status';
+import { MINIO_CLIENT_NOTES } from './minio-client-notes';
 import { blindSpotsOf, connectSource, refusal, STATED_SOURCE, using } from './stated-source';
 
 const ONLY_NAMED = {
@@ -57,6 +58,7 @@ export async function planImport(call: Call<ImportNote>, stated: Fields<typeof S
     const identities = await followIdentities(call, source, { ...found, name }, 'dry-run');
     await call.report([
       ...blindSpotsOf({ ...found, hasKeyList: false }),
+      ...(found.isMinio ? MINIO_CLIENT_NOTES : []),
       ...(identities?.differences ?? []),
       ...(identities?.notes ?? []),
     ]);

@@ -13,6 +13,7 @@ export function addGatewayOptions(command: Command): Command {
       'proxies whose X-Forwarded-For is trusted: 10.0.0.0/8,192.0.2.7',
     )
     .option('--buckets <names>', 'create these buckets at the start, unless they exist: a,b')
+    .option('--minio-compatibility', 'accept requests that MinIO accepts and AWS rejects')
     .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers')
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms');

@@ -17,6 +17,7 @@ import { bucketTarget, decisionOn, locateObject } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, UploadRecord } from '@azimuth/records';
 
+import { withoutIgnoredAcl } from '../s3/acl/ignored-acl';
 import type { OperationContext } from '../s3/operation';
 import { atTime, pastOf } from '../s3/past-time';
 import type { S3Request } from '../s3/request';
@@ -64,7 +65,7 @@ export async function requireOperationAccess(
   const decision = decisionOn(locate, { versionId, signal }, context);
   const upload = (): Promise<UploadRecord | null> =>
     findUpload(locate(), { query: head.query, signal }, context);
-  for (const needed of requiredAccess(operation, head)) {
+  for (const needed of requiredAccess(operation, withoutIgnoredAcl(head, bucketRecord, context))) {
     const pending = decision.require((object) => {
       const target = targetOf(needed, bucketRecord, head, { object, upload });
       return requireAccess(needed, target, attempt, authorizer);

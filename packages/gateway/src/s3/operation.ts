@@ -19,6 +19,7 @@ export interface OperationContext extends DeliveryContext {
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly bulkDeletes: FairSemaphore;
   readonly allowLockWithoutDigest?: boolean;
+  readonly minioCompatibility?: boolean;
 }
 
 /**

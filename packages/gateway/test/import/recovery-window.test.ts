@@ -38,8 +38,10 @@ async function start(Status?: 'Enabled' | 'Suspended'): Promise<string> {
 }
 
 const setWindow = () => s.call('SetRecoveryWindow', { bucket: Bucket, days: 1 });
-const preview = async (to: string) => (await s.call('PreviewRewind', { bucket: Bucket, to })).result;
-const writeAll = () => Promise.all(Object.entries(WRITES).map(([key, write]) => write(s.here, key)));
+const preview = async (to: string) =>
+  (await s.call('PreviewRewind', { bucket: Bucket, to })).result;
+const writeAll = () =>
+  Promise.all(Object.entries(WRITES).map(([key, write]) => write(s.here, key)));
 
 it.each([undefined, 'Suspended', 'Enabled'] as const)(
   'the window keeps it, and a read at a time finds it (versioning: %s)',

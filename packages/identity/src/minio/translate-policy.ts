@@ -74,7 +74,9 @@ export function translateMinioBucketPolicy(
   const statements = statementsOf(parseOrNull(text), use);
   // AWS takes `private` only from the bucket's own account, and so do we (P-8).
   if (statements?.some((each) => each.effect === 'Allow' && each.actions.includes('s3:PutObject')))
-    problems.add('an anonymous upload with x-amz-acl: private is refused while ACLs are disabled');
+    problems.add(
+      'an anonymous upload with x-amz-acl: private is refused without --minio-compatibility',
+    );
   const notes = [...problems].map((problem) => ({ subject, problem }));
   if (statements?.every(({ effect }) => effect === 'Deny') === true)
     return { policy: undefined, notes };

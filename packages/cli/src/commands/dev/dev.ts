@@ -54,6 +54,7 @@ interface DevFlags
   readonly identities?: string;
   readonly buckets?: string;
   readonly allowLockWithoutDigest?: boolean;
+  readonly minioCompatibility?: boolean;
   readonly faults: boolean;
   readonly separateRoles: boolean;
   readonly lifecycleDaySeconds?: string;
@@ -187,6 +188,7 @@ function addEndpointOptions(command: CliCommand): CliCommand {
       '--buckets <names>',
       'create these buckets at the start, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
     )
+    .option('--minio-compatibility', 'accept requests that MinIO accepts and AWS rejects')
     .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers', false)
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms', false);
@@ -246,7 +248,13 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
       'pass both or neither',
     );
   const { allowLockWithoutDigest = false, allowSignatureV2, refusePresignedV2 } = flags;
-  const checks = { allowLockWithoutDigest, allowSignatureV2, refusePresignedV2 };
+  const { minioCompatibility = false } = flags;
+  const checks = {
+    minioCompatibility,
+    allowLockWithoutDigest,
+    allowSignatureV2,
+    refusePresignedV2,
+  };
   return { httpsCertificate, httpsKey, identitiesFile, ...checks };
 }
 

@@ -48,7 +48,8 @@ export async function readRequestedAcl(
     if (ownershipOf(bucket) === 'BucketOwnerEnforced') {
       const isPrivate = requested?.kind === 'canned' && requested.name === 'private';
       // AWS refuses `private` here, although it would change nothing, and tools rely on that.
-      if (isPrivate || !isOwnerOnly(acl.grants, bucket.owner)) {
+      const isRefused = isPrivate && context.minioCompatibility !== true;
+      if (isRefused || !isOwnerOnly(acl.grants, bucket.owner)) {
         throw new S3Error('AccessControlListNotSupported');
       }
     }

@@ -15,6 +15,7 @@ import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { grantsOf, parseAclHeaders } from './acl-headers';
 import type { RequestedAcl } from './acl-headers';
+import { withoutIgnoredAcl } from './ignored-acl';
 
 /**
  * Owner and ACL of a new object, from the headers of the request and from the Object Ownership
@@ -28,7 +29,8 @@ export function aclOfNewObject(
   bucket: BucketRecord,
   context: OperationContext,
 ): Pick<VersionAttributes, 'owner' | 'acl'> {
-  const requested = parseAclHeaders(request.headers, 'object', context.accounts);
+  const { headers } = withoutIgnoredAcl(request, bucket, context);
+  const requested = parseAclHeaders(headers, 'object', context.accounts);
   const writer = request.principal.canonicalId;
   const ownership = ownershipOf(bucket);
   if (ownership === 'BucketOwnerEnforced') {

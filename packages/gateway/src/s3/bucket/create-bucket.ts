@@ -5,6 +5,7 @@ import { asksForBucketLock, isBucketName, NO_TAGS, S3Error } from '@azimuth/mess
 import type { ObjectTags } from '@azimuth/messages';
 import { requireFreshView } from '@azimuth/objects';
 
+import { withoutIgnoredAcl } from '../acl/ignored-acl';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
@@ -22,9 +23,11 @@ export const createBucket: Operation = {
     const name = required(request.bucket, 'bucket name');
     if (!isBucketName(name)) throw new S3Error('InvalidBucketName', { BucketName: name });
     const { canonicalId } = request.principal;
-    const configurations = firstConfigurations(request.headers, canonicalId, context.accounts);
+    const { headers } = withoutIgnoredAcl(request, null, context);
+    const configurations = firstConfigurations(headers, canonicalId, context.accounts);
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
-    const tagging = parseBucketDocument(document, context.region);
+    const region = context.minioCompatibility === true ? null : context.region;
+    const tagging = parseBucketDocument(document, region);
     // The permissions for ACL headers and the like were checked with the request.
     await requireCreation(name, tagging, request);
 

@@ -95,12 +95,13 @@ const NOT_IMPLEMENTED_ELEMENTS = ['Location', 'Bucket'];
  * Checks `CreateBucketConfiguration`, and returns its tags; null without tags. A bucket is always
  * in the region of the cluster, which is also the default.
  *
+ * @param region null ignores the `LocationConstraint`
  * @throws S3Error MalformedXML, NotImplemented, InvalidTag, BadRequest,
  *   IllegalLocationConstraintException, InvalidLocationConstraint.
  */
 export function parseBucketDocument(
   document: Buffer,
-  region: string,
+  region: string | null,
 ): BucketConfigurations['tagging'] | null {
   if (document.byteLength === 0) return null;
   const root = requireRoot(parseXml(document), 'CreateBucketConfiguration');
@@ -109,7 +110,7 @@ export function parseBucketDocument(
     if (!NOT_IMPLEMENTED_ELEMENTS.includes(name)) continue;
     throw unimplementedElement(name, 'The element is for directory buckets.');
   }
-  checkLocation(childText(root, 'LocationConstraint')?.trim() ?? '', region);
+  if (region !== null) checkLocation(childText(root, 'LocationConstraint')?.trim() ?? '', region);
   const tags = onlyChild(root, 'Tags');
   if (tags === null || childrenOf(tags, ['Tag']).length === 0) return null;
   return parseTagSet(tags, BUCKET_TAG_LIMIT);

@@ -1,18 +1,22 @@
+import { required } from '@azimuth/common';
 import { abortUpload, noSuchUpload } from '@azimuth/objects';
 
 import { requireWritableObject } from '../bucket-access';
 import type { Operation } from '../operation';
-import { uploadIdOf } from '../upload-id';
+import { isUploadId } from '../upload-id';
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_AbortMultipartUpload.html */
 export const abortMultipartUpload: Operation = {
   name: 'AbortMultipartUpload',
 
   async handle(request, context) {
-    const uploadId = uploadIdOf(request);
+    const uploadId = required(request.query.get('uploadId'), 'uploadId');
     const location = await requireWritableObject(request, context);
     const { signal } = request;
-    if (!(await abortUpload(location, uploadId, context, { signal }))) throw noSuchUpload(uploadId);
+    const isAborted =
+      isUploadId(uploadId) && (await abortUpload(location, uploadId, context, { signal }));
+    // MinIO's abort is idempotent. @tus/s3-store 2.1 aborts a completed upload to delete its file.
+    if (!isAborted && context.minioCompatibility !== true) throw noSuchUpload(uploadId);
     return { status: 204 };
   },
 };

@@ -102,7 +102,8 @@ export class IndexCommandSet implements CommandSet {
   execute(command: Command, context: CommandContext): unknown {
     const handler = handlerOf(HANDLERS, 'command', command.name as IndexCommandName);
     this.state.slots.check(() => slotsOfRequest(command.name, command.args), command.split);
-    const { actor, request, tracking, mayReplaceUncopied } = command.args as Partial<CommandContext>;
+    const { actor, request, tracking, mayReplaceUncopied } =
+      command.args as Partial<CommandContext>;
     const isNamed = (actor ?? request ?? tracking ?? mayReplaceUncopied) !== undefined;
     const named = isNamed ? { ...context, actor, request, tracking, mayReplaceUncopied } : context;
     return handler(this.state, command.args as never, named);

@@ -14,6 +14,7 @@ import type { S3Response } from '@azimuth/messages';
 import { decisionOn, newObjectTarget, objectTarget, storeVersion } from '@azimuth/objects';
 import type { ContentSource, ObjectLocation, StoredVersion } from '@azimuth/objects';
 
+import { withoutIgnoredAcl } from '../../acl/ignored-acl';
 import { requireBucket, requireWritableObject, uploadedVersion } from '../../bucket-access';
 import {
   checksumResponseHeaders,
@@ -120,7 +121,8 @@ async function authorizeUpload(
   const location = await requireWritableObject(put, context);
   const { signal } = request;
   const decision = decisionOn(() => location, { versionId: null, signal }, context);
-  for (const { action, isNew = false, conditions } of requiredAccess('PutObject', put)) {
+  const needed = requiredAccess('PutObject', withoutIgnoredAcl(put, location.bucket, context));
+  for (const { action, isNew = false, conditions } of needed) {
     await decision.require((object) => {
       const target = isNew ? newObjectTarget(location) : objectTarget(location, null, object);
       return sender.access.require(action, target, conditions);
