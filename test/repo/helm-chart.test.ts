@@ -66,6 +66,13 @@ const run = (args: string[], values = {}): string =>
   });
 
 (helm === null ? describe.skip : describe)('with helm', () => {
+  it('passes MinIO compatibility to the servers', () => {
+    const values = ['-f', join(CHART, 'ci/three-zones-values.yaml')];
+    expect(run(['template', ...values], { minioCompatibility: true })).toMatch(
+      /azimuth\/settings: .*minioCompatibility\\":true/,
+    );
+  });
+
   describe.each(readdirSync(join(CHART, 'ci')))('%s', (name) => {
     const values = ['-f', join(CHART, 'ci', name)];
     let objects: Manifest[];
