@@ -6,7 +6,7 @@ import type { OperationContext } from '../operation';
 import { ACL_HEADERS } from './acl-headers';
 
 /**
- * Returns a request without the ACL headers that MinIO compatibility ignores: those for a new object
+ * Strips the ACL headers that MinIO compatibility ignores from a request: those for a new object
  * or bucket where ACLs are disabled. An ignored ACL is never stored, so it needs no permission, and
  * cannot take effect when ACLs are enabled later. Policy conditions still see the original headers.
  *
