@@ -2,6 +2,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { isReservedPath } from '@azimuth/server';
+
 import { soon } from '../chaos/eventually';
 import { ROOT_KEYS, SingleServer } from './single-server';
 
@@ -68,6 +70,11 @@ it('puts each change into the audit trail, without its secrets', async () => {
     return Promise.resolve();
   });
 }, 60_000);
+
+it('keeps the trail out of everything that a server has in its data directory', () => {
+  const { data } = server.process;
+  expect(readdirSync(data).filter((name) => !isReservedPath(data, join(data, name)))).toEqual([]);
+});
 
 it('traces the requests that match, with their steps', async () => {
   const state = { isTracing: true };

@@ -16,7 +16,7 @@ import type { KnownCluster } from './server-state';
 
 /** The names that a server uses in its data directory. `writeDurably` appends `.new`. */
 const RESERVED_NAME =
-  /^(metadata|disk|declared-lost|cluster-secret|certificates\.sealed|server.*\.json)(\.new)?$/;
+  /^(metadata|disk|history|declared-lost|cluster-secret|certificates\.sealed|server.*\.json)(\.new)?$/;
 
 /**
  * Returns what the command line needs to open the cluster of the server with these settings; null
