@@ -111,7 +111,7 @@ export {
   targetOfArn,
 } from './notification';
 export type { NotificationConfiguration, NotificationRule } from './notification';
-export { ACCOUNT_QUOTAS, exceedsQuota } from './quota';
+export { ACCOUNT_QUOTAS, exceedsQuota, metadataLimitOf, metadataLoadOf } from './quota';
 export { ACCOUNT_RATE_LIMITS } from './rate-limit';
 export type { RateLimit } from './rate-limit';
 export type { Quota } from './quota';

@@ -1,4 +1,7 @@
-import type { Amount, DocumentKind } from '@azimuth/records';
+import type { Amount, DocumentKind, MeteredUsage } from '@azimuth/records';
+
+/** Even the smallest size quota allows some thousand keys. */
+const METADATA_LIMIT_BYTES_MIN = 1024 * 1024;
 
 /** The limits of a bucket or an account. */
 export type Quota = { readonly [Name in keyof Amount]?: number | undefined };
@@ -8,6 +11,16 @@ export function exceedsQuota(quota: Quota, used: Amount, growth: Amount): boolea
   return (['bytes', 'versions'] as const).some(
     (name) => growth[name] > 0 && used[name] + growth[name] > (quota[name] ?? Infinity),
   );
+}
+
+/** Returns the bytes of metadata that a quota allows besides the data; Infinity without a size. */
+export function metadataLimitOf(quota: Quota | null | undefined): number {
+  return Math.max(quota?.bytes ?? Infinity, METADATA_LIMIT_BYTES_MIN);
+}
+
+/** Returns the metadata in use as a fraction of its limit. */
+export function metadataLoadOf(quota: Quota, usage: Pick<MeteredUsage, 'metadataBytes'>): number {
+  return (usage.metadataBytes ?? 0) / metadataLimitOf(quota);
 }
 
 /** The kind of the documents with the quotas of accounts, by canonical id. */

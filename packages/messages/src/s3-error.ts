@@ -337,7 +337,8 @@ export function toS3Error(error: unknown): S3Error {
     return new S3Error(ofKms, {}, { message: String(error.detail['reason']), cause: error });
   if (error.code === 'INVALID_ARGUMENT' && typeof error.detail['limit'] === 'string') {
     const message = `A limit is reached: ${error.detail['limit']}.`;
-    return new S3Error('InvalidRequest', {}, { message, cause: error });
+    const code = error.detail['isQuota'] === true ? 'QuotaExceeded' : 'InvalidRequest';
+    return new S3Error(code, {}, { message, cause: error });
   }
   if (error.code === 'DECRYPTION_FAILED' && error.detail['isForeign'] === true) {
     // Any tenant can send such a replica, and must not raise the alerts of the operator with it.

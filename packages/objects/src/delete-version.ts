@@ -8,6 +8,8 @@ import type {
 } from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from './find-version';
+import { budgetOf, metadataQuotaExceeded } from './limits/quota';
+import type { DeletableKeys } from './limits/quota';
 import { actorOf, trackingFor } from './lock-actor';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
@@ -27,6 +29,8 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
+  /** The result of `deletableKeys`. Deleting a version by its id ignores it. */
+  readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
 }
@@ -36,9 +40,27 @@ interface DeleteTarget {
  * permissions, also the one to bypass a retention.
  *
  * @throws S3Error PreconditionFailed; AccessDenied, also when a condition compares with a version
- *   that the caller may not read.
+ *   that the caller may not read; QuotaExceeded.
  */
 export async function deleteVersion(
+  location: ObjectLocation,
+  target: DeleteTarget,
+  caller: Caller,
+  context: ObjectContext,
+): Promise<IndexCommands['DeleteVersion']['result']> {
+  const { versionId, conditions, replica, deletable = 'any' } = target;
+  const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
+  if (versionId !== null || deletable === 'any') return commit(target);
+  // The replica of a marker may land below the current version, and then hides nothing.
+  if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
+  // A conditional delete stores nothing unless the key has an object.
+  if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);
+  const deleted = await commit({ ...target, conditions: { ...conditions, ifMatch: ['*'] } });
+  if (deleted.isDeleteMarker || location.bucket.versioning === 'unversioned') return deleted;
+  throw metadataQuotaExceeded();
+}
+
+async function commitDeletion(
   location: ObjectLocation,
   { versionId, conditions, bypassesGovernance, replica = null }: DeleteTarget,
   caller: Caller,
@@ -63,6 +85,7 @@ export async function deleteVersion(
   const actor = {
     ...actorOf(bucket, principal, context, bypassesGovernance),
     ...trackingFor(bucket, principal, context),
+    ...budgetOf(bucket, context),
   };
   const args = { ...address, versioning, versionId, owner, precondition, marker, ...actor };
   if (versionId === null)

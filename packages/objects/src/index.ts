@@ -16,7 +16,15 @@ export {
 export type { FoundVersion } from './find-version';
 export { sourceOf } from './import-source';
 export type { ImportSource, SourceVersion } from './import-source';
-export { refuseMarkersOverQuota, refuseOverQuota, withinQuota } from './limits/quota';
+export {
+  budgetOf,
+  deletableKeys,
+  refuseChangeOverQuota,
+  refuseMarkersOverQuota,
+  refuseOverQuota,
+  withinQuota,
+} from './limits/quota';
+export type { DeletableKeys } from './limits/quota';
 export { actorOf, trackingFor } from './lock-actor';
 export { objectContextOf } from './object-context';
 export type { Caller, ObjectContext } from './object-context';

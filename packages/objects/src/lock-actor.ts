@@ -7,6 +7,8 @@ import type { ObjectContext } from './object-context';
 /** For an account with a quota. Backup programs extend each retention about once a day. */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
+/** What an entry counts against a size quota. Most are smaller. */
+const TRAIL_ENTRY_BYTES = 1_024;
 const AUTHOR_LENGTH_MAX = 200;
 
 /** The author for the lock trail. Commands for other buckets leave it out to stay small. */
@@ -18,11 +20,12 @@ export function actorOf(
 ): { readonly actor?: Actor } {
   if (objectLockOf(bucket) === null) return {};
   const actor = { name: arn, bypassesGovernance };
-  const versions = accountQuotas.all().get(bucket.owner)?.versions;
-  if (versions === undefined) return { actor };
+  const { versions = Infinity, bytes = Infinity } = accountQuotas.all().get(bucket.owner) ?? {};
+  const entries = Math.min(TRAIL_ENTRIES_PER_VERSION * versions, bytes / TRAIL_ENTRY_BYTES);
+  if (entries === Infinity) return { actor };
   const entriesPerDay = Math.min(
     Number.MAX_SAFE_INTEGER,
-    TRAIL_ENTRIES_PER_DAY_MIN + TRAIL_ENTRIES_PER_VERSION * versions,
+    TRAIL_ENTRIES_PER_DAY_MIN + Math.floor(entries),
   );
   return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
 }

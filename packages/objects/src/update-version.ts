@@ -2,9 +2,10 @@ import type { DecisionCondition } from '@azimuth/access';
 import { requestedChangeCopies } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import type { IndexCommands, ReplicaAttributes, VersionHead } from '@azimuth/records';
+import type { BucketRecord, IndexCommands, ReplicaAttributes, VersionHead } from '@azimuth/records';
 
 import { requireVersion, writeDecided } from './find-version';
+import { budgetOf, refuseChangeOverQuota } from './limits/quota';
 import { actorOf } from './lock-actor';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
@@ -33,7 +34,7 @@ const ATTEMPTS_MAX = 5;
  * delete marker are refused as in a read of the tags or the ACL.
  *
  * @throws S3Error NoSuchKey, NoSuchVersion, MethodNotAllowed; OperationAborted when the version was
- *   replaced during each attempt.
+ *   replaced during each attempt; QuotaExceeded
  */
 export async function updateVersion(
   location: ObjectLocation,
@@ -45,8 +46,16 @@ export async function updateVersion(
   const { region } = context;
   const { replication: replicaCopies } = requestedChangeCopies(location.bucket, location.key);
   let change = changeOf(null);
+  await requireQuota(location.bucket, change, context);
   const update = (condition: DecisionCondition): Promise<{ readonly versionId: string }> => {
-    const args = { ...location.address, ...change, ...condition, change: region, replicaCopies };
+    const args = {
+      ...location.address,
+      ...change,
+      ...condition,
+      change: region,
+      replicaCopies,
+      ...budgetOf(location.bucket, context),
+    };
     return context.metadata.index(location.group, 'UpdateVersion', args, { signal });
   };
   for (let attempt = 1; ; attempt += 1) {
@@ -67,12 +76,23 @@ export async function updateVersion(
   }
 }
 
+/** Changes of locks are left out: the lock trail has its own allowance. */
+async function requireQuota(
+  bucket: BucketRecord,
+  { tags, acl }: VersionChange,
+  context: ObjectContext,
+): Promise<void> {
+  if (tags === undefined && acl === undefined) return;
+  const isCleanup = Object.keys(tags ?? {}).length === 0 && acl == null;
+  await refuseChangeOverQuota(bucket, isCleanup ? 'cleanup' : 'growth', context);
+}
+
 /**
  * Applies tags, ACL and lock that another region sends for a version that is already here. Of two
  * changes, the later one stays, whichever region made it (V-23). A version that nobody has changed
  * is only looked up, so that the sender knows whether it must send the version itself.
  *
- * @throws S3Error NoSuchVersion
+ * @throws S3Error NoSuchVersion, QuotaExceeded
  */
 export async function updateReplica(
   { address, bucket, group }: ObjectLocation,
@@ -81,6 +101,7 @@ export async function updateReplica(
   context: ObjectContext,
 ): Promise<void> {
   const { versionId, sequence } = replica;
+  if (changed !== undefined) await refuseChangeOverQuota(bucket, 'cleanup', context);
   const args = {
     ...address,
     versionId,
@@ -90,6 +111,7 @@ export async function updateReplica(
       ? {}
       : { tags, acl, change: changed, remoteLock: { retention, legalHold } }),
     ...actorOf(bucket, principal, context),
+    ...budgetOf(bucket, context),
   };
   try {
     await context.metadata.index(group, 'UpdateVersion', args, { signal });

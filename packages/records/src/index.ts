@@ -54,8 +54,14 @@ export { STUCK_MOVES_MAX } from './cluster/repair-records';
 export type { Verification, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
 export { snapshotManifestSchema } from './cluster/snapshot-records';
 export type { SnapshotFile, SnapshotManifest } from './cluster/snapshot-records';
-export { SCAN_HOLD_MS, RESERVATION_MS, sumAmounts, sumUsages } from './cluster/usage-records';
-export type { Amount, MeteredUsage } from './cluster/usage-records';
+export {
+  METADATA_CHARGES_SINCE,
+  SCAN_HOLD_MS,
+  RESERVATION_MS,
+  sumAmounts,
+  sumUsages,
+} from './cluster/usage-records';
+export type { Amount, MetadataBudget, MeteredUsage } from './cluster/usage-records';
 export { isTakenWith, VOLUME_ROOMS } from './cluster/volume-room';
 export type { VolumeRoom, VolumeStatus } from './cluster/volume-room';
 export {

@@ -79,11 +79,15 @@ async function listQuotas(call: Call) {
   const quotas = new Documents<Quota>(call, ACCOUNT_QUOTAS).all();
   const all = [...call.view.buckets()].sort((a, b) => (a.name < b.name ? -1 : 1));
   const byOwner = groupBy(all, ({ owner }) => owner);
+  const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
+  const deletedByOwner = groupBy(deleted, ({ owner }) => owner);
   const entries = [];
   for (const owner of new Set([...byOwner.keys(), ...quotas.keys()])) {
     const accountId = accounts.byCanonicalId(owner)?.accountId ?? owner;
     const buckets = byOwner.get(owner) ?? [];
-    const usages = await readUsage(call, buckets, call.clock.wallMs());
+    // What the windows of its deleted buckets keep counts against the account too.
+    const charged = [...buckets, ...(deletedByOwner.get(owner) ?? [])];
+    const usages = await readUsage(call, charged, call.clock.wallMs());
     entries.push(
       { accountId, bucket: '*', ...sumUsages(usages), quota: quotas.get(owner) ?? null },
       ...buckets.map((bucket, index) => ({

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import type { ErrorDetail } from '@azimuth/common';
-import type { Actor, EventRequest, Tracking } from '@azimuth/records';
+import type { Actor, EventRequest, MetadataBudget, Tracking } from '@azimuth/records';
 
 import type { LogTime } from './log-time';
 
@@ -17,6 +17,7 @@ export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
   readonly tracking?: Tracking | undefined;
   /** Set when the replaced version may exist only at the source of an import. */
   readonly mayReplaceUncopied?: true | undefined;
+  readonly budget?: MetadataBudget | undefined;
   /** Set for the changes of a rewind: the time at which it began. */
   readonly rewindMs?: number | undefined;
 }

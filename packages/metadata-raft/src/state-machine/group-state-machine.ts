@@ -73,6 +73,8 @@ export interface CommandSet {
   recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
   evict?(time: LogTime): void;
+  /** Makes the changes that precede a command, and that stay even if it is refused. */
+  prepare?(command: Command): void;
   /** Called before the command of an entry whose time is earlier than that of the last entry. */
   stepBack?(nowMs: number): void;
   /** Loads the state that is kept in memory. Called after open, install and reset. */
@@ -428,6 +430,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     if (command.name !== 'AcceptClock' && this.#ledger.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
     }
+    this.commands.prepare?.(command);
     const answer =
       refusal === undefined
         ? this.#execute(command, context)

@@ -1,4 +1,4 @@
-import { exceedsQuota } from '@azimuth/bucket-rules';
+import { exceedsQuota, metadataLoadOf } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
 import { readUsage } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
@@ -19,6 +19,8 @@ const DEMAND_FACTOR = 4;
 /** The free room must be these multiples of a new allowance, and of all reservations. */
 const ROOM_FOR_ONE = 1_024;
 const ROOM_FOR_ALL = 16;
+/** Metadata is not reserved, so above this part of its limit each write must check it. */
+const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
 
 /** A quota, and what counts against it. */
@@ -160,6 +162,7 @@ async function isFarBelow(limits: readonly Limit[], amount: Amount, nowMs: numbe
     const metered = await usage(nowMs);
     const used = sumAmounts([metered, metered.kept, times(ROOM_FOR_ALL, metered.reserved)]);
     if (exceedsQuota(quota, used, times(ROOM_FOR_ONE, amount))) return false;
+    if (metadataLoadOf(quota, metered) > METADATA_LOAD_MAX) return false;
   }
   return true;
 }

@@ -1,10 +1,15 @@
 /** Q-5. See docs/decisions/0024-scans-quotas-and-reports.md. */
-import { bucketConfiguration, exceedsQuota } from '@azimuth/bucket-rules';
+import {
+  bucketConfiguration,
+  exceedsQuota,
+  metadataLimitOf,
+  metadataLoadOf,
+} from '@azimuth/bucket-rules';
 import { readUsage } from '@azimuth/clients';
 import { backoffMs, hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import { sumAmounts, sumUsages } from '@azimuth/records';
-import type { Amount, BucketRecord } from '@azimuth/records';
+import { METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
+import type { Amount, BucketRecord, MetadataBudget } from '@azimuth/records';
 
 import type { ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
@@ -13,6 +18,75 @@ import type { Limit } from './quota-allowances';
 
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { baseMs: 10, maxMs: 500 };
+/** Keys do not spread evenly, so a small quota is not divided further among index groups. */
+const GROUP_BUDGET_BYTES_MIN = 256 * 1024;
+/**
+ * Up to this multiple of its metadata limit, a bucket can hide objects and remove their attributes.
+ * A full bucket needs less. Repeated without end, these would pile up events and kept markers.
+ */
+const CLEANUP_FACTOR = 3;
+
+/** Returns the argument that makes an index group charge the metadata of a command. */
+export function budgetOf(
+  bucket: BucketRecord,
+  { view, accountQuotas }: Pick<ObjectContext, 'view' | 'accountQuotas'>,
+): { readonly budget?: MetadataBudget } {
+  const { owner: account, bucketId } = bucket;
+  const ofBucket = metadataLimitOf(bucketConfiguration(bucket, 'quota'));
+  const ofAccount = metadataLimitOf(accountQuotas.all().get(account));
+  const limitBytes = Math.min(ofBucket, ofAccount);
+  if (limitBytes === Infinity) return {};
+  const { applyVersion = 0, indexGroups } = view.map().settings;
+  if (applyVersion < METADATA_CHARGES_SINCE) return {};
+  const bytes = Math.max(GROUP_BUDGET_BYTES_MIN, Math.floor(limitBytes / indexGroups));
+  return { budget: { account, scope: ofBucket < ofAccount ? bucketId : account, bytes } };
+}
+
+/**
+ * Refuses a change of a version when the metadata is at its limit.
+ *
+ * @param kind `cleanup` for a change that makes the version no larger
+ * @throws S3Error QuotaExceeded
+ */
+export async function refuseChangeOverQuota(
+  bucket: BucketRecord,
+  kind: 'growth' | 'cleanup',
+  context: ObjectContext,
+): Promise<void> {
+  const loadMax = kind === 'growth' ? 1 : CLEANUP_FACTOR;
+  if ((await metadataLoad(bucket, context)) >= loadMax) throw metadataQuotaExceeded();
+}
+
+/** Which keys a DELETE without a version id may name: any, those with an object, or none. */
+export type DeletableKeys = 'any' | 'existing' | 'none';
+
+/** Decides by the metadata limits, because deleting a key can store a marker and an event. */
+export async function deletableKeys(
+  bucket: BucketRecord,
+  context: ObjectContext,
+): Promise<DeletableKeys> {
+  const addsMarker = bucket.versioning !== 'unversioned';
+  if (!addsMarker && bucketConfiguration(bucket, 'notification') === null) return 'any';
+  const load = await metadataLoad(bucket, context);
+  if (load < 1) return 'any';
+  return addsMarker && load >= CLEANUP_FACTOR ? 'none' : 'existing';
+}
+
+/** The refusal of a request because the metadata is at the limit of a size quota. */
+export function metadataQuotaExceeded(): S3Error {
+  const message =
+    'The quota for metadata is used up. Delete versions or delete markers by their id, abort ' +
+    'uploads, or remove notifications that cannot be delivered.';
+  return new S3Error('QuotaExceeded', {}, { message });
+}
+
+/** Returns the metadata as a fraction of the tightest limit; 0 without a size quota. */
+async function metadataLoad(bucket: BucketRecord, context: ObjectContext): Promise<number> {
+  const loads = limitsOf(bucket, context)
+    .filter(({ quota }) => quota.bytes !== undefined)
+    .map(async ({ quota, usage }) => metadataLoadOf(quota, await usage(context.clock.wallMs())));
+  return Math.max(0, ...(await Promise.all(loads)));
+}
 
 /**
  * Refuses a write before its body is read (G-15).
@@ -106,6 +180,7 @@ async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Pro
   // Otherwise a tenant could fill the cluster through its recovery window.
   const used = sumAmounts([metered, metered.kept]);
   if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
+  if (metadataLoadOf(quota, metered) >= 1) throw metadataQuotaExceeded();
   const ofOthers = sumAmounts([
     used,
     metered.reserved,

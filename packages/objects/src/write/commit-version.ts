@@ -5,6 +5,7 @@ import { checkWritePrecondition } from '@azimuth/records';
 import type { IndexCommands, VersionDraft, WritePrecondition } from '@azimuth/records';
 
 import { findVersion, requireReading, writeDecided } from '../find-version';
+import { budgetOf } from '../limits/quota';
 import { actorOf, trackingFor } from '../lock-actor';
 import type { Caller, ObjectContext } from '../object-context';
 import { bucketTarget } from '../object-location';
@@ -50,6 +51,7 @@ export async function commitVersion<Result>(
     precondition,
     ...actorOf(bucket, caller.principal, context),
     ...trackingFor(bucket, caller.principal, context),
+    ...budgetOf(bucket, context),
     ...(defaultRetention && { defaultRetention }),
   };
   const preserving = { tracking: args.tracking, waitMs: IMPORT_WAIT_MS };

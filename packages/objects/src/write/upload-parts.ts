@@ -2,7 +2,7 @@ import { hasCode } from '@azimuth/common';
 import { invalidRequest, S3Error, toS3Error } from '@azimuth/messages';
 import type { ChecksumAlgorithm, PartRecord, UploadRecord } from '@azimuth/records';
 
-import { refuseOverQuota, withinQuota } from '../limits/quota';
+import { budgetOf, refuseOverQuota, withinQuota } from '../limits/quota';
 import type { Caller, ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
 import { openVersionKey } from '../version-key';
@@ -47,7 +47,13 @@ export async function storePart(
       );
   const options = { storageClass, algorithm, dataKey, partNumber, signal };
   const { data, ...content } = await storeContent(source, location, options, context);
-  const args = { ...location.address, uploadId, part: { partNumber, ...content }, data };
+  const args = {
+    ...location.address,
+    uploadId,
+    part: { partNumber, ...content },
+    data,
+    ...budgetOf(location.bucket, context),
+  };
   if (notes !== undefined) notes.sizeBytes = content.sizeBytes;
   try {
     const { lastModifiedMs } = await commitOrDiscard(data, context, () =>

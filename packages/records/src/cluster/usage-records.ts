@@ -19,6 +19,23 @@ export interface MeteredUsage extends Amount {
   readonly reserved: Amount;
   /** What the recovery window holds besides. It counts against quotas too. */
   readonly kept: Amount;
+  /**
+   * The metadata that was stored under a size quota: versions, delete markers, uploads, parts,
+   * pending events and import seals. Absent in responses of release 1.0.
+   */
+  readonly metadataBytes?: number;
+}
+
+/** The apply version from which metadata is charged and deleted buckets are reclaimed. */
+export const METADATA_CHARGES_SINCE = 28;
+
+/** The part of a size quota that one index group enforces. See decision 47. */
+export interface MetadataBudget {
+  /** The canonical id of the owner of the bucket. */
+  readonly account: string;
+  /** What has the quota: the id of the bucket, or else the account. */
+  readonly scope: string;
+  readonly bytes: number;
 }
 
 /** After `OpenScan` with `isHeld`, the leader delays its answers to the bucket's writes so long. */
@@ -39,6 +56,7 @@ export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
     weekBytes: usages.reduce((sum, { weekBytes }) => sum + weekBytes, 0),
     reserved: sumAmounts(usages.map(({ reserved }) => reserved)),
     kept: sumAmounts(usages.map(({ kept }) => kept)),
+    metadataBytes: usages.reduce((sum, { metadataBytes = 0 }) => sum + metadataBytes, 0),
   };
 }
 

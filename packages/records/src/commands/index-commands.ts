@@ -129,6 +129,8 @@ const actor = z.strictObject({
 const tracking = z.custom<Tracking>(isTracking);
 /** The `null` version may exist only at the source of an import. Since apply version 28. */
 const mayReplaceUncopied = z.literal(true).optional();
+/** A `MetadataBudget`. Commands of clients carry it when their bucket is under a size quota. */
+const budget = z.strictObject({ account: text, scope: text, bytes: count }).optional();
 const removal = { sequence: count, serial: count };
 /** For a write whose permission depends on the version that it replaces or changes. */
 const decided = {
@@ -190,6 +192,7 @@ export const INDEX_ARGS = {
    * INVALID_ARGUMENT (a blob too old to commit), QUORUM_NOT_REACHED (its group is fenced).
    */
   CommitVersion: z.strictObject({
+    budget,
     ...address,
     ...decided,
     tracking: tracking.optional(),
@@ -205,6 +208,7 @@ export const INDEX_ARGS = {
    * Deleting something absent succeeds. Errors: BUCKET_FENCED, PRECONDITION_FAILED.
    */
   DeleteVersion: z.strictObject({
+    budget,
     ...address,
     ...decided,
     tracking: tracking.optional(),
@@ -224,6 +228,7 @@ export const INDEX_ARGS = {
    * with `detail.versionId` when tags or ACL of a marker should change.
    */
   UpdateVersion: z.strictObject({
+    budget,
     ...address,
     ...decided,
     versionId: text.nullable(),
@@ -396,6 +401,7 @@ export const INDEX_ARGS = {
   /** Records the read of a version in INTELLIGENT_TIERING. */
   NoteAccess: z.strictObject({ ...address, versionId: text }),
   CreateUpload: z.strictObject({
+    budget,
     upload: z.strictObject({
       ...address,
       uploadId,
@@ -419,6 +425,7 @@ export const INDEX_ARGS = {
    * QUORUM_NOT_REACHED (the group of its blob is fenced).
    */
   CommitPart: z.strictObject({
+    budget,
     ...address,
     uploadId,
     part: z.strictObject({
@@ -437,6 +444,7 @@ export const INDEX_ARGS = {
    * KEY_CHANGED, BUCKET_FENCED.
    */
   CompleteUpload: z.strictObject({
+    budget,
     ...address,
     ...decided,
     tracking: tracking.optional(),

@@ -1,5 +1,5 @@
 /** Judges the facts of a bucket, by good practice and by the operator's baseline. Pure. */
-import { exceedsQuota, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
+import { exceedsQuota, metadataLoadOf, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import type { Quota } from '@azimuth/bucket-rules';
 import { lookUp } from '@azimuth/common';
 import { sumAmounts } from '@azimuth/records';
@@ -256,7 +256,8 @@ const CHECKS: Readonly<
   },
   'quota-nearly-used': ({ name, quota, usage }) =>
     quota !== null &&
-    isNearlyUsed(quota, sumAmounts([usage, usage.kept])) && [
+    (isNearlyUsed(quota, sumAmounts([usage, usage.kept])) ||
+      metadataLoadOf(quota, usage) > 0.9) && [
       'medium',
       'it uses more than 90 % of its quota',
       MENDS.quota(name, true),

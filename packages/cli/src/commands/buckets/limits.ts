@@ -35,16 +35,28 @@ export function quotaCommand(context: CliContext): CliCommand {
     .calls('ListQuotas', {
       text: (entries) =>
         renderTable(
-          ['ACCOUNT', 'BUCKET', 'SIZE', 'LIMIT', 'VERSIONS', 'LIMIT', 'IN WINDOW'],
-          entries.map(({ accountId, bucket, bytes, versions, kept, isExact, quota: limits }) => [
-            accountId,
-            bucket,
-            isExact ? renderBytes(bytes + kept.bytes) : 'counting',
-            renderLimit(limits?.bytes),
-            versions + kept.versions,
-            limits?.versions ?? '-',
-            kept.versions === 0 ? '-' : renderBytes(kept.bytes),
-          ]),
+          ['ACCOUNT', 'BUCKET', 'SIZE', 'LIMIT', 'VERSIONS', 'LIMIT', 'IN WINDOW', 'METADATA'],
+          entries.map(
+            ({
+              accountId,
+              bucket,
+              bytes,
+              versions,
+              kept,
+              metadataBytes = 0,
+              isExact,
+              quota: limits,
+            }) => [
+              accountId,
+              bucket,
+              isExact ? renderBytes(bytes + kept.bytes) : 'counting',
+              renderLimit(limits?.bytes),
+              versions + kept.versions,
+              limits?.versions ?? '-',
+              kept.versions === 0 ? '-' : renderBytes(kept.bytes),
+              metadataBytes === 0 ? '-' : renderBytes(metadataBytes),
+            ],
+          ),
         ),
     });
   quota

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { hasCode } from '@azimuth/common';
+import { budgetOf } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import { decodeWholeBody, REPLICA_HEADER } from '@azimuth/records';
 import type { IndexCommands, ReplicaOrigin, UploadRecord } from '@azimuth/records';
@@ -20,15 +21,21 @@ const ENDED_UPLOADS_MAX = 16;
  * parts need not be sent again (R-19). So the id of such an upload follows from its version.
  */
 export async function createUpload(
-  { group, address }: ObjectLocation,
+  { bucket, group, address }: ObjectLocation,
   given: UploadDraft,
   { signal, headers }: S3Request,
   context: OperationContext,
 ): Promise<UploadRecord> {
   const { metadata } = context;
   const { replica } = given;
+  const budget = budgetOf(bucket, context);
   const create = (draft: UploadDraft, uploadId: string): Promise<UploadRecord> =>
-    metadata.index(group, 'CreateUpload', { upload: { ...draft, uploadId } }, { signal });
+    metadata.index(
+      group,
+      'CreateUpload',
+      { upload: { ...draft, uploadId }, ...budget },
+      { signal },
+    );
   if (replica === undefined) return create(given, newUploadId(context));
   const whole = parseWholeCiphertext(headers) ?? decodeWholeBody(headers.get(REPLICA_HEADER) ?? '');
   const draft = whole === null ? given : { ...given, whole };

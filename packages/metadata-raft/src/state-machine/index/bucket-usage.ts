@@ -7,10 +7,13 @@ import type {
   MeteredUsage,
   RecoveryPoints,
   ReplicaOrigin,
+  VersionAttributes,
 } from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
+import { chargeOf } from './metadata-charge';
+import type { Payer } from './metadata-charge';
 import { newMeter, readMeter, withBytes } from './meter';
 import type { Meter } from './meter';
 import { bucketBytes, plainKey, shareKey } from './record-keys';
@@ -38,6 +41,9 @@ export interface BucketUsage {
   readonly forgottenMs: number;
   /** The last arrival of a replica or an imported version. No other can come below a removed one. */
   readonly replicaMs: number;
+  /** Null until a command has carried a budget. Only then is metadata counted. */
+  readonly payer: Payer | null;
+  readonly metadataBytes: number;
 }
 
 type UsageFields = [
@@ -53,6 +59,8 @@ type UsageFields = [
   leadMs: number,
   forgottenMs: number,
   replicaMs: number,
+  payer?: Payer,
+  metadataBytes?: number,
 ];
 type Share = readonly [
   versions: number,
@@ -60,6 +68,7 @@ type Share = readonly [
   bytes: number,
   keptVersions: number,
   keptBytes: number,
+  metadataBytes?: number,
 ];
 
 const NO_SHARE: Share = [0, 0, 0, 0, 0];
@@ -76,6 +85,8 @@ const UNUSED: BucketUsage = {
   leadMs: 0,
   forgottenMs: 0,
   replicaMs: 0,
+  payer: null,
+  metadataBytes: 0,
 };
 const REGIONS_MAX = 16;
 
@@ -123,7 +134,7 @@ export class BucketUsageStore {
   #divided(bucketId: string, usage: BucketUsage): BucketUsage {
     const { split, isChild } = this.#slots;
     if (usage.split === split) return usage;
-    const [versions, uploads, bytes, keptVersions, keptBytes] = Array.from(
+    const [versions, uploads, bytes, keptVersions, keptBytes, metadataBytes = 0] = Array.from(
       { length: INDEX_GROUPS_MAX },
       (_, slot) => slot,
     )
@@ -140,7 +151,7 @@ export class BucketUsageStore {
       revision: usage.meter.revision + 1,
     };
     const kept = { versions: keptVersions, bytes: keptBytes };
-    return { ...usage, versions, uploads, meter, split, kept };
+    return { ...usage, versions, uploads, meter, split, kept, metadataBytes };
   }
 
   /** Stores this group's part of the counts, so that later reads need not add up the shares. */
@@ -157,6 +168,11 @@ export class BucketUsageStore {
 
   #share(key: Buffer): Share {
     return (this.#records.getRecord(key) ?? NO_SHARE) as Share;
+  }
+
+  #writeShare(key: Buffer, share: Share): void {
+    if (share.every((count) => count === 0)) this.#records.delete(key);
+    else this.#records.putRecord(key, share);
   }
 
   /** Clears the cache after the records were replaced. */
@@ -211,8 +227,7 @@ export class BucketUsageStore {
       kept.versions,
       kept.bytes,
     ]);
-    if (share.every((count) => count === 0)) this.#records.delete(ofSlot);
-    else this.#records.putRecord(ofSlot, share);
+    this.#writeShare(ofSlot, share);
     this.#counters.versions += versions + kept.versions;
     this.#write(bucketId, {
       fenceMark: usage.fenceMark,
@@ -227,7 +242,34 @@ export class BucketUsageStore {
       // A time in the future, from a clock that was ahead, would refuse every rewind.
       forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
+      payer: usage.payer,
+      metadataBytes: usage.metadataBytes,
     });
+  }
+
+  setPayer(bucketId: string, { account, scope }: Payer): void {
+    const usage = this.read(bucketId);
+    if (usage.payer?.scope !== scope)
+      this.#write(bucketId, { ...usage, payer: { account, scope } });
+  }
+
+  /** Counts the metadata of `count` records that are added, replaced or removed. Null is no record. */
+  charge(
+    { bucketId, key, address }: { bucketId: string; key: string; address: Buffer },
+    before: Partial<VersionAttributes> | null,
+    after: Partial<VersionAttributes> | null,
+    count = 1,
+  ): void {
+    const usage = this.read(bucketId);
+    if (usage.payer === null) return;
+    const bytesOf = (record: typeof before) => (record === null ? 0 : chargeOf(address, record));
+    const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
+    const share = this.#share(ofSlot);
+    // Records from before the quota were never counted, and must not leave a credit.
+    const bytes = Math.max(count * (bytesOf(after) - bytesOf(before)), -(share[5] ?? 0));
+    if (bytes === 0) return;
+    this.#writeShare(ofSlot, addShares(share, [0, 0, 0, 0, 0, bytes]));
+    this.#write(bucketId, { ...usage, metadataBytes: usage.metadataBytes + bytes });
   }
 
   noteDeletion(bucketId: string, orderTimeMs: number): void {
@@ -255,6 +297,7 @@ export class BucketUsageStore {
       usage.forgottenMs,
       usage.replicaMs,
     ];
+    if (usage.payer !== null) fields.push(usage.payer, usage.metadataBytes);
     this.#last = { bucketId, usage };
     this.#records.putRecord(this.#keyOf(bucketId), fields);
   }
@@ -268,7 +311,10 @@ export class BucketUsageStore {
 }
 
 function addShares(a: Share, b: Share): Share {
-  return [a[0] + b[0], a[1] + b[1], a[2] + b[2], a[3] + b[3], a[4] + b[4]];
+  const sums = [a[0] + b[0], a[1] + b[1], a[2] + b[2], a[3] + b[3], a[4] + b[4]] as const;
+  const metadataBytes = (a[5] ?? 0) + (b[5] ?? 0);
+  // Without a budget, the record must have the bytes that release 1.0 writes.
+  return metadataBytes === 0 ? sums : [...sums, metadataBytes];
 }
 
 /** Voids the recovery points after a step back: they would vouch for versions not yet written. */
@@ -314,5 +360,7 @@ export function decodeUsage(content: Buffer): BucketUsage {
     leadMs: fields[9],
     forgottenMs: fields[10],
     replicaMs: fields[11],
+    payer: fields[12] ?? null,
+    metadataBytes: fields[13] ?? 0,
   };
 }

@@ -190,6 +190,11 @@ export class EventLog {
     return { next: log.next + this.#jump };
   }
 
+  /** The size of the events that wait in the log of a bucket. */
+  sizeBytes(bucketId: string): number {
+    return (this.#logs.get(bucketId)?.units ?? 0) * UNIT_BYTES;
+  }
+
   find(bucketId: string): EventLogSummary | null {
     const log = this.#logs.get(bucketId);
     return log === undefined ? null : summaryOf(bucketId, log, this.#jump);

@@ -2,18 +2,27 @@ import { SharedRoom, StoreError } from '@azimuth/common';
 import { decodeRecord } from '@azimuth/records';
 
 import type { CheckedStore } from '../engine/checked-store';
+import { chargeOf } from './metadata-charge';
+import type { Payer } from './metadata-charge';
 import { pastPrefix, plainKey } from './record-keys';
 
 /** Each record that is added may remove more than one, so that a share that has shrunk is met. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
+/** The largest record has the charge of about so many of the smallest. */
+const TRIMMED_PER_ENTRY_MAX = 16;
 
-/** The positions of the records of one account, without gaps, and when the first one expires. */
-type Queue = readonly [head: number, tail: number, expiresMs: number];
+/** Whose queue a record joins: that of an account, or that of a size quota. */
+export type Holder = string | Payer;
+
+/** The positions of the records of one holder, without gaps, and when the first one expires. */
+type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
+/** The account and the size of the queue of a size quota. */
+type Charge = readonly [account: string, bytes: number];
 
 interface ExpiryRules {
   /** Tells the queues of this kind from others. See `record-keys.ts`. */
-  readonly letter: 'c' | 'g' | 'r';
+  readonly letter: 'c' | 'g' | 'r' | 'u';
   /** For all accounts together. */
   readonly recordsMax: number;
   readonly lifeMs: number;
@@ -22,14 +31,14 @@ interface ExpiryRules {
 }
 
 /**
- * Bounds the records that tenants cause and that no quota counts. A record is deleted after its
- * life, or when later ones fill the share of its account. It needs exact reads only.
+ * Bounds the records that outlive what tenants delete. A record is deleted after its life, when
+ * later ones fill the share of its account, or by `trim`. It needs exact reads only.
  */
 export class ExpiringRecords {
   readonly #records: CheckedStore;
   readonly #rules: ExpiryRules;
   readonly #room: SharedRoom;
-  /** By account. None is empty. */
+  /** By `nameOf` their holder. None is empty. */
   readonly #queues = new Map<string, Queue>();
   /** No record expires before this time. It only saves reading the queues. */
   #quietUntilMs = 0;
@@ -46,70 +55,90 @@ export class ExpiringRecords {
     this.#quietUntilMs = 0;
     const from = this.#queueKey('');
     await this.#records.readAll({ from, to: pastPrefix(from) }, (key, content) => {
-      const [account, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
-      this.#queues.set(account, queue);
-      this.#room.add(account, queue[1] - queue[0]);
+      const [name, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
+      this.#queues.set(name, queue);
+      this.#room.add(queue[3]?.[0] ?? name, queue[1] - queue[0]);
     });
   }
 
   /** Takes charge of the new record with this key. */
-  add(key: Buffer, account: string, nowMs: number): void {
+  add(key: Buffer, holder: Holder, nowMs: number): void {
+    const name = nameOf(holder);
+    const account = typeof holder === 'string' ? holder : holder.account;
     for (let count = 0; count < FORGOTTEN_PER_ADD && !this.#room.fits(account, 1); count += 1)
-      this.#forgetOldest(account);
+      this.#forgetOldest(this.#queues.has(account) ? account : name);
     const expiresMs = nowMs + this.#rules.lifeMs;
-    const [first, next, firstMs] = this.#queues.get(account) ?? [0, 0, expiresMs];
-    this.#records.putRecord(this.#placeKey(account, next), [expiresMs, key]);
-    this.#store(account, [first, next + 1, firstMs]);
+    const [first, next, firstMs] = this.#queues.get(name) ?? [0, 0, expiresMs];
+    this.#records.putRecord(this.#placeKey(name, next), [expiresMs, key]);
+    const ends = [first, next + 1, firstMs] as const;
+    if (typeof holder === 'string') this.#store(name, ends);
+    else this.#store(name, [...ends, [account, this.sizeBytes(holder) + chargeOf(key)]]);
     this.#room.add(account, 1);
+  }
+
+  /** The sum of the charges for the records under a size quota. */
+  sizeBytes(payer: Payer): number {
+    return this.#queues.get(nameOf(payer))?.[3]?.[1] ?? 0;
+  }
+
+  /** Deletes a bounded number of the oldest records under a size quota, down to `bytesMax`. */
+  trim(payer: Payer, bytesMax: number): void {
+    for (let n = 0; n < TRIMMED_PER_ENTRY_MAX && this.sizeBytes(payer) > bytesMax; n += 1)
+      this.#forgetOldest(nameOf(payer));
   }
 
   /** Deletes a bounded number of expired records. All replicas choose the same. */
   evict(nowMs: number): void {
     for (let count = 0; count < EXPIRED_PER_ENTRY_MAX && nowMs > this.#quietUntilMs; count += 1) {
       let [oldest, oldestMs] = ['', Infinity];
-      for (const [account, [, , expiresMs]] of this.#queues) {
-        if (expiresMs < oldestMs || (expiresMs === oldestMs && account < oldest))
-          [oldest, oldestMs] = [account, expiresMs];
+      for (const [name, [, , expiresMs]] of this.#queues) {
+        if (expiresMs < oldestMs || (expiresMs === oldestMs && name < oldest))
+          [oldest, oldestMs] = [name, expiresMs];
       }
       this.#quietUntilMs = oldestMs;
       if (oldestMs < nowMs) this.#forgetOldest(oldest);
     }
   }
 
-  #forgetOldest(account: string): void {
-    const [first, next] = this.#queues.get(account) ?? [0, 0];
+  #forgetOldest(name: string): void {
+    const [first, next, , charge] = this.#queues.get(name) ?? [0, 0, 0];
     if (first === next) return;
-    const key = Buffer.from(this.#placeAt(account, first)[1]);
+    const key = Buffer.from(this.#placeAt(name, first)[1]);
     this.#rules.onForget?.(key);
     this.#records.delete(key);
-    this.#records.delete(this.#placeKey(account, first));
-    this.#room.add(account, -1);
+    this.#records.delete(this.#placeKey(name, first));
+    this.#room.add(charge?.[0] ?? name, -1);
     if (first + 1 < next) {
-      this.#store(account, [first + 1, next, this.#placeAt(account, first + 1)[0]]);
+      const ends = [first + 1, next, this.#placeAt(name, first + 1)[0]] as const;
+      this.#store(name, charge ? [...ends, [charge[0], charge[1] - chargeOf(key)]] : ends);
     } else {
-      this.#queues.delete(account);
-      this.#records.delete(this.#queueKey(account));
+      this.#queues.delete(name);
+      this.#records.delete(this.#queueKey(name));
     }
   }
 
-  #placeAt(account: string, position: number): readonly [expiresMs: number, key: Uint8Array] {
-    const content = this.#records.get(this.#placeKey(account, position));
+  #placeAt(name: string, position: number): readonly [expiresMs: number, key: Uint8Array] {
+    const content = this.#records.get(this.#placeKey(name, position));
     if (content === null)
       throw new StoreError('STATE_CORRUPT', { queue: this.#rules.letter, position });
     return decodeRecord(content) as [number, Uint8Array];
   }
 
-  #store(account: string, queue: Queue): void {
-    this.#queues.set(account, queue);
-    this.#records.putRecord(this.#queueKey(account), queue);
+  #store(name: string, queue: Queue): void {
+    this.#queues.set(name, queue);
+    this.#records.putRecord(this.#queueKey(name), queue);
     this.#quietUntilMs = Math.min(this.#quietUntilMs, queue[2]);
   }
 
-  #queueKey(account: string): Buffer {
-    return plainKey('x', Buffer.from(this.#rules.letter.toUpperCase() + account));
+  #queueKey(name: string): Buffer {
+    return plainKey('x', Buffer.from(this.#rules.letter.toUpperCase() + name));
   }
 
-  #placeKey(account: string, position: number): Buffer {
-    return plainKey('x', Buffer.from(`${this.#rules.letter}${account}/${position}`));
+  #placeKey(name: string, position: number): Buffer {
+    return plainKey('x', Buffer.from(`${this.#rules.letter}${name}/${position}`));
   }
+}
+
+function nameOf(holder: Holder): string {
+  return typeof holder === 'string' ? holder : `*${holder.scope}`;
 }

@@ -31,6 +31,9 @@ import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
+/** The part of a budget for each kind of history: tombstones, change counts and ended uploads. */
+const HISTORY_SHARE = 1 / 8;
+
 const HANDLERS: IndexHandlers = {
   ...VERSION_COMMANDS,
   ...UPLOAD_COMMANDS,
@@ -87,25 +90,38 @@ const HANDLERS: IndexHandlers = {
 export class IndexCommandSet implements CommandSet {
   readonly answersEarly = true;
   readonly state: IndexState;
+  /** The expiring records that may go early. Without the others, deleted replicas could return. */
+  readonly #history: readonly ExpiringRecords[];
   readonly #expiries: readonly ExpiringRecords[];
 
   constructor(records: CheckedStore, counters: Counters, options: IndexOptions = {}) {
     this.state = new IndexState(records, counters, options);
-    const { deletedReplicas, removed, changes } = this.state;
-    this.#expiries = [deletedReplicas.expiry, removed.expiry, changes.expiry];
+    const { deletedReplicas, removed, changes, uploads } = this.state;
+    this.#history = [removed.expiry, changes.expiry, uploads.budgetedExpiry];
+    this.#expiries = [deletedReplicas.expiry, ...this.#history];
   }
 
   get children(): readonly ChildGroup[] {
     return this.state.slots.children;
   }
 
+  prepare(command: Command): void {
+    const args = command.args as Args<'CommitVersion' | 'CreateUpload'>;
+    const { budget } = args;
+    if (budget === undefined) return;
+    this.state.usage.setPayer(('upload' in args ? args.upload : args).bucketId, budget);
+    for (const records of this.#history) records.trim(budget, budget.bytes * HISTORY_SHARE);
+  }
+
   execute(command: Command, context: CommandContext): unknown {
     const handler = handlerOf(HANDLERS, 'command', command.name as IndexCommandName);
     this.state.slots.check(() => slotsOfRequest(command.name, command.args), command.split);
-    const { actor, request, tracking, mayReplaceUncopied } =
+    const { actor, request, tracking, mayReplaceUncopied, budget } =
       command.args as Partial<CommandContext>;
-    const isNamed = (actor ?? request ?? tracking ?? mayReplaceUncopied) !== undefined;
-    const named = isNamed ? { ...context, actor, request, tracking, mayReplaceUncopied } : context;
+    const isNamed = (actor ?? request ?? tracking ?? mayReplaceUncopied ?? budget) !== undefined;
+    const named = isNamed
+      ? { ...context, actor, request, tracking, mayReplaceUncopied, budget }
+      : context;
     return handler(this.state, command.args as never, named);
   }
 

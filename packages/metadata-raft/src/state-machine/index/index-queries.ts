@@ -60,10 +60,13 @@ const HANDLERS: Handlers = {
   OpenScan: ({ scans }, { scanId }) => scans.open(scanId),
   CloseScan: ({ scans }, { scanId }) => scans.close(scanId),
   CountScan: ({ scans }, args) => scans.read(args.scanId, (range) => countScan(range, args)),
-  GetUsage: ({ usage }, { bucketIds, nowMs }) =>
+  GetUsage: (state, { bucketIds, nowMs }) =>
     bucketIds
       .slice(0, boundedLimit(bucketIds.length))
-      .map((bucketId) => usage.metered(bucketId, nowMs)),
+      .map((bucketId) => ({
+        ...state.usage.metered(bucketId, nowMs),
+        metadataBytes: state.metadataBytes(bucketId),
+      })),
   GetUpload: (state, args) => state.uploads.find(addressOf(args), args.uploadId),
   GetPart: getPart,
   ListParts: listParts,

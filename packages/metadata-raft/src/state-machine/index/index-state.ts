@@ -91,13 +91,13 @@ export class IndexState {
     this.slots = new OwnedSlots(records, group);
     this.scans = new FrozenScans(records);
     this.imports = new ImportedKeys(records);
-    this.versions = new VersionStore(records);
-    this.uploads = new UploadStore(records, counters);
-    this.deletedReplicas = new DeletedReplicas(records);
     this.usage = new BucketUsageStore(records, counters, this.slots);
+    this.versions = new VersionStore(records, (at, old, head) => this.usage.charge(at, old, head));
+    this.uploads = new UploadStore(records, counters, this.usage);
+    this.deletedReplicas = new DeletedReplicas(records);
     this.bodies = new VersionBodies(records);
     this.removed = new RemovedVersions(records, this.usage, this.versions.lockedKeys);
-    this.changes = new ChangeCounts(records, group);
+    this.changes = new ChangeCounts(records, group, this.usage);
     this.outbox = new Outbox(records, counters);
     this.events = new EventLog(records, counters, eventLimits);
     this.fences = new GroupFences(records);
@@ -232,6 +232,7 @@ export class IndexState {
     replica: ReplicaOrigin,
     context: CommandContext,
   ) {
+    this.deletedReplicas.requireBudget(context.budget);
     const { versionId, lastModifiedMs } = replica;
     const place = placeOfReplica(replica, Math.max(context.nowMs, replica.horizonMs ?? 0));
     if (versioning !== 'enabled' || place === null) {
@@ -256,7 +257,12 @@ export class IndexState {
     context: CommandContext,
   ): VersionHead | null {
     const removed = this.removeVersion(at, versionId, context);
-    this.deletedReplicas.add(at, { versionId, head: removed, account }, context.nowMs);
+    const deletion = {
+      versionId,
+      head: removed,
+      account: this.usage.read(at.bucketId).payer ?? account,
+    };
+    this.deletedReplicas.add(at, deletion, context.nowMs, context.budget);
     if (removed === null) return null;
     // O2: other regions can still have the version.
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
@@ -312,6 +318,13 @@ export class IndexState {
     const blobs = head.isDeleteMarker ? [] : (this.bodies.release(at, head)?.blobs ?? []);
     this.blobs.release(blobs, nowMs);
     return blobs.length;
+  }
+
+  /** Returns the metadata of a bucket that counts against its size quota, in bytes. */
+  metadataBytes(bucketId: string): number {
+    const { payer, metadataBytes } = this.usage.read(bucketId);
+    if (payer === null) return 0;
+    return metadataBytes + this.events.sizeBytes(bucketId) + this.imports.sizeBytes(bucketId);
   }
 
   #noteKeyChange(at: KeyAddress): void {

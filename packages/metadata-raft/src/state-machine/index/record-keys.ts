@@ -33,6 +33,7 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *   a r bucket key id      how often a lock has refused commands for a version
  *   x r account/seq        `r` records, oldest first   x R account   the ends of that queue
  *   x g, x G               the same for `R` records without a body;  x c, x C  for `H` records
+ *   x u, x U               the same for `t` records. Under a size quota, `account` is `*` and a scope
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
  *   m                      applied index, time, counters

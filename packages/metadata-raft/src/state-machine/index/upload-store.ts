@@ -3,6 +3,8 @@ import type { IndexCommands, PartRecord, UploadRecord } from '@azimuth/records';
 
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
+import type { BucketUsageStore } from './bucket-usage';
+import { ExpiringRecords } from './expiring-records';
 import { ExpiryQueue } from './expiry-queue';
 import { decodePart, encodePart } from './record-codec';
 import { partSuffix, recordKey, uploadOrderSuffix, uploadSuffix } from './record-keys';
@@ -10,6 +12,8 @@ import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same answer to a retry (M-6). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
+/** For all buckets under a size quota. */
+const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
 
@@ -28,12 +32,21 @@ export interface UploadTombstone {
  */
 export class UploadStore {
   readonly #records: CheckedStore;
+  readonly #usage: BucketUsageStore;
   /** Removes the tombstones. */
   readonly expiry: ExpiryQueue;
+  /** Takes the place of `expiry` for buckets under a size quota. */
+  readonly budgetedExpiry: ExpiringRecords;
 
-  constructor(records: CheckedStore, counters: Counters) {
+  constructor(records: CheckedStore, counters: Counters, usage: BucketUsageStore) {
+    this.#usage = usage;
     this.#records = records;
     this.expiry = new ExpiryQueue(records, counters);
+    this.budgetedExpiry = new ExpiringRecords(records, {
+      letter: 'u',
+      recordsMax: TOMBSTONES_MAX,
+      lifeMs: TOMBSTONE_MS,
+    });
   }
 
   find(at: KeyAddress, uploadId: string): UploadRecord | null {
@@ -49,6 +62,7 @@ export class UploadStore {
 
   add(at: KeyAddress, upload: UploadRecord): void {
     this.#records.putRecord(uploadKey('u', at, upload.uploadId), upload);
+    this.#usage.charge(at, null, upload);
     const [open, changes] = this.#activity(at);
     this.#setActivity(at, [open + 1, changes]);
     this.#records.put(orderKey(at, upload), Buffer.from(String(changes)));
@@ -77,6 +91,7 @@ export class UploadStore {
     const byte = part.partNumber >> 3;
     const bit = 1 << (part.partNumber & 7);
     if (((bitmap[byte] ?? 0) & bit) !== 0) return;
+    this.#usage.charge(at, null, {});
     const grown = Buffer.alloc(Math.max(bitmap.length, byte + 1));
     bitmap.copy(grown);
     grown[byte] = (grown[byte] ?? 0) | bit;
@@ -96,15 +111,18 @@ export class UploadStore {
   /** Removes the upload, and keeps its result for a day. Returns the parts that it had. */
   end(
     at: KeyAddress,
-    { uploadId, initiatedMs }: UploadRecord,
+    upload: UploadRecord,
     result: CompleteResult | null,
     nowMs: number,
   ): readonly PartRecord[] {
+    const { uploadId, initiatedMs } = upload;
     const parts: PartRecord[] = [];
     for (const number of this.partNumbers(at, uploadId)) {
       parts.push(required(this.part(at, uploadId, number), 'part'));
       this.#records.delete(partKey(at, uploadId, number));
     }
+    this.#usage.charge(at, upload, null);
+    this.#usage.charge(at, {}, null, parts.length);
     this.#records.delete(uploadKey('y', at, uploadId));
     this.#records.delete(uploadKey('u', at, uploadId));
     this.#records.delete(orderKey(at, { uploadId, initiatedMs }));
@@ -112,7 +130,9 @@ export class UploadStore {
     this.#setActivity(at, [open - 1, changes]);
     const key = uploadKey('t', at, uploadId);
     this.#records.putRecord(key, { initiatedMs, result } satisfies UploadTombstone);
-    this.expiry.push(key, nowMs + TOMBSTONE_MS);
+    const { payer } = this.#usage.read(at.bucketId);
+    if (payer === null) this.expiry.push(key, nowMs + TOMBSTONE_MS);
+    else this.budgetedExpiry.add(key, payer, nowMs);
     return parts;
   }
 

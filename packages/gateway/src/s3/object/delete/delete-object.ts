@@ -1,6 +1,11 @@
 import { asksForBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/messages';
 import type { Headers } from '@azimuth/messages';
-import { deleteVersion, isVersioned, refuseMarkersOverQuota } from '@azimuth/objects';
+import {
+  deletableKeys,
+  deleteVersion,
+  isVersioned,
+  refuseMarkersOverQuota,
+} from '@azimuth/objects';
 import type { DeleteConditions } from '@azimuth/objects';
 
 import { requireWritableObject } from '../../bucket-access';
@@ -24,7 +29,8 @@ export const deleteObject: Operation = {
     if (replica !== null && versionId !== null) throw new S3Error('InvalidArgument');
     if (versionId === null) await refuseMarkersOverQuota(location.bucket, context);
     const bypassesGovernance = asksForBypass(request.headers);
-    const target = { versionId, conditions, bypassesGovernance, replica };
+    const deletable = versionId === null ? await deletableKeys(location.bucket, context) : 'any';
+    const target = { versionId, conditions, bypassesGovernance, deletable, replica };
     const deleted = await deleteVersion(location, target, request, context);
     const headers: Record<string, string> = {};
     // A response about an unversioned bucket has no version id, not even `null` (V-2).

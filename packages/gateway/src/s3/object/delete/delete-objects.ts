@@ -22,13 +22,14 @@ import {
 import type { XmlElement, XmlFragment } from '@azimuth/messages';
 import {
   decisionOn,
+  deletableKeys,
   deleteVersion,
   locateObject,
   objectTarget,
   refuseMarkersOverQuota,
   requireWrites,
 } from '@azimuth/objects';
-import type { DeleteConditions, ObjectLocation } from '@azimuth/objects';
+import type { DeletableKeys, DeleteConditions, ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
 import { requireBucket } from '../../bucket-access';
@@ -71,9 +72,13 @@ export const deleteObjects: Operation = {
     const { principal, signal } = request;
     const sender = senderOf(principal, bucket);
     const results: (XmlFragment | null)[] = [];
-    const deletion = { bucket, isQuiet, request };
     for (const batch of inBatches(entries, BATCH_KEYS)) {
-      const run = () => Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
+      const run = async () => {
+        // For each batch, or all requests that wait here would pass on the same old usage.
+        const deletable = deletesKeys ? await deletableKeys(bucket, context) : 'any';
+        const deletion = { bucket, isQuiet, deletable, request };
+        return Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
+      };
       // This also ends the request of a client that has left.
       const done = await context.bulkDeletes.run(run, sender, batch.length, signal);
       results.push(...done);
@@ -109,6 +114,7 @@ function parseEntry(object: XmlElement) {
 interface Deletion {
   readonly bucket: BucketRecord;
   readonly isQuiet: boolean;
+  readonly deletable: DeletableKeys;
   readonly request: S3Request;
 }
 
@@ -117,7 +123,7 @@ interface Deletion {
  */
 async function deleteEntry(
   entry: Entry,
-  { bucket, isQuiet, request }: Deletion,
+  { bucket, isQuiet, deletable, request }: Deletion,
   context: OperationContext,
 ): Promise<XmlFragment | null> {
   const others = (request.notes.others ??= []);
@@ -128,7 +134,12 @@ async function deleteEntry(
     const location = locateObject(bucket, entry.key, context);
     const decision = await requireDeletion(location, versionId, request, context);
     const bypassesGovernance = asksForBypass(request.headers);
-    const deletion = { versionId, conditions: parseConditions(entry), bypassesGovernance };
+    const deletion = {
+      versionId,
+      conditions: parseConditions(entry),
+      bypassesGovernance,
+      deletable,
+    };
     const deleted = await deleteVersion(location, deletion, { ...request, decision }, context);
     others.push({ status: 204, ...touched });
     if (isQuiet) return null;

@@ -14,7 +14,7 @@ import {
   S3Error,
   versionIdOf,
 } from '@azimuth/messages';
-import { requireVersion, writeDecided } from '@azimuth/objects';
+import { refuseChangeOverQuota, requireVersion, writeDecided } from '@azimuth/objects';
 import { RESTORE_DAYS_MAX, RESTORE_TIERS } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
 
@@ -53,6 +53,7 @@ export const restoreObject: Operation = {
     const versionId = versionIdOf(request.query);
     const location = await requireObject(request, context);
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
+    await refuseChangeOverQuota(location.bucket, 'cleanup', context);
     const { decision, signal } = request;
     const { settings } = context.view.map();
     const restore = async (): Promise<{ readonly isReady: boolean }> => {

@@ -49,14 +49,16 @@ export const VERSION_COMMANDS = {
     if (!checkDeletePrecondition(args.precondition, target)) {
       return { versionId, isDeleteMarker: false };
     }
+    // A quota never refuses to delete what it counts.
+    const sealBytesMax = target === null ? args.budget?.bytes : undefined;
     if (versionId !== null) {
-      state.imports.requireRoom(at);
+      state.imports.requireRoom(at, sealBytesMax);
       const removed = state.deleteVersion(at, versionId, args.owner, context);
       state.imports.seal(at, context.nowMs);
       return { versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
     }
     if (args.versioning === 'unversioned' && (replica ?? imported) === undefined) {
-      state.imports.requireRoom(at);
+      state.imports.requireRoom(at, sealBytesMax);
       state.deleteObject(at, context);
       return { versionId: null, isDeleteMarker: false };
     }

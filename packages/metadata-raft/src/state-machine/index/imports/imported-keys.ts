@@ -49,9 +49,15 @@ export class ImportedKeys {
     return this.#sealsBytes(at.bucketId) === null || this.#read(at)[0] !== null;
   }
 
+  /** The size of the seals of a bucket. */
+  sizeBytes(bucketId: string): number {
+    return this.#sealsBytes(bucketId) ?? 0;
+  }
+
   /** Call it before a client deletes. @throws StoreError INVALID_ARGUMENT with `detail.limit` */
-  requireRoom(at: KeyAddress): void {
-    if ((this.#sealsBytes(at.bucketId) ?? 0) < SEALS_BYTES_MAX || this.isSealed(at)) return;
+  requireRoom(at: KeyAddress, bytesMax = Infinity): void {
+    if (this.sizeBytes(at.bucketId) < Math.min(bytesMax, SEALS_BYTES_MAX) || this.isSealed(at))
+      return;
     throw new StoreError('INVALID_ARGUMENT', { limit: 'deleted keys during an import' });
   }
 

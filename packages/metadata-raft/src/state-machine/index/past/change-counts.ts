@@ -4,6 +4,7 @@ import type { ChangeCount, IndexQueries } from '@azimuth/records';
 
 import type { CommandContext } from '../../command-context';
 import type { CheckedStore } from '../../engine/checked-store';
+import type { BucketUsageStore } from '../bucket-usage';
 import { ExpiringRecords } from '../expiring-records';
 import { QUERY_LIMIT_MAX } from '../queries/paging';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-keys';
@@ -23,9 +24,11 @@ type Change = 'overwrites' | 'deletes' | 'versionDeletes';
 export class ChangeCounts {
   readonly #records: CheckedStore;
   readonly #group: Buffer;
+  readonly #usage: BucketUsageStore;
   readonly expiry: ExpiringRecords;
 
-  constructor(records: CheckedStore, group: string) {
+  constructor(records: CheckedStore, group: string, usage: BucketUsageStore) {
+    this.#usage = usage;
     this.#records = records;
     this.#group = Buffer.from(`${group}/`);
     this.expiry = new ExpiringRecords(records, {
@@ -42,7 +45,7 @@ export class ChangeCounts {
     const known = this.#records.getRecord(key) as ChangeCount | null;
     const count = known ?? { author, firstMs: nowMs, overwrites: 0, deletes: 0, versionDeletes: 0 };
     this.#records.putRecord(key, { ...count, lastMs: nowMs, [change]: count[change] + 1 });
-    if (known === null) this.expiry.add(key, account, nowMs);
+    if (known === null) this.expiry.add(key, this.#usage.read(bucketId).payer ?? account, nowMs);
   }
 
   async list({ bucketId, sinceMs, from }: Query['args']): Promise<Query['result']> {

@@ -34,7 +34,7 @@ export const PAST_COMMANDS = {
       const at = addressOf({ bucketId, key });
       const version = state.removed.find(at, sequence, serial);
       if (version?.isKept !== true || version.removedMs + windowMs > trustedMs) continue;
-      blobs += release(state, at, version, nowMs);
+      blobs += release(state, at, version, { nowMs, isPurge: false });
       expired += 1;
       if (blobs >= BLOBS_PER_COMMAND) break;
     }
@@ -47,7 +47,7 @@ export const PAST_COMMANDS = {
     for (const { sequence, serial } of args.versions) {
       const version = state.removed.find(at, sequence, serial);
       if (version?.isKept !== true) continue;
-      blobs += release(state, at, version, context.nowMs);
+      blobs += release(state, at, version, { nowMs: context.nowMs, isPurge: true });
       state.locks.notePurge(at, version.head.versionId, context);
       [versions, bytes] = [versions + 1, bytes + version.head.sizeBytes];
       if (blobs >= BLOBS_PER_COMMAND) break;
@@ -102,8 +102,8 @@ function release(
   state: IndexState,
   at: KeyAddress,
   version: RemovedVersion,
-  nowMs: number,
+  { nowMs, isPurge }: { readonly nowMs: number; readonly isPurge: boolean },
 ): number {
-  state.removed.release(at, version, nowMs);
+  state.removed.release(at, version, nowMs, isPurge);
   return state.releaseBody(at, version.head, nowMs);
 }

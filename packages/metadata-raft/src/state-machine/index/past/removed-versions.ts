@@ -55,6 +55,8 @@ type Fields = [number, boolean, string, number | null, Uint8Array];
  * W2 A tombstone tells only that the version existed, and when. So a read at that time gets an
  *    error and not an older version. A kept version becomes one when its window ends.
  * W3 Tombstones expire. The bucket then remembers up to which time its past is incomplete.
+ * W4 No budget evicts the tombstone of a purge. Its time is inside the window, so by W3 a flood of
+ *    deletes could otherwise block a rewind to versions that are still kept.
  */
 export class RemovedVersions {
   readonly #records: CheckedStore;
@@ -104,14 +106,15 @@ export class RemovedVersions {
   }
 
   /** Turns a kept version into a tombstone. The caller releases its body. */
-  release(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
+  release(at: KeyAddress, version: RemovedVersion, nowMs: number, isPurge: boolean): void {
     this.#count(at, version, -1, nowMs);
-    this.#addTombstone(at, version, nowMs);
+    this.#addTombstone(at, version, nowMs, isPurge);
   }
 
-  #addTombstone(at: KeyAddress, version: RemovedVersion, nowMs: number): void {
+  #addTombstone(at: KeyAddress, version: RemovedVersion, nowMs: number, isPurge = false): void {
     const key = this.#put(at, { ...version, head: tombstoneOf(version.head), isKept: false });
-    this.expiry.add(key, version.account, nowMs);
+    const payer = isPurge ? null : this.#usage.read(at.bucketId).payer;
+    this.expiry.add(key, payer ?? version.account, nowMs);
   }
 
   #put(at: KeyAddress, version: RemovedVersion): Buffer {
@@ -129,6 +132,7 @@ export class RemovedVersions {
     if (sign > 0) this.#records.put(key, NO_CONTENT);
     else this.#records.delete(key);
     this.#lockedKeys.hold(at.address, head, serial, sign > 0);
+    this.#usage.charge(at, sign > 0 ? null : head, sign > 0 ? head : null);
     this.#usage.add(at, { kept: { versions: sign, bytes: sign * head.sizeBytes } }, nowMs);
   }
 

@@ -1,7 +1,9 @@
-import type { ReplicaOrigin, VersionHead } from '@azimuth/records';
+import { StoreError } from '@azimuth/common';
+import type { MetadataBudget, ReplicaOrigin, VersionHead } from '@azimuth/records';
 
 import type { CheckedStore } from '../../engine/checked-store';
 import { ExpiringRecords } from '../expiring-records';
+import type { Holder } from '../expiring-records';
 import { recordKey, uploadSuffix } from '../record-keys';
 import { isFromElsewhere, placeOf } from './version-order';
 import type { KeyAddress } from './version-store';
@@ -10,13 +12,15 @@ import type { KeyAddress } from './version-store';
 export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
 /** For all accounts. A record and its place in a queue take about 350 bytes together. */
 const DELETED_MAX = 4_000_000;
+/** Anyone who may delete can invent version ids. These alone must not stop replication. */
+const ABSENT_SHARE = 1 / 2;
 
 interface Deletion {
   readonly versionId: string;
   /** Null when the version was not here. */
   readonly head: VersionHead | null;
   /** The account that the record counts against. A replica could name any, so not its owner. */
-  readonly account: string;
+  readonly account: Holder;
 }
 
 /**
@@ -26,6 +30,8 @@ interface Deletion {
  * copy. The version must then not come back. A deletion is forgotten after `OUTAGE_MS_MAX`, or when
  * later ones fill the share of its account. A replica that has been here for `OUTAGE_MS_MAX` leaves
  * no record when it is deleted, so the expiry of old versions costs nothing.
+ *
+ * A size quota never evicts these records. It refuses what could add more of them.
  */
 export class DeletedReplicas {
   readonly #records: CheckedStore;
@@ -36,8 +42,24 @@ export class DeletedReplicas {
     this.expiry = new ExpiringRecords(records, { letter: 'r', recordsMax, lifeMs: OUTAGE_MS_MAX });
   }
 
-  /** Notes the deletion of a version. */
-  add(at: KeyAddress, { versionId, head, account }: Deletion, nowMs: number): void {
+  /**
+   * Checks that the records take less than `share` of the budget.
+   *
+   * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isQuota`
+   */
+  requireBudget(budget: MetadataBudget | undefined, share = 1): void {
+    if (budget === undefined || this.expiry.sizeBytes(budget) < share * budget.bytes) return;
+    const limit = 'replicas that were deleted in the last 30 days, by the quota';
+    throw new StoreError('INVALID_ARGUMENT', { limit, isQuota: true });
+  }
+
+  /** Notes the deletion of a version. @throws as `requireBudget`, only if it was not here */
+  add(
+    at: KeyAddress,
+    { versionId, head, account }: Deletion,
+    nowMs: number,
+    budget?: MetadataBudget,
+  ): void {
     const isPossible =
       head === null
         ? // Its first copy can still be on its way.
@@ -46,6 +68,7 @@ export class DeletedReplicas {
     if (!isPossible) return;
     const key = deletedKey(at, versionId);
     const isKnown = this.#records.get(key) !== null;
+    if (head === null && !isKnown) this.requireBudget(budget, ABSENT_SHARE);
     this.#records.putRecord(key, head === null ? 0 : placeOf(head.replica ?? head));
     if (!isKnown) this.expiry.add(key, account, nowMs);
   }

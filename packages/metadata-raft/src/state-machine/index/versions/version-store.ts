@@ -25,6 +25,9 @@ export interface KeyAddress {
   readonly address: Buffer;
 }
 
+/** Called when a head is added (`before` is null), replaced, or removed (`after` is null). */
+type HeadListener = (at: KeyAddress, before: VersionHead | null, after: VersionHead | null) => void;
+
 /**
  * The versions of a key.
  *
@@ -43,8 +46,10 @@ export class VersionStore {
   readonly tiering: TieringIndex;
   readonly lockedKeys: LockedKeys;
   readonly #landmarks: VersionLandmarks;
+  readonly #onChange: HeadListener | undefined;
 
-  constructor(records: CheckedStore) {
+  constructor(records: CheckedStore, onChange?: HeadListener) {
+    this.#onChange = onChange;
     this.#records = records;
     this.copies = new CopyCounts(records);
     this.tiering = new TieringIndex(records);
@@ -228,11 +233,9 @@ export class VersionStore {
     }
   }
 
-  #track(
-    { bucketId, address }: KeyAddress,
-    before: VersionHead | null,
-    after: VersionHead | null,
-  ): void {
+  #track(at: KeyAddress, before: VersionHead | null, after: VersionHead | null): void {
+    const { bucketId, address } = at;
+    this.#onChange?.(at, before, after);
     this.copies.change(bucketId, before, after);
     this.tiering.change(bucketId, before, after);
     this.lockedKeys.change(address, before, after);
