@@ -150,7 +150,7 @@ async function listWindows(call: Call) {
 }
 
 async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
-  const { bucketId, deletionMark: mark, deletedMs } = await deletedBucket(call, input);
+  const { bucketId, deletionMark: mark, deletedMs, isStripped } = await deletedBucket(call, input);
   const name = input.as ?? input.bucket;
   if (!isBucketName(name)) throw invalidArgument('the new name is not a valid bucket name');
   const taken = new StoreError('ALREADY_EXISTS', {
@@ -168,7 +168,12 @@ async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
     throw hasCode(error, 'BUCKET_EXISTS') ? taken : error;
   });
   const { configurations } = await bucketNamed(call, name);
-  return { bucket: name, deletedMs, configurations: Object.keys(configurations).sort() };
+  return {
+    bucket: name,
+    deletedMs,
+    isStripped,
+    configurations: Object.keys(configurations).sort(),
+  };
 }
 
 async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {

@@ -119,10 +119,16 @@ export function describeUndelete({
   bucket,
   deletedMs,
   configurations,
+  isStripped,
 }: ResultOf<'UndeleteBucket'>): string[] {
   return [
     `${bucket} is back, and empty, as it was when it was deleted at ${renderTime(deletedMs)}`,
     `check its settings, which whoever deleted it may have changed: ${configurations.join(', ') || 'none'}`,
+    ...(isStripped
+      ? [
+          'its account needed the space of its larger settings: put them again; a policy that it had now denies everything',
+        ]
+      : []),
     `find the time with \`azimuth bucket history ${bucket}\`, and run \`azimuth bucket rewind ${bucket} --to TIME\``,
   ];
 }

@@ -37,6 +37,8 @@ export interface DeletedBucket extends Pick<
   'name' | 'bucketId' | 'owner' | 'createdMs' | 'deletionMark' | 'windowDays'
 > {
   readonly deletedMs: number;
+  /** True when configurations were dropped, because its account needed their space. */
+  readonly isStripped?: true | undefined;
 }
 
 /** A lease in the root group. It has one holder until `expiresMs` on the leader's clock. */

@@ -144,7 +144,13 @@ export const ROOT_ARGS = {
    * empty. A recovery window keeps its record. Idempotent. Errors: INVALID_ARGUMENT when the mark
    * was taken back in the meantime.
    */
-  RemoveBucket: z.strictObject({ name, bucketId: hexId, mark: count }),
+  RemoveBucket: z.strictObject({
+    name,
+    bucketId: hexId,
+    mark: count,
+    /** Its recovery window keeps no version, as read behind the fences. */
+    isEmpty: z.literal(true).optional(),
+  }),
   /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
   UndeleteBucket: z.strictObject({ name, bucketId: hexId }),
   /** Drops the record of a deleted bucket, if its window has ended by the log's time. */

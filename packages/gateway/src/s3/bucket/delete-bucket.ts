@@ -1,7 +1,9 @@
-import { isImporting } from '@azimuth/bucket-rules';
+import { isImporting, windowMsOf } from '@azimuth/bucket-rules';
+import { readUsage } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
+import { METADATA_CHARGES_SINCE, sumUsages } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { inEachGroup, requireBucket } from '../bucket-access';
@@ -83,14 +85,27 @@ async function giveUp(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
+/** True when the bucket has a recovery window that keeps nothing. Call it behind the fences. */
+async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
+  const { applyVersion = 0 } = context.view.map().settings;
+  if (applyVersion < METADATA_CHARGES_SINCE || windowMsOf(bucket, context.view) === 0) return false;
+  return sumUsages(await readUsage(context, [bucket], 0)).kept.versions === 0;
+}
+
 async function remove(
   bucket: BucketRecord,
   mark: number,
   context: OperationContext,
 ): Promise<void> {
   const { name, bucketId } = bucket;
+  const isEmpty = await hasEmptyWindow(bucket, context);
   try {
-    await context.metadata.root('RemoveBucket', { name, bucketId, mark });
+    await context.metadata.root('RemoveBucket', {
+      name,
+      bucketId,
+      mark,
+      ...(isEmpty && { isEmpty }),
+    });
   } catch (error) {
     if (!hasCode(error, 'INVALID_ARGUMENT')) throw error;
     // Another DeleteBucket used the same mark, found an object, and removed the mark.

@@ -5,7 +5,7 @@ import type { BucketRecord } from '@azimuth/records';
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
 import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
-import { bucketCharge } from './root-room';
+import { requireBucketRoom } from './deleted-buckets';
 import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
@@ -27,7 +27,7 @@ export const BUCKET_COMMANDS = {
       deletionMark: 0,
       ...inheritedWindow(state, args),
     };
-    state.room.require([], [bucketCharge(bucket)], 'share');
+    requireBucketRoom(state, null, bucket, 'share');
     state.put('bucket', bucket.name, bucket);
     return bucket;
   },
@@ -50,7 +50,7 @@ export const BUCKET_COMMANDS = {
     checkConfigurations(configurations);
     const changed = { ...bucket, configurations };
     const claim = claimOf(args.configuration);
-    state.room.require([bucketCharge(bucket)], [bucketCharge(changed)], claim);
+    requireBucketRoom(state, bucket, changed, claim);
     state.put('bucket', args.name, changed);
   },
 
@@ -76,7 +76,7 @@ export const BUCKET_COMMANDS = {
     return { mark: changed.deletionMark };
   },
 
-  RemoveBucket(state, { name, bucketId, mark }, { nowMs }) {
+  RemoveBucket(state, { name, bucketId, mark, isEmpty }, { nowMs }) {
     const bucket = state.get('bucket', name);
     if (bucket?.bucketId !== bucketId) return;
     if (bucket.deletingSinceMs === null || bucket.deletionMark !== mark) {
@@ -85,7 +85,7 @@ export const BUCKET_COMMANDS = {
     state.delete('bucket', name);
     removeScans(state, bucketId);
     if (windowMsIn(state, bucket) > 0)
-      state.put('deleted', bucketId, { ...bucket, deletedMs: nowMs });
+      state.put('deleted', bucketId, { ...bucket, deletedMs: nowMs, ...(isEmpty && { isEmpty }) });
   },
 
   UndeleteBucket(state, { name, bucketId }) {
@@ -95,7 +95,7 @@ export const BUCKET_COMMANDS = {
     if (existing !== null) throw new StoreError('BUCKET_EXISTS', { owner: existing.owner });
     const { firstName = deleted.name } = deleted;
     const bucket = {
-      ...withoutField(deleted, 'deletedMs', 'firstName'),
+      ...withoutField(deleted, 'deletedMs', 'firstName', 'isEmpty', 'isStripped'),
       name,
       deletingSinceMs: null,
     };

@@ -86,15 +86,18 @@ function listDeletedBuckets(
 ): Result<'ListDeletedBuckets'> {
   return [...state.all('deleted')]
     .filter(({ owner }) => owner === (args.owner ?? owner))
-    .map(({ name, bucketId, owner, createdMs, deletedMs, deletionMark, windowDays }) => ({
-      name,
-      bucketId,
-      owner,
-      createdMs,
-      deletedMs,
-      deletionMark,
-      windowDays,
-    }));
+    .map(
+      ({ name, bucketId, owner, createdMs, deletedMs, deletionMark, windowDays, isStripped }) => ({
+        name,
+        bucketId,
+        owner,
+        createdMs,
+        deletedMs,
+        deletionMark,
+        windowDays,
+        isStripped,
+      }),
+    );
 }
 
 /** One read covers both kinds of buckets, so that none is missed while it is deleted or comes back. */

@@ -42,6 +42,15 @@ export function bucketCharge({ owner, configurations }: BucketRecord): Charge {
   };
 }
 
+/** Returns what `charge` takes beyond `credit`. Amounts can be negative. */
+export function netCharge(charge: Charge, credit: Charge | null): Charge {
+  if (credit === null) return charge;
+  const amounts = charge.amounts.map(
+    ([limit, amount]) => [limit, amount - sumOf([credit], limit)] as const,
+  );
+  return { ...charge, amounts };
+}
+
 export function identityCharge(entry: IdentityEntry): Charge {
   return {
     account: 'accountId' in entry.record ? entry.record.accountId : SYSTEM,
@@ -78,6 +87,11 @@ export class RootRoom {
           throw new StoreError('INVALID_ARGUMENT', { limit, isShared: true });
       }
     }
+  }
+
+  /** Returns the first limit that a further charge would exceed; undefined when it fits. */
+  exceededBy({ account, amounts }: Charge, claim: Claim): Limit | undefined {
+    return amounts.find(([limit, amount]) => !this.#room(limit).fits(account, amount, claim))?.[0];
   }
 
   count({ account, amounts }: Charge, sign: 1 | -1): void {

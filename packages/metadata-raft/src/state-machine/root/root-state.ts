@@ -12,6 +12,7 @@ import type {
 import { decodeRecord, usageOf } from '@azimuth/records';
 import type {
   BucketRecord,
+  DeletedBucket,
   Epoch,
   GroupCheck,
   IdentityEntry,
@@ -38,8 +39,8 @@ export interface RootRecords {
   readonly disk: DiskEntry;
   readonly group: PlacementGroup;
   readonly bucket: BucketRecord;
-  /** A deleted bucket in its recovery window, named by its id. It still takes its room. */
-  readonly deleted: BucketRecord & { readonly deletedMs: number };
+  /** A deleted bucket in its recovery window, named by its id. See `deleted-buckets.ts`. */
+  readonly deleted: BucketRecord & DeletedBucket & { readonly isEmpty?: true };
   readonly lease: LeaseRecord;
   /** One record without a name. */
   readonly repair: RepairRecord;

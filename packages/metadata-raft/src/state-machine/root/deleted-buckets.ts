@@ -1,0 +1,94 @@
+/**
+ * Reclaims the part of an account's share that its deleted buckets hold. See decision 47.
+ *
+ * D1 No kept version becomes unrecoverable, and no recovery window ends or is lost to a new bucket.
+ * D2 An undeleted bucket never grants more access than it did.
+ * D3 Nothing is reclaimed unless that lets a command succeed.
+ */
+import type { Claim } from '@azimuth/common';
+import { METADATA_CHARGES_SINCE } from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
+
+import { bucketCharge, netCharge } from './root-room';
+import type { RootRecords, RootState } from './root-state';
+
+type Deleted = RootRecords['deleted'];
+
+/** The kinds of configuration that can be large, and that no stored version depends on. */
+const DISPOSABLE: ReadonlySet<string> = new Set([
+  'acl',
+  'analytics',
+  'cors',
+  'intelligent-tiering',
+  'inventory',
+  'inventory-run',
+  'lifecycle',
+  'logging',
+  'metrics',
+  'notification',
+  'policy',
+  'replication',
+  'tagging',
+  'website',
+]);
+
+/**
+ * Checks that a bucket may be created or changed. If its account is full, deleted buckets give way,
+ * oldest first: the empty ones are forgotten, and then the others lose their configurations.
+ *
+ * @throws StoreError as `RootRoom.require`, before any change
+ */
+export function requireBucketRoom(
+  state: RootState,
+  before: BucketRecord | null,
+  after: BucketRecord,
+  claim: Claim,
+): void {
+  let growth = netCharge(bucketCharge(after), before && bucketCharge(before));
+  const plan: (readonly [bucketId: string, rest: Deleted | null])[] = [];
+  const mayReclaim = (state.settings()?.applyVersion ?? 0) >= METADATA_CHARGES_SINCE;
+  const exceeded = () => state.room.exceededBy(growth, claim);
+  for (const deleted of mayReclaim && exceeded() ? candidates(state, after.owner) : []) {
+    const limit = exceeded();
+    if (limit === undefined || (limit === 'buckets' && !isForgettable(deleted))) break;
+    const rest = isForgettable(deleted) ? null : stripped(deleted);
+    const freed = netCharge(bucketCharge(deleted), rest && bucketCharge(rest));
+    if (!freed.amounts.some(([, amount]) => amount > 0)) continue;
+    growth = netCharge(growth, freed);
+    plan.push([deleted.bucketId, rest]);
+  }
+  state.room.require([], [growth], claim);
+  for (const [bucketId, rest] of plan) {
+    if (rest === null) state.delete('deleted', bucketId);
+    else state.put('deleted', bucketId, rest);
+  }
+}
+
+function candidates(state: RootState, owner: string): readonly Deleted[] {
+  return [...state.all('deleted')]
+    .filter((each) => each.owner === owner)
+    .sort(
+      (a, b) => Number(isForgettable(b)) - Number(isForgettable(a)) || a.deletedMs - b.deletedMs,
+    );
+}
+
+/** D1: a new bucket with the same name inherits `windowDays` from this record. */
+function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
+  return isEmpty === true && windowDays === undefined;
+}
+
+function stripped(bucket: Deleted): Deleted {
+  const entries = Object.entries(bucket.configurations).filter(
+    ([name]) => !DISPOSABLE.has(name.replace(/\/.*/s, '')),
+  );
+  if ('policy' in bucket.configurations) entries.push(['policy', denyAll(bucket.name)]);
+  return { ...bucket, configurations: Object.fromEntries(entries), isStripped: true };
+}
+
+/** D2: the policy may have had Denies. The root of the account can always replace this one (P-4). */
+function denyAll(name: string): string {
+  const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];
+  const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];
+  // A configuration is stored as JSON, and the value of this one is the text of the policy.
+  return JSON.stringify(JSON.stringify({ Version: '2012-10-17', Statement }));
+}
