@@ -25,6 +25,7 @@ import { FLOODS } from './abuse/floods';
 import { GREEDY_LOADS } from './abuse/greedy-loads';
 import { LARGE_RECORDS } from './abuse/large-records';
 import { LEAKED_URL } from './abuse/leaked-url';
+import { LEFTOVER_RECORDS } from './abuse/leftover-records';
 import { OPERATOR_WORK } from './abuse/operator-work';
 import { RegularClient } from './abuse/regular-client';
 import { SHARED_LIMITS } from './abuse/shared-limits';
@@ -41,6 +42,7 @@ const ATTACKS: readonly Attack[] = [
   ...GREEDY_LOADS,
   LEAKED_URL,
   ...LARGE_RECORDS,
+  ...LEFTOVER_RECORDS,
 ];
 const P99_MS_MAX = 1_000;
 const REPORT_INTERVAL_MS = 500;

@@ -266,7 +266,7 @@ function createPolicy(number: number): S3Call {
   return serviceCall(form.toString(), { 'content-type': 'application/x-www-form-urlencoded' });
 }
 
-function putCors(bucket: string): S3Call {
+export function putCors(bucket: string): S3Call {
   const origin = `<AllowedOrigin>https://${'x'.repeat(60_000)}</AllowedOrigin>`;
   const rule = `<CORSRule><AllowedMethod>GET</AllowedMethod>${origin}</CORSRule>`;
   return documentCall(
