@@ -61,12 +61,10 @@ const HANDLERS: Handlers = {
   CloseScan: ({ scans }, { scanId }) => scans.close(scanId),
   CountScan: ({ scans }, args) => scans.read(args.scanId, (range) => countScan(range, args)),
   GetUsage: (state, { bucketIds, nowMs }) =>
-    bucketIds
-      .slice(0, boundedLimit(bucketIds.length))
-      .map((bucketId) => ({
-        ...state.usage.metered(bucketId, nowMs),
-        metadataBytes: state.metadataBytes(bucketId),
-      })),
+    bucketIds.slice(0, boundedLimit(bucketIds.length)).map((bucketId) => ({
+      ...state.usage.metered(bucketId, nowMs),
+      metadataBytes: state.metadataBytes(bucketId),
+    })),
   GetUpload: (state, args) => state.uploads.find(addressOf(args), args.uploadId),
   GetPart: getPart,
   ListParts: listParts,
