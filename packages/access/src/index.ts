@@ -56,6 +56,15 @@ export { clusterRootPrincipal, singleCredentialStore } from './principals/creden
 export type { Credential, CredentialStore } from './principals/credentials';
 export { identityCredentialStore } from './principals/identity-credentials';
 export {
+  compactLineage,
+  isRevoked,
+  lineageOfKey,
+  ownLineage,
+  subjectOf,
+  webIdentityId,
+} from './principals/lineage';
+export type { Revocations } from './principals/lineage';
+export {
   ANONYMOUS,
   ANONYMOUS_CANONICAL_ID,
   entityIdOf,

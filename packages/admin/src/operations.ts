@@ -1,6 +1,7 @@
 import { invalidArgument } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import { ACCESS_OPERATIONS } from './access/access-operations';
 import { AUDIT_OPERATIONS } from './audit/audit-operations';
 import { TRAIL_OPERATIONS } from './audit/trail-operations';
 import { BACKUP_OPERATIONS } from './backups/backup-operations';
@@ -55,6 +56,7 @@ const TABLE = {
   ...AUDIT_OPERATIONS,
   ...TRAIL_OPERATIONS,
   ...KEY_OPERATIONS,
+  ...ACCESS_OPERATIONS,
   ...JOB_OPERATIONS,
   ...CLOCK_OPERATIONS,
   ...BACKUP_OPERATIONS,

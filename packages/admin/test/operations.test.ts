@@ -153,6 +153,8 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListBucketConsumers', { bucket }],
     ['ListInventories', {}],
     ['ListKeys', {}],
+    ['RevokePrincipal', { principal: 'root' }],
+    ['ListRevocations', {}],
     ['ListMetadataNodes', {}],
     ['ListNotificationTargets', {}],
     ['ListQuotas', {}],

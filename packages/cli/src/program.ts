@@ -10,6 +10,7 @@ import { Command } from 'commander';
 
 import { CliCommand, REMOTE_OPTIONS } from './cli-command';
 import type { CliContext } from './cli-context';
+import { accessCommand } from './commands/access';
 import { auditCommand } from './commands/audit/audit';
 import { backupCommand } from './commands/backup';
 import { benchCommand } from './commands/bench';
@@ -91,6 +92,7 @@ export function createProgram(context: CliContext): Command {
   add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
   add(BUCKETS, quotaCommand(context), rateLimitCommand(context), recoveryWindowCommand(context));
   add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));
+  add('Access:', accessCommand(context));
   add('Encryption:', kmsCommand(context), encryptCommand(context));
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
   for (const role of ROLES) {

@@ -5,6 +5,7 @@ import {
   identityCredentialStore,
   PolicyAuthorizer,
 } from '@azimuth/access';
+import { Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
 import type { Clock, Logger, Random, Siblings } from '@azimuth/common';
@@ -20,6 +21,7 @@ import {
   serveKms,
   stsService,
 } from '@azimuth/identity';
+import { REVOCATION } from '@azimuth/records';
 
 import type { GatewayConfig } from './gateway-config';
 
@@ -49,7 +51,9 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   const clusterRoot = clusterRootPrincipal(clusterId);
   const accounts = accountDirectory(view, clusterRoot);
   const root = { accessKeyId: accessKey, secretKey, accountId: clusterRoot.accountId };
-  const credentials = identityCredentialStore({ view, accounts, root, rootKey });
+  const revoked = new Documents(parts, REVOCATION);
+  const revocations = () => revoked.all();
+  const credentials = identityCredentialStore({ view, accounts, root, rootKey, revocations });
   const authenticator = new Authenticator(credentials, region, {
     otherRegions: config.minioCompatibility ? 'any' : config.otherRegions,
     allowsSignatureV2: config.allowSignatureV2 || config.minioCompatibility,
@@ -60,7 +64,7 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   const shared = { ...parts, committer, authorizer, rootKey };
   const services = [
     iamService({ ...shared, allowsHttpProviders: config.oidcLoopbackHttp }),
-    stsService({ ...shared, region, providers, root }),
+    stsService({ ...shared, region, providers, root, revocations }),
   ];
   const queryApi = new QueryApi({ authenticator, services, view, logger });
   const kmsApi = {

@@ -29,6 +29,7 @@ function run(line: string, accountId = OWN): string {
       random,
       rootKey: { sealing: () => Buffer.alloc(32) } as unknown as RootKey,
       allowsHttpProviders: false,
+      storesLineage: true,
     });
     changes.push(...outcome.changes);
     return outcome.result?.map((each) => each?.xml).join('') ?? 'done';

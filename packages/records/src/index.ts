@@ -52,6 +52,13 @@ export { CHECK_KINDS } from './cluster/check-records';
 export type { CheckKind, GroupCheck } from './cluster/check-records';
 export { STUCK_MOVES_MAX } from './cluster/repair-records';
 export type { Verification, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
+export {
+  LINEAGE_APPLY_VERSION,
+  LINEAGE_LENGTH_MAX,
+  lineageSchema,
+  REVOCATION,
+} from './cluster/revocation-records';
+export type { Lineage, RevocationRecord } from './cluster/revocation-records';
 export { snapshotManifestSchema } from './cluster/snapshot-records';
 export type { SnapshotFile, SnapshotManifest } from './cluster/snapshot-records';
 export {

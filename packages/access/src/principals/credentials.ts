@@ -19,6 +19,8 @@ export interface CredentialStore {
    * @throws S3Error InvalidToken when the token does not belong to the key.
    */
   lookup(accessKeyId: string, sessionToken: string | null): Credential | null;
+  /** True when the credential of a principal from `lookup` is known to be invalid now. */
+  isRevoked?(principal: Principal): boolean;
 }
 
 const ACCOUNT_ID_DIGITS = 12;

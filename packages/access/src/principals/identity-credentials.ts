@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto';
+
 import { CUT_OFF_AGE_MS, requireRecentView } from '@azimuth/clients';
 import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
 import { StoreError, tryOpenText } from '@azimuth/common';
@@ -10,18 +12,23 @@ import { managedPolicyDocument } from '../managed-policies';
 import { DENY_ALL } from '../policy/policy-cache';
 import type { Account, AccountDirectory } from './accounts';
 import type { Credential, CredentialStore } from './credentials';
-import { principalOfRole, principalOfUser, rootOfAccount } from './principal';
+import { compactLineage, isRevoked, lineageOfKey, ownLineage } from './lineage';
+import type { Revocations } from './lineage';
+import { entityIdOf, principalOfRole, principalOfUser, rootOfAccount } from './principal';
 import type { Principal } from './principal';
 import { openSessionToken, openTokenKey } from './session-token';
 import type { SessionContent } from './session-token';
 
 /** How many credentials of one snapshot we keep. Beyond that, we look all of them up again. */
 const FOUND_MAX = 4_096;
+/** Enough to notice a replaced secret. The hash travels only inside sealed tokens. */
+const SECRET_HASH_LENGTH = 12;
 
 export interface IdentityCredentialOptions {
   readonly view: Pick<ClusterView, 'identities' | 'ageMs'>;
   readonly rootKey: RootKey;
   readonly accounts: AccountDirectory;
+  readonly revocations: () => Revocations;
   /** The key from the configuration. It belongs to the root of the cluster's own account. */
   readonly root: {
     readonly accessKeyId: string;
@@ -33,25 +40,43 @@ export interface IdentityCredentialOptions {
 /** Finds the access keys of roots and users, and temporary credentials, in the current view. */
 export function identityCredentialStore(options: IdentityCredentialOptions): CredentialStore {
   const { view } = options;
-  let snapshot = view.identities();
+  let [snapshot, revocations] = [view.identities(), options.revocations()];
   let found = new Map<string, Credential>();
+  const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
+  const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
+    const latest = options.revocations();
+    // A change of any document replaces the map, also an empty one.
+    const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
+    if (view.identities() !== snapshot || mayBeRevoked || found.size >= FOUND_MAX) {
+      [snapshot, revocations] = [view.identities(), latest];
+      found = new Map();
+    }
+    const name = sessionToken === null ? accessKeyId : `${accessKeyId}\n${sessionToken}`;
+    const known = found.get(name);
+    if (known !== undefined) return known;
+    const credential =
+      sessionToken === null
+        ? unrevokedKey(accessKeyId, snapshot, options)
+        : sessionCredential(accessKeyId, sessionToken, snapshot, options);
+    // Do not keep unknown keys: an attacker can invent any number of them.
+    if (credential === null) {
+      requireCertainty(options);
+      return null;
+    }
+    found.set(name, credential);
+    names.set(credential.principal, [accessKeyId, sessionToken]);
+    return credential;
+  };
   return {
-    lookup(accessKeyId, sessionToken) {
-      if (view.identities() !== snapshot || found.size >= FOUND_MAX) {
-        snapshot = view.identities();
-        found = new Map();
+    lookup,
+    isRevoked(principal) {
+      const name = names.get(principal);
+      try {
+        return name !== undefined && lookup(...name) === null;
+      } catch (error) {
+        // A StoreError says that this gateway cannot tell at the moment.
+        return !(error instanceof StoreError);
       }
-      const name = sessionToken === null ? accessKeyId : `${accessKeyId}\n${sessionToken}`;
-      const known = found.get(name);
-      if (known !== undefined) return known;
-      const credential =
-        sessionToken === null
-          ? withOwnKey(longTermCredential(accessKeyId, snapshot, options))
-          : sessionCredential(accessKeyId, sessionToken, snapshot, options);
-      // Do not keep unknown keys: an attacker can invent any number of them.
-      if (credential === null) requireCertainty(options);
-      else found.set(name, credential);
-      return credential;
     },
   };
 }
@@ -68,10 +93,24 @@ function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
 }
 
-function withOwnKey(credential: Credential | null): Credential | null {
+/** Returns a long-term credential with its lineage; null when it is unknown, inactive or revoked. */
+function unrevokedKey(
+  accessKeyId: string,
+  snapshot: IdentitySnapshot,
+  options: IdentityCredentialOptions,
+): Credential | null {
+  const credential = longTermCredential(accessKeyId, snapshot, options);
   if (credential === null) return null;
-  const { accessKeyId, principal } = credential;
-  return { ...credential, principal: { ...principal, accessKeyId } };
+  const { principal, secretKey } = credential;
+  const [id, revocations] = [entityIdOf(principal), options.revocations()];
+  if (revocations.get(id)?.revocations.some(({ keyIds }) => keyIds.includes(accessKeyId)) === true)
+    return null;
+  const record = snapshot.get('access-key', accessKeyId);
+  const lineage = [...(record ? lineageOfKey(record) : []), ...ownLineage(id, {}, revocations)];
+  if (isRevoked(lineage, revocations)) return null;
+  const secretHash = hash('sha256', secretKey, 'base64url').slice(0, SECRET_HASH_LENGTH);
+  const origin = { lineage: compactLineage(lineage), sourceKey: { accessKeyId, secretHash } };
+  return { ...credential, principal: { ...principal, accessKeyId, ...origin } };
 }
 
 function longTermCredential(
@@ -118,7 +157,7 @@ function holderOf(
   return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 
-/** @throws S3Error InvalidToken */
+/** A session is valid only while its source key is. @throws S3Error InvalidToken */
 function sessionCredential(
   accessKeyId: string,
   sessionToken: string,
@@ -133,8 +172,16 @@ function sessionCredential(
     return key;
   });
   const account = accounts.byAccountId(content.accountId);
-  const principal = account === null ? null : sessionPrincipal(content, account, snapshot);
-  if (principal !== null) return { accessKeyId, secretKey: content.secretKey, principal };
+  const { sourceKey } = content;
+  const source = sourceKey && unrevokedKey(sourceKey.accessKeyId, snapshot, options);
+  const expiresMs = Math.min(content.expiresMs, source?.principal.session?.expiresMs ?? Infinity);
+  const principal = account && sessionPrincipal({ ...content, expiresMs }, account, snapshot);
+  if (principal !== null) {
+    const { secretKey, lineage = ownLineage(entityIdOf(principal), content.claims) } = content;
+    const hasSource = source?.principal.sourceKey?.secretHash === sourceKey?.secretHash;
+    if (hasSource && !isRevoked(lineage, options.revocations()))
+      return { accessKeyId, secretKey, principal: { ...principal, lineage, sourceKey } };
+  }
   requireCertainty(options);
   throw new S3Error('InvalidToken');
 }

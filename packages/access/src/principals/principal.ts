@@ -1,4 +1,4 @@
-import type { RoleRecord, UserRecord } from '@azimuth/records';
+import type { Lineage, RoleRecord, UserRecord } from '@azimuth/records';
 
 import { parseIamArn, rootArn, sessionArn, userArn } from './arn';
 
@@ -30,6 +30,10 @@ export interface Principal {
   readonly session: PrincipalSession | null;
   /** The key that signed the request, unless it is that of a session. */
   readonly accessKeyId?: string;
+  /** The principals whose revocation ends this credential, its own included. */
+  readonly lineage?: Lineage | undefined;
+  /** The long-term key that signed the request, or that began its chain of sessions. */
+  readonly sourceKey?: { readonly accessKeyId: string; readonly secretHash: string } | undefined;
   /** Set when the cluster itself delivers an object: `logging.s3.amazonaws.com`. */
   readonly service?: string;
 }

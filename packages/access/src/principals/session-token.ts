@@ -10,6 +10,7 @@ import {
 } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
+import { lineageSchema } from '@azimuth/records';
 import type { TokenKeyRecord } from '@azimuth/records';
 import * as z from 'zod';
 
@@ -48,6 +49,9 @@ const contentSchema = z.object({
   claims: dictionaryOf(z.string(), z.string()),
   tags: dictionaryOf(z.string(), z.string()),
   transitiveTagKeys: z.array(z.string()).readonly(),
+  /** As in `Principal`. Tokens of release 1.0 have neither, and a web identity has no key. */
+  lineage: lineageSchema.optional(),
+  sourceKey: z.object({ accessKeyId: z.string(), secretHash: z.string() }).optional(),
 });
 
 /** The content of a token. */

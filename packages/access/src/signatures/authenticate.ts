@@ -104,6 +104,11 @@ export class Authenticator {
     this.#vouched.set(head, credential);
   }
 
+  /** True when the credential of an authenticated sender has become invalid since. */
+  isRevoked(principal: Principal): boolean {
+    return this.#credentials.isRevoked?.(principal) === true;
+  }
+
   /**
    * Returns the sender of an S3 request. A request without a signature is anonymous.
    *

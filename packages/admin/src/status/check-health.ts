@@ -1,6 +1,7 @@
 import { Documents, NEEDED_HORIZONS } from '@azimuth/clients';
 import { isDeletionHeld } from '@azimuth/jobs';
 
+import { listRevocations } from '../access/access-operations';
 import { trailFaults } from '../audit/trail-operations';
 import { backupStatusOf } from '../backups/backup-operations';
 import { admissionFaults } from '../gateways/admission-faults';
@@ -22,6 +23,7 @@ export async function checkHealth(call: Call) {
     pausedJobs: jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name)),
     isDeletionHeld: isDeletionHeld(call.view),
     pendingWindows: pendingWindows(call).all().size,
+    suspendedPrincipals: listRevocations(call).filter((each) => each.isSuspended).length,
     keyFaults: [...rootKeyFaults(call, call.clock.wallMs()), ...keyringFaults(call)],
     serverFaults: [...call.serverFaults(), ...trailFaults(call), ...overloads],
     replicationFaults: horizonFaults(call),

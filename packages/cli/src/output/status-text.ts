@@ -34,6 +34,11 @@ export function renderSummary(
           `${counted(status.pendingWindows, 'recovery window')} will be shortened; see \`azimuth recovery-window list\``,
         ]
       : []),
+    ...(status.suspendedPrincipals > 0
+      ? [
+          `${counted(status.suspendedPrincipals, 'principal')} suspended; see \`azimuth access list\``,
+        ]
+      : []),
     ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
   ];
   if (isVerbose) return [...head, '', ...renderStatus(status, nowMs, lifecycle, backup)];

@@ -182,6 +182,18 @@ export class Pipeline {
     }
   }
 
+  /**
+   * Disconnects the S3 requests whose credential was revoked, or an upload that a thief holds open
+   * could commit after the recovery. Listeners and admin calls check their own access.
+   */
+  endRevokedRequests(): void {
+    const { authenticator } = this.#options;
+    for (const { isS3, operation, principal, response } of this.#inFlight.items()) {
+      if (isS3 && operation !== 'ListenBucketNotification' && authenticator.isRevoked(principal))
+        response.destroy();
+    }
+  }
+
   /** Call it before a drain, which would wait for them in vain. */
   endListeners(): void {
     this.#listeners.close();

@@ -12,7 +12,10 @@ import {
 import { CreateBucketCommand, ListBucketsCommand } from '@aws-sdk/client-s3';
 import { AssumeRoleWithWebIdentityCommand, GetCallerIdentityCommand } from '@aws-sdk/client-sts';
 import type { AssumeRoleWithWebIdentityResponse } from '@aws-sdk/client-sts';
+import { callOperation } from '@azimuth/admin';
+import { systemClock } from '@azimuth/common';
 
+import { accessTo } from '../../../admin/test/memory-cluster';
 import { allow, ClusterGateway, refusalOf, ROOT, trust } from '../support/cluster-gateway';
 import type { Keys } from '../support/cluster-gateway';
 
@@ -193,4 +196,24 @@ describe('the access key of a web identity', () => {
     expect(await outcomeWith(key)).toBe('InvalidAccessKeyId');
     expect(await refusalOf(alice.listAccessKeys({}))).toBe('InvalidClientTokenId');
   });
+});
+
+it('revokes one subject of a role, whatever it calls its session', async () => {
+  await gateway.metadata.root('RaiseApplyVersion', { applyVersion: 28 });
+  const revoke = (subject: string) =>
+    callOperation(accessTo(gateway.metadata, systemClock), 'RevokePrincipal', {
+      principal: roleArn,
+      subject,
+    });
+  await revoke('bob');
+  const { AccessKeyId, SecretAccessKey, SessionToken } = (await assume(token())).Credentials!;
+  const s3 = gateway.s3({
+    accessKeyId: AccessKeyId!,
+    secretAccessKey: SecretAccessKey!,
+    sessionToken: SessionToken!,
+  });
+  await s3.send(new ListBucketsCommand({}));
+  await revoke('alice');
+  expect(await refusalOf(s3.send(new ListBucketsCommand({})))).toBe('InvalidToken');
+  expect(await refusalOf(assume(token()))).toBe('AccessDenied');
 });

@@ -1,9 +1,11 @@
 import type { Conditions, Principal } from '@azimuth/access';
 import type { Random } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
-import type { IdentityChange } from '@azimuth/records';
+import { LINEAGE_LENGTH_MAX } from '@azimuth/records';
+import type { IdentityChange, Lineage } from '@azimuth/records';
 
 import type { Children } from '../query/query-document';
+import { QueryError } from '../query/query-error';
 import type { QueryParameters } from '../query/query-parameters';
 import type { AccountIdentities } from './account-identities';
 
@@ -17,6 +19,8 @@ export interface IamCall {
   readonly rootKey: RootKey;
   /** OpenID Connect providers may have `http:` URLs. This is for tests. */
   readonly allowsHttpProviders: boolean;
+  /** False during an upgrade from release 1.0, whose metadata nodes refuse a lineage. */
+  readonly storesLineage: boolean;
 }
 
 export interface IamOutcome {
@@ -45,6 +49,23 @@ export function answer(result: Children, ...changes: readonly IdentityChange[]):
 
 export function done(...changes: readonly IdentityChange[]): IamOutcome {
   return { changes, result: null };
+}
+
+/**
+ * The lineage to store with a key or a trust policy that the caller creates.
+ *
+ * @param timeMs null for a key that continues the caller's session
+ * @throws QueryError LimitExceeded, because dropping an ancestor would escape its revocation
+ */
+export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {
+  const { lineage = [] } = call.caller;
+  if (!call.storesLineage) return {};
+  if (lineage.length > LINEAGE_LENGTH_MAX)
+    throw new QueryError(
+      'LimitExceeded',
+      `These credentials derive from more than ${LINEAGE_LENGTH_MAX} principals. Use others.`,
+    );
+  return { lineage: lineage.map((each) => ({ ...each, timeMs: each.timeMs ?? timeMs })) };
 }
 
 const ID_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';

@@ -1,6 +1,7 @@
 import { controlSenderOf, NO_BUCKET } from '@azimuth/access';
 import type { Authorizer } from '@azimuth/access';
-import type { IdentitySnapshot } from '@azimuth/clients';
+import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
+import { LINEAGE_APPLY_VERSION } from '@azimuth/records';
 
 import type { Children } from '../query/query-document';
 import { QueryError } from '../query/query-error';
@@ -16,6 +17,7 @@ export interface IamServiceOptions extends Pick<
 > {
   readonly committer: IdentityCommitter;
   readonly authorizer: Authorizer;
+  readonly view: Pick<ClusterView, 'map'>;
 }
 
 /** The IAM query API. Actions are pure functions. This service commits their changes. */
@@ -37,12 +39,13 @@ async function serve(
   permission: string,
   action: IamAction,
   { caller, parameters, facts, signal }: QueryCall,
-  { committer, authorizer, ...tools }: IamServiceOptions,
+  { committer, authorizer, view, ...tools }: IamServiceOptions,
 ): Promise<Children | null> {
+  const storesLineage = (view.map().settings.applyVersion ?? 0) >= LINEAGE_APPLY_VERSION;
   // Only the signature decides which account's identities are used. No parameter can change this.
   const callOn = (snapshot: IdentitySnapshot): IamCall => {
     const account = new AccountIdentities(snapshot, caller.accountId);
-    return { ...tools, caller, parameters, account, nowMs: facts.nowMs };
+    return { ...tools, caller, parameters, account, storesLineage, nowMs: facts.nowMs };
   };
   const call = callOn(committer.view.identities());
   const arn = action.resource(call);

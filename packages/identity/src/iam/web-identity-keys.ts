@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 
-import { entityIdOf } from '@azimuth/access';
+import { entityIdOf, subjectOf } from '@azimuth/access';
 import { DAY_MS } from '@azimuth/bucket-rules';
 import type { AccessKeyRecord } from '@azimuth/records';
 
@@ -25,10 +25,6 @@ export function webIdentityOf({ caller, parameters }: IamCall): string | null {
 /** For administrators, the user name `role:NAME` stands for all web identities of that role. */
 export function namedRole({ parameters }: IamCall): string | null {
   return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
-}
-
-export function subjectOf(claims: Readonly<Record<string, string>> = {}) {
-  return Object.entries(claims).find(([key]) => key.endsWith(':sub'));
 }
 
 /** @throws QueryError AccessDenied when the key would outlast a limit of the caller */

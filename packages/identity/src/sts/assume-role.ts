@@ -1,13 +1,16 @@
 import {
   ANONYMOUS,
+  compactLineage,
   conditionContext,
   decideAccess,
   evaluateTrustPolicy,
   IdentityPolicyIndex,
+  isRevoked,
   managedPolicy,
   namesOf,
   NO_BUCKET,
   oidcProviderArn,
+  ownLineage,
   parseIamArn,
   parsePolicyDocument,
   PolicyCache,
@@ -215,6 +218,7 @@ async function startSession(
     name: role.roleName,
     entityId: role.roleId,
     ...sessionPoliciesOf(call, role),
+    ...originOf(call, role, session.claims),
     durationSeconds,
   };
   return [
@@ -225,6 +229,16 @@ async function startSession(
     ]),
     optionalElement('PackedPolicySize', packedPercent(request) || null),
   ];
+}
+
+/** A session derives from its caller, its role, and the author of the role's trust policy. */
+function originOf(call: StsCall, role: RoleRecord, claims: SessionRequest['claims']) {
+  const [{ caller }, revocations] = [call, call.revocations()];
+  const own = ownLineage(role.roleId, claims, revocations);
+  const lineage = [...(caller.lineage ?? []), ...(role.lineage ?? []), ...own];
+  if (isRevoked(lineage, revocations))
+    throw new QueryError('AccessDenied', 'An operator has revoked this access to the role.');
+  return { lineage: compactLineage(lineage), sourceKey: caller.sourceKey };
 }
 
 function sessionPoliciesOf({ parameters, snapshot }: StsCall, role: RoleRecord) {

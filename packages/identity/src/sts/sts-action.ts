@@ -1,4 +1,4 @@
-import type { Authorizer } from '@azimuth/access';
+import type { Authorizer, Revocations } from '@azimuth/access';
 import type { IdentitySnapshot } from '@azimuth/clients';
 import type { Random } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
@@ -13,6 +13,7 @@ export interface StsServiceOptions {
   readonly rootKey: RootKey;
   readonly random: Random;
   readonly authorizer: Authorizer;
+  readonly revocations: () => Revocations;
   readonly region: string;
   readonly providers: Pick<IdentityProviders, 'issuerOf'>;
   /** The key from the configuration. No snapshot contains it. */

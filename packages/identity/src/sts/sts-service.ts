@@ -64,6 +64,8 @@ const getSessionToken: StsAction = async (call) => {
     claims: {},
     tags: {},
     transitiveTagKeys: [],
+    lineage: caller.lineage,
+    sourceKey: caller.sourceKey,
     durationSeconds: Math.min(asked ?? USER_SECONDS_DEFAULT, isRoot ? ROOT_SECONDS_MAX : Infinity),
   });
   return [credentials];

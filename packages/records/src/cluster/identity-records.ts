@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { isTextUpTo } from '../field-checks';
 import { count, text } from '../field-schemas';
 import type { Infer } from '../field-schemas';
+import { lineageSchema } from './revocation-records';
 
 const NAME_LENGTH_MAX = 512;
 /**
@@ -88,6 +89,8 @@ const role = z.strictObject({
    * unique ids.
    */
   declaredTrustPolicy: document.optional(),
+  /** Who wrote the trust policy. Absent for a declared role, and for one from release 1.0. */
+  lineage: lineageSchema.optional(),
   maxSessionSeconds: count,
   permissionsBoundaryArn: text.nullable(),
   tags,
@@ -139,6 +142,8 @@ const accessKey = z.strictObject({
     .strictObject({ policies: z.array(document).max(1), expiresMs: count.nullable() })
     .optional(),
   imported,
+  /** Who created the key. Absent for a declared or imported key, and for one from release 1.0. */
+  lineage: lineageSchema.optional(),
   isActive: z.boolean(),
   createdMs: count,
   isDeclared: z.boolean(),

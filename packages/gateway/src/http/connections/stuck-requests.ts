@@ -16,9 +16,14 @@ const ATTENTIVE_MS_MIN = 1_000;
  *
  * With the first stuck request of an outage, it closes the idle connections. A client would
  * otherwise wait in vain on each connection of its pool, one after the other (P3).
+ *
+ * The same timer ends the requests of revoked credentials, whatever the load.
  */
 export function keepEndingStuckRequests(
-  pipeline: Pick<Pipeline, 'endStuckRequests' | 'isCutOff' | 'requestsInFlight'>,
+  pipeline: Pick<
+    Pipeline,
+    'endStuckRequests' | 'endRevokedRequests' | 'isCutOff' | 'requestsInFlight'
+  >,
   servers: readonly Pick<GatewayServer, 'closeIdle'>[],
   clock: Clock,
   load: Pick<ThreadLoad, 'isBusy'> = new ThreadLoad(clock, INTERVAL_MS / 2),
@@ -40,6 +45,7 @@ export function keepEndingStuckRequests(
       const nowMs = clock.monotonicMs();
       if (load.isBusy(nowMs) || nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
       wait();
+      pipeline.endRevokedRequests();
       if (nowMs - attentiveSinceMs >= ATTENTIVE_MS_MIN) endStuck();
     });
   };

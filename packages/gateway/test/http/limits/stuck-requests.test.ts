@@ -18,6 +18,7 @@ function start() {
   let calls = { ends: 0, closes: 0 };
   const pipeline = {
     ...{ requestsInFlight: 1, isCutOff: false, hasStuck: false },
+    endRevokedRequests: () => undefined,
     endStuckRequests(): boolean {
       calls.ends += 1;
       return this.hasStuck;

@@ -1,3 +1,4 @@
+import { subjectOf } from '@azimuth/access';
 import { sealText } from '@azimuth/common';
 import { element, optionalElement, textElement } from '@azimuth/messages';
 import { accessKeyPurpose } from '@azimuth/records';
@@ -8,12 +9,12 @@ import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
-import { answer, done, newCredentials } from '../iam-action';
+import { answer, derivedBy, done, newCredentials } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { requireRoom } from '../iam-input';
 import { ACCESS_KEY_ID, ACCESS_KEYS_PER_USER_MAX } from '../iam-limits';
 import { ROLES, USERS } from '../policy-holder';
-import { keptIdentity, namedRole, subjectOf, webIdentityOf } from '../web-identity-keys';
+import { keptIdentity, namedRole, webIdentityOf } from '../web-identity-keys';
 import { ownResource, userNameOrOwn, userOrRoot } from './user-actions';
 
 export const ACCESS_KEY_ACTIONS: IamActions = {
@@ -32,6 +33,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
         createdMs: nowMs,
         isDeclared: false,
         ...(webIdentityOf(call) !== null && { webIdentity: keptIdentity(call) }),
+        ...derivedBy(call, webIdentityOf(call) === null ? nowMs : null),
       };
       if (account.hasAccessKey(accessKeyId)) throw new QueryError('ServiceFailure');
       // The secret is shown only here, and never again.

@@ -9,7 +9,7 @@ import type { XmlFragment } from '@azimuth/messages';
 import type { RoleRecord } from '@azimuth/records';
 
 import type { AccountIdentities } from '../account-identities';
-import { answer, done, newId } from '../iam-action';
+import { answer, derivedBy, done, newId } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { detailElements, roleElements } from '../iam-elements';
 import { boundaryOf, creationConditions, requireDocumentLength, tagsOf } from '../iam-input';
@@ -38,6 +38,7 @@ export const ROLE_ACTIONS: IamActions = {
         maxSessionSeconds: sessionSecondsOf(call) ?? SESSION_SECONDS_MIN,
         permissionsBoundaryArn: boundaryOf(parameters, account),
         tags: tagsOf(parameters),
+        ...derivedBy(call, call.nowMs),
       };
       return answer([roleElement(role, account)], account.put(role));
     },
@@ -71,7 +72,7 @@ export const ROLE_ACTIONS: IamActions = {
     run(call) {
       const role = ROLES.findModifiable(call);
       const assumeRolePolicy = trustPolicyOf(call, 'PolicyDocument');
-      return done(call.account.put({ ...role, assumeRolePolicy }));
+      return done(call.account.put({ ...role, assumeRolePolicy, ...derivedBy(call, call.nowMs) }));
     },
   },
   DeleteRole: {

@@ -8,6 +8,7 @@ import {
   RECOVERY,
   RECOVERY_WINDOW,
   REPORTS_LEASE,
+  REVOCATION,
 } from '@azimuth/records';
 import type { Command, IndexCommandName, RootCommandName, SessionRequest } from '@azimuth/records';
 import type { PeerIdentity, Role } from '@azimuth/rpc';
@@ -76,7 +77,7 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
 ]);
 
 /** The kinds of documents that only operators may set. */
-const OPERATOR_DOCUMENTS = [PAUSED_JOB, RECOVERY, RECOVERY_WINDOW, PENDING_WINDOW];
+const OPERATOR_DOCUMENTS = [PAUSED_JOB, RECOVERY, RECOVERY_WINDOW, PENDING_WINDOW, REVOCATION];
 
 /** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];

@@ -1,0 +1,63 @@
+/** Decides what a revocation covers. Pure. See docs/decisions/0046-revocation.md. */
+import { hash } from 'node:crypto';
+
+import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/records';
+
+/** The revoked principals, by id. */
+export type Revocations = ReadonlyMap<string, RevocationRecord>;
+
+type Claims = Readonly<Record<string, string>>;
+
+/** True when a revocation covers any principal of the lineage. */
+export function isRevoked(lineage: Lineage, revocations: Revocations): boolean {
+  return lineage.some(({ id, generation, timeMs }) => {
+    const later = revocations.get(id)?.revocations.slice(generation) ?? [];
+    return later.some(({ sinceMs }) => (timeMs ?? Infinity) >= sinceMs);
+  });
+}
+
+/**
+ * The lineage that a principal adds to what it derives now. A suspended principal stays in the
+ * generation that was revoked. Without `revocations`, it is that of a session from release 1.0.
+ */
+export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
+  const subject = subjectOf(claims)?.[1];
+  const ids = subject === undefined ? [entityId] : [entityId, webIdentityId(entityId, subject)];
+  return ids.map((id) => {
+    const record = revocations?.get(id);
+    const generation = (record?.revocations.length ?? 0) - (record?.isSuspended === true ? 1 : 0);
+    return { id, generation, timeMs: null };
+  });
+}
+
+/** The principals that created a stored key, as far as they are known. */
+export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage {
+  return lineage ?? (webIdentity ? ownLineage(webIdentity.roleId, webIdentity.claims) : []);
+}
+
+/**
+ * Keeps one entry for each principal, so that key rotation and role chaining do not grow a lineage.
+ * The lineage must not be revoked: a later generation would hide that.
+ */
+export function compactLineage(lineage: Lineage): Lineage {
+  const byId = new Map<string, Lineage[number]>();
+  for (const entry of lineage) {
+    const { id, generation, timeMs } = byId.get(entry.id) ?? entry;
+    byId.set(id, {
+      id,
+      generation: Math.max(generation, entry.generation),
+      timeMs: timeMs === null || entry.timeMs === null ? null : Math.max(timeMs, entry.timeMs),
+    });
+  }
+  return [...byId.values()];
+}
+
+/** The id of one OpenID Connect subject in a role. */
+export function webIdentityId(roleId: string, subject: string): string {
+  return `${roleId}:${hash('sha256', subject).slice(0, 32)}`;
+}
+
+/** The condition key and the value of the `sub` claim; undefined unless it is a web identity. */
+export function subjectOf(claims: Claims = {}): [key: string, subject: string] | undefined {
+  return Object.entries(claims).find(([key]) => key.endsWith(':sub'));
+}

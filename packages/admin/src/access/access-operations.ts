@@ -1,0 +1,109 @@
+/** Ends and restores the access of principals. See docs/operations/revocation.md. */
+import { clusterRootPrincipal, isRevoked, lineageOfKey, roleArn } from '@azimuth/access';
+import { Documents, IdentityTable } from '@azimuth/clients';
+import { invalidArgument, StoreError } from '@azimuth/common';
+import { readIdentities } from '@azimuth/identity';
+import { LINEAGE_APPLY_VERSION, REVOCATION } from '@azimuth/records';
+import type { RevocationRecord } from '@azimuth/records';
+
+import { flag, reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import { requireTime } from '../past/past-inputs';
+import { findPrincipal, holderIdOf, nameOf } from './find-principal';
+import type { Directory } from './find-principal';
+
+const PRINCIPAL = { principal: text, subject: text.min(1).max(255).optional() };
+const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag };
+const REINSTATE = { ...PRINCIPAL, undo: flag };
+/** Remote calls have a share of their own, so a stolen key cannot use up the system's reserve. */
+const REMOTE_PAYER = 'revocations';
+
+export const ACCESS_OPERATIONS = {
+  /** Suspends a principal, and ends its keys and all credentials that derive from it. */
+  RevokePrincipal: writes(REVOKE, revoke),
+  /** Lets a principal use new credentials. With `undo`, the revoked ones work again too. */
+  ReinstatePrincipal: writes(REINSTATE, reinstate),
+  ListRevocations: reads({}, listRevocations),
+};
+
+/** The principals that are or were revoked. */
+export function listRevocations(call: Call) {
+  return [...new Documents(call, REVOCATION).all()].map(([id, record]) => ({ id, ...record }));
+}
+
+async function readDirectory({ metadata, view, rootAccessKeyId }: Call): Promise<Directory> {
+  const identities = IdentityTable.of(0, (await readIdentities(metadata)).identities);
+  const rootAccountId = clusterRootPrincipal(view.map().settings.clusterId).accountId;
+  return { identities, rootAccountId, rootAccessKeyId };
+}
+
+async function revoke(call: Call, input: Fields<typeof REVOKE>) {
+  if ((call.view.map().settings.applyVersion ?? 0) < LINEAGE_APPLY_VERSION)
+    throw new StoreError('PRECONDITION_FAILED', {
+      reason: 'a server may still run an older release, which ignores revocations',
+      hint: 'disable the key, and run `azimuth kms rotate-token-key`',
+    });
+  const revokedMs = Math.floor(call.clock.wallMs());
+  const sinceMs = input.since === undefined ? 0 : requireTime(input.since);
+  if (sinceMs > revokedMs) throw invalidArgument('the time is in the future');
+  const directory = await readDirectory(call);
+  const { id, name } = findPrincipal(input.principal, input.subject, directory);
+  const ownKeyIds = ownKeyIdsOf(id, directory);
+  const change = (before: RevocationRecord | null): RevocationRecord => {
+    const earlier = [...(before?.revocations ?? [])];
+    // A second call corrects the first one.
+    const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
+    const keyIds = [...new Set([...(replaced?.keyIds ?? []), ...ownKeyIds])];
+    return { name, isSuspended: true, revocations: [...earlier, { revokedMs, sinceMs, keyIds }] };
+  };
+  const documents = new Documents(call, REVOCATION);
+  const record = input.dryRun
+    ? change(await documents.read(id))
+    : await documents.update(id, change, () => (call.isRemote ? REMOTE_PAYER : undefined));
+  return { id, name, ownKeyIds, ...derivedFrom(id, record, directory) };
+}
+
+/** The keys of web identities are left out, because their lineage covers them. */
+function ownKeyIdsOf(id: string, directory: Directory): string[] {
+  const { identities, rootAccountId, rootAccessKeyId } = directory;
+  const stored = identities
+    .list('access-key', '')
+    .filter((key) => key.webIdentity === undefined && holderIdOf(key, directory) === id)
+    .map(({ accessKeyId }) => accessKeyId);
+  return id === rootAccountId && rootAccessKeyId !== undefined
+    ? [rootAccessKeyId, ...stored]
+    : stored;
+}
+
+/** The stored keys and the roles that the revocations of one principal cover. */
+function derivedFrom(id: string, record: RevocationRecord, directory: Directory) {
+  const revocations = new Map([[id, record]]);
+  const sinceMs = record.revocations.at(-1)?.sinceMs ?? 0;
+  const keys = directory.identities.list('access-key', '');
+  const roles = directory.identities.list('role', '');
+  return {
+    derivedKeys: keys
+      .filter((key) => isRevoked(lineageOfKey(key), revocations))
+      .map((key) => ({
+        accessKeyId: key.accessKeyId,
+        holder: nameOf(holderIdOf(key, directory) ?? '', directory),
+      })),
+    derivedRoles: roles.filter(({ lineage = [] }) => isRevoked(lineage, revocations)).map(roleArn),
+    /** Keys and roles of the cluster whose creator is unknown: imported, or from release 1.0. */
+    untraced: [...keys.filter(({ createdMs }) => createdMs >= sinceMs), ...roles]
+      .filter(({ lineage, isDeclared }) => lineage === undefined && !isDeclared)
+      .map((each) => ('roleId' in each ? roleArn(each) : each.accessKeyId)),
+  };
+}
+
+async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
+  const { id, name } = findPrincipal(input.principal, input.subject, await readDirectory(call));
+  await new Documents(call, REVOCATION).update(id, (before) => {
+    // An undo after a reinstatement would reuse a generation that credentials already have.
+    if (before?.isSuspended !== true)
+      throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
+    const revocations = input.undo ? before.revocations.slice(0, -1) : before.revocations;
+    return revocations.length === 0 ? null : { ...before, isSuspended: false, revocations };
+  });
+  return { id, name };
+}

@@ -1,0 +1,45 @@
+/** The records of revoked access. See docs/decisions/0046-revocation.md. */
+import * as z from 'zod';
+
+import { count } from '../field-schemas';
+import type { Infer } from '../field-schemas';
+import type { DocumentKind } from './document-kind';
+
+/** The first apply version whose identity records may have a lineage. */
+export const LINEAGE_APPLY_VERSION = 28;
+/** How many principals a stored key or trust policy may derive from. */
+export const LINEAGE_LENGTH_MAX = 32;
+
+/** The principals from which a credential or a trust policy derives, directly or not. */
+export type Lineage = Infer<typeof lineageSchema>;
+export const lineageSchema = z
+  .array(
+    z.strictObject({
+      /** The unique id of a user, role or web identity, or the account id of a root. */
+      id: z.string().min(1).max(128),
+      /** How often the principal had been reinstated. It orders events without a clock. */
+      generation: count,
+      /** When the principal created the key or policy. Null for a session: any revocation ends it. */
+      timeMs: count.nullable(),
+    }),
+  )
+  .readonly();
+
+/** The revocations of one principal. */
+export interface RevocationRecord {
+  /** Its ARN at the time of the last revocation, for display. */
+  readonly name: string;
+  /** True from a revocation until the reinstatement. */
+  readonly isSuspended: boolean;
+  /** The revocation at index N has ended generation N. */
+  readonly revocations: readonly {
+    readonly revokedMs: number;
+    /** Keys and trust policies that the principal created for others before this stay valid. */
+    readonly sinceMs: number;
+    /** The principal's own access keys at that time. */
+    readonly keyIds: readonly string[];
+  }[];
+}
+
+/** The documents of revoked principals, named by the id in a {@link Lineage}. */
+export const REVOCATION: DocumentKind<RevocationRecord> = 'revocation';
