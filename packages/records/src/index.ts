@@ -1,3 +1,4 @@
+export { formerNamesOf } from './cluster/bucket-records';
 export type { BucketRecord, DeletedBucket, LeaseRecord } from './cluster/bucket-records';
 export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';
 export type { Epoch, Greeting, History } from './cluster/history-records';

@@ -28,6 +28,7 @@ import {
   storeVersion,
 } from '@azimuth/objects';
 import type { Caller, ObjectContext, ObjectLocation } from '@azimuth/objects';
+import { formerNamesOf } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 /** The dependencies of a delivery. */
@@ -113,7 +114,10 @@ export async function authorizeDelivery(
   context: DeliveryContext,
   signal: AbortSignal,
 ): Promise<{ readonly location: ObjectLocation; readonly caller: Caller }> {
-  const { key, expectedOwner } = delivery;
+  const { key, source } = delivery;
+  // The reports that a bucket sent to itself must not go to whoever has taken its former name.
+  const isFormerSelf = formerNamesOf(source).includes(delivery.bucket);
+  const expectedOwner = delivery.expectedOwner ?? (isFormerSelf ? source.owner : undefined);
   const bucket = await context.view.bucket(delivery.bucket, signal);
   if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: delivery.bucket });
   const { principal, asService, asAccount } = senderOf(delivery, context);

@@ -44,6 +44,20 @@ function requireConditionKeys({ conditions }: Statement): void {
 
 const RESOURCE_PREFIX = 'arn:aws:s3:::';
 
+/** True when each resource of a bucket policy names this bucket, as PutBucketPolicy requires. */
+export function isPolicyFor({ statements }: PolicyDocument, bucketName: string): boolean {
+  const patterns = statements.flatMap(({ resource }) => resource?.patterns ?? []);
+  return patterns.every(({ source }) => namesBucket(source, bucketName));
+}
+
+function namesBucket(resource: string, bucketName: string): boolean {
+  const [name = ''] = resource.slice(RESOURCE_PREFIX.length).split('/', 1);
+  const pattern = parsePattern(name, { wildcards: true, variables: false });
+  return (
+    resource.startsWith(RESOURCE_PREFIX) && matchesPattern(pattern, bucketName, () => undefined)
+  );
+}
+
 function requireResources(
   { action, resource }: Statement,
   actions: readonly (readonly ActionScope[])[],
@@ -51,16 +65,9 @@ function requireResources(
 ): void {
   const scopes = new Set<ActionScope>();
   for (const { source } of resource?.patterns ?? []) {
-    if (!source.startsWith(RESOURCE_PREFIX)) throw malformedPolicy('Policy has invalid resource');
+    if (!namesBucket(source, bucketName)) throw malformedPolicy('Policy has invalid resource');
     const path = source.slice(RESOURCE_PREFIX.length);
     const slash = path.indexOf('/');
-    const bucket = parsePattern(slash < 0 ? path : path.slice(0, slash), {
-      wildcards: true,
-      variables: false,
-    });
-    if (!matchesPattern(bucket, bucketName, () => undefined)) {
-      throw malformedPolicy('Policy has invalid resource');
-    }
     if (slash < 0) scopes.add('bucket');
     if (slash >= 0 || path.includes('*')) scopes.add('object');
   }

@@ -12,6 +12,8 @@ export interface AccessCase {
   /** Policies of the session. Each of them must allow the action. */
   readonly session: readonly PolicyDocument[];
   readonly bucketPolicy: PolicyDocument | null;
+  /** The ARN by which the bucket policy knows the target, if it predates a rename of the bucket. */
+  readonly policyResource?: string | undefined;
   /** RestrictPublicBuckets is on, and the bucket's policy is public (P-5). */
   readonly isRestricted: boolean;
   /** The caller's account owns the bucket. Also true for actions without a bucket. */
@@ -74,6 +76,10 @@ function bucketVerdict(access: AccessCase): PolicyVerdict {
   if (bucketPolicy === null) return 'none';
   const isMending = isBucketOwner && question.names.isRoot && POLICY_ACTIONS.has(question.action);
   if (isMending) return 'none';
-  const verdict = evaluatePolicy(bucketPolicy, question);
+  const { policyResource: resource } = access;
+  const verdict = evaluatePolicy(
+    bucketPolicy,
+    resource === undefined ? question : { ...question, resource },
+  );
   return verdict === 'deny' || isBucketOwners ? verdict : 'none';
 }

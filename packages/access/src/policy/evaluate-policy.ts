@@ -12,6 +12,8 @@ export interface PolicyQuestion {
   readonly action: string;
   /** ARN of the target. '' for trust policies. Null asks whether any target could be allowed. */
   readonly resource: string | null;
+  /** The ARNs of the target under the former names of its bucket. They only restrict access. */
+  readonly formerResources?: readonly string[] | undefined;
   readonly context: VariableSource;
   /** Null for policies without principals. */
   readonly names: PrincipalNames | null;
@@ -82,7 +84,7 @@ function verdictOf(
   { action, principal, effect, conditions }: Statement,
   question: PolicyQuestion,
 ): PolicyVerdict {
-  if (!includes(action, question.action, noVariables)) return 'none';
+  if (lists(action, question.action, noVariables) === action.isNegated) return 'none';
   let isForAccount = false;
   if (principal !== null) {
     const match = question.names === null ? 'none' : matchPrincipal(principal, question.names);
@@ -102,7 +104,13 @@ function concernsTarget(
   // The target is not known yet, so count every possible allow, and ignore every possible deny.
   if (question.resource === null) return verdict !== 'deny';
   if (resource !== null) {
-    if (!includes(resource, question.resource, question.context)) return false;
+    // A Deny still covers a former name, and a `NotResource` still excludes it from an Allow.
+    const isRestriction = (verdict === 'deny') !== resource.isNegated;
+    const isListed =
+      lists(resource, question.resource, question.context) ||
+      (isRestriction &&
+        question.formerResources?.some((arn) => lists(resource, arn, question.context)) === true);
+    if (isListed === resource.isNegated) return false;
     // A `NotResource` without a resolved name would allow everything.
     const isUnclear = (): boolean =>
       resource.patterns.some((pattern) => isUnresolved(pattern, question.context));
@@ -111,9 +119,8 @@ function concernsTarget(
   return conditionsHold(conditions, question.context, verdict === 'deny');
 }
 
-function includes(element: PatternElement, text: string, variables: VariableSource): boolean {
-  const isListed = element.patterns.some((pattern) => matchesPattern(pattern, text, variables));
-  return isListed !== element.isNegated;
+function lists(element: PatternElement, text: string, variables: VariableSource): boolean {
+  return element.patterns.some((pattern) => matchesPattern(pattern, text, variables));
 }
 
 const noVariables: VariableSource = () => undefined;

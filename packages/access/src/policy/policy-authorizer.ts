@@ -7,6 +7,7 @@ import {
 } from '@azimuth/bucket-rules';
 import type { ClusterView } from '@azimuth/clients';
 import { getOrAdd } from '@azimuth/common';
+import { formerNamesOf } from '@azimuth/records';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
 
 import type { AccessRequest, AccessTarget, Authorizer, RequestFacts } from '../authorize';
@@ -14,6 +15,7 @@ import type { AccountDirectory } from '../principals/accounts';
 import type { Principal } from '../principals/principal';
 import { aclRuleOf, matchAcl } from './acl-access';
 import type { AclRule } from './acl-access';
+import { isPolicyFor } from './bucket-policy';
 import { conditionContext } from './conditions/condition-keys';
 import { decideAccess } from './decide-access';
 import type { AccessCase } from './decide-access';
@@ -74,6 +76,7 @@ export class PolicyAuthorizer implements Authorizer {
   readonly #cache = new PolicyCache();
   readonly #identities = new IdentityPolicyIndex(this.#cache);
   readonly #isPublic = new WeakMap<PolicyDocument, boolean>();
+  readonly #policyNames = new WeakMap<BucketRecord, string | null>();
   /** Statements by request, and then by action and principal. */
   readonly #open = new WeakMap<RequestFacts, Map<string, OpenStatements>>();
 
@@ -118,7 +121,29 @@ export class PolicyAuthorizer implements Authorizer {
   #policyOf(bucket: BucketRecord): PolicyDocument | null {
     if (bucket.configurations[POLICY] === undefined) return null;
     const text = readPolicy(bucket);
-    return typeof text === 'string' ? this.#cache.compile(text, 'resource') : denyAll('resource');
+    if (typeof text !== 'string') return denyAll('resource');
+    const policy = this.#cache.compile(text, 'resource');
+    return this.#nameIn(policy, bucket) === null ? denyAll('resource') : policy;
+  }
+
+  /** The name of the bucket for which its policy was written; null when that is forgotten. */
+  #nameIn(policy: PolicyDocument, bucket: BucketRecord): string | null {
+    if (!isRenamed(bucket)) return bucket.name;
+    const find = () =>
+      [bucket.name, ...formerNamesOf(bucket)].find((name) => isPolicyFor(policy, name)) ?? null;
+    return getOrAdd(this.#policyNames, bucket, find);
+  }
+
+  /** The ARNs of a target whose bucket was undeleted under another name; null for other targets. */
+  #formerArns({ request: { target }, bucketPolicy }: Applicable) {
+    const { bucket, isUnknown } = target;
+    if (bucket === null || !isRenamed(bucket) || isUnknown === true) return null;
+    const arnUnder = (bucketName: string): string => resourceArn({ ...target, bucketName });
+    const nameInPolicy = bucketPolicy && this.#nameIn(bucketPolicy, bucket);
+    return {
+      all: formerNamesOf(bucket).map(arnUnder),
+      inPolicy: arnUnder(nameInPolicy ?? bucket.name),
+    };
   }
 
   #decide(applicable: Applicable, { object, upload }: Stored): boolean {
@@ -136,10 +161,12 @@ export class PolicyAuthorizer implements Authorizer {
     const bucketOwner = bucket?.owner ?? principal.canonicalId;
     const owner = ownerOf(applicable, object);
     const initiator = matchInitiator(upload, principal);
+    const former = this.#formerArns(applicable);
     return decideAccess({
       question: {
         action,
         resource: target.isUnknown === true ? null : resourceArn(target),
+        formerResources: former?.all,
         context,
         names,
         known: this.#openStatements(request),
@@ -148,6 +175,7 @@ export class PolicyAuthorizer implements Authorizer {
       boundary: identity?.boundary ?? null,
       session,
       bucketPolicy,
+      policyResource: former?.inPolicy,
       isRestricted: bucket !== null && this.#isRestricted(bucket, bucketPolicy),
       isBucketOwner: bucketOwner === principal.canonicalId,
       isOwner: owner === principal.canonicalId,
@@ -232,6 +260,10 @@ function isPlainlyOwn({ principal, target }: AccessRequest): boolean {
     bucket.configurations[POLICY] === undefined &&
     ownershipOf(bucket) === 'BucketOwnerEnforced'
   );
+}
+
+function isRenamed({ firstName, laterNames }: BucketRecord): boolean {
+  return firstName !== undefined || laterNames !== undefined;
 }
 
 function needsObject(applicable: Applicable): boolean {

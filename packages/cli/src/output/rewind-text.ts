@@ -115,12 +115,10 @@ export function renderHistory(history: ResultOf<'GetBucketHistory'>): string[] {
   ];
 }
 
-export function describeUndelete({
-  bucket,
-  deletedMs,
-  configurations,
-  isStripped,
-}: ResultOf<'UndeleteBucket'>): string[] {
+export function describeUndelete(
+  { bucket, deletedMs, configurations, isStripped }: ResultOf<'UndeleteBucket'>,
+  { bucket: former }: { readonly bucket: string },
+): string[] {
   return [
     `${bucket} is back, and empty, as it was when it was deleted at ${renderTime(deletedMs)}`,
     `check its settings, which whoever deleted it may have changed: ${configurations.join(', ') || 'none'}`,
@@ -129,6 +127,11 @@ export function describeUndelete({
           'its account needed the space of its larger settings: put them again; a policy that it had now denies everything',
         ]
       : []),
+    ...(former === bucket
+      ? []
+      : [
+          `its bucket policy and each Deny for ${former} still apply; update the IAM grants, and the destinations of logs, inventories and replication, that name ${former}`,
+        ]),
     `find the time with \`azimuth bucket history ${bucket}\`, and run \`azimuth bucket rewind ${bucket} --to TIME\``,
   ];
 }

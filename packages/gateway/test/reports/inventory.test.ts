@@ -1,7 +1,7 @@
 import { S3Error } from '@azimuth/messages';
 import { inventoriesOf, writeInventory } from '@azimuth/reports';
 
-import { BUCKET, OWNER } from '../s3/harness';
+import { BUCKET, OWNER, STRANGER } from '../s3/harness';
 import { openReports, signal, TARGET } from './report-harness';
 
 const DOCUMENT = `<InventoryConfiguration><Id>i</Id><IsEnabled>true</IsEnabled>
@@ -49,4 +49,20 @@ it.each([
 ])('refuses %s as "%s" with %s', async (from, to, code) => {
   expect((await at.s3.send(PUT, { query, body: DOCUMENT.replace(from, to) })).code).toBe(code);
   expect(inventoriesOf(at.bucket())).toEqual([]);
+});
+
+it('does not go to a stranger who has taken the former name of its bucket', async () => {
+  const Statement = { Effect: 'Allow', Principal: '*', Action: 's3:*', Resource: '*' };
+  await at.s3.metadata.root('CreateBucket', {
+    name: 'taken',
+    bucketId: 'e'.repeat(32),
+    owner: STRANGER.canonicalId,
+    versioning: 'unversioned',
+    configurations: { policy: JSON.stringify(JSON.stringify({ Statement })) },
+  });
+  await at.succeed(PUT, { query, body: DOCUMENT.replace(TARGET, 'taken') });
+  const write = (firstName: string) =>
+    writeInventory(inventoriesOf({ ...at.bucket(), firstName })[0]!, at.reports.context, signal);
+  await write('other');
+  await expect(write('taken')).rejects.toMatchObject({ code: 'AccessDenied' });
 });

@@ -29,6 +29,13 @@ export interface BucketRecord {
   readonly windowDays?: number | undefined;
   /** Set when it came back under another name. Its KMS encryption context keeps this one. */
   readonly firstName?: string | undefined;
+  /** The names between `firstName` and the current one, oldest first. */
+  readonly laterNames?: readonly string[] | undefined;
+}
+
+/** The names that a bucket had before `undelete --as`, newest first. */
+export function formerNamesOf({ firstName, laterNames = [] }: BucketRecord): readonly string[] {
+  return [...(firstName === undefined ? [] : [firstName]), ...laterNames].reverse();
 }
 
 /** A bucket that was deleted, and that its recovery window still keeps. */

@@ -9,6 +9,10 @@ import { requireBucketRoom } from './deleted-buckets';
 import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
+const LATER_NAMES_APPLY_VERSION = 28;
+/** Each former name adds to the cost of authorizing a request. */
+const LATER_NAMES_MAX = 8;
+
 /** The commands for buckets. */
 export const BUCKET_COMMANDS = {
   CreateBucket(state, args, context) {
@@ -93,9 +97,13 @@ export const BUCKET_COMMANDS = {
     if (deleted === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
     const existing = state.get('bucket', name);
     if (existing !== null) throw new StoreError('BUCKET_EXISTS', { owner: existing.owner });
-    const { firstName = deleted.name } = deleted;
+    const { firstName = deleted.name, laterNames = [] } = deleted;
+    const isRenamedAgain =
+      ![name, firstName].includes(deleted.name) &&
+      (state.settings()?.applyVersion ?? 0) >= LATER_NAMES_APPLY_VERSION;
     const bucket = {
       ...withoutField(deleted, 'deletedMs', 'firstName', 'isEmpty', 'isStripped'),
+      ...(isRenamedAgain && { laterNames: [...laterNames, deleted.name].slice(-LATER_NAMES_MAX) }),
       name,
       deletingSinceMs: null,
     };
