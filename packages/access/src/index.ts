@@ -27,6 +27,7 @@ export type { PrincipalIds } from './policy/bound-principals';
 export { parseBucketPolicy } from './policy/bucket-policy';
 export { conditionContext, lockConditions } from './policy/conditions/condition-keys';
 export { IpRanges, parseIpRange } from './policy/conditions/ip-range';
+export { failOpenKeys, requireSuppliedKeys } from './policy/conditions/unsupplied-keys';
 export { decideAccess } from './policy/decide-access';
 export { IdentityPolicyIndex } from './policy/identity-policies';
 export { malformedPolicy } from './policy/malformed-policy';

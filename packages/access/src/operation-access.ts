@@ -115,6 +115,12 @@ function extraOfNewBucket(request: RequestDetail): readonly RequiredAccess[] {
   return actions.map((action) => ({ action: `s3:${action}`, on: 'bucket', conditions: IMPLIED }));
 }
 
+const PREPARES_OBJECT: OperationAccess = {
+  required: [
+    { ...objectAccess('PutObject'), conditions: { 's3:ObjectCreationOperation': ['false'] } },
+  ],
+};
+
 const GET_OBJECT = ['GetObject', 'GetObjectVersion'] as const;
 
 /**
@@ -213,9 +219,9 @@ const OBJECTS: Entries = [
   ['PostObject', askedByOperation()],
   ['DeleteObject', { ...onVersion(['DeleteObject', 'DeleteObjectVersion']), extra: extraOfBypass }],
   ['DeleteObjects', askedByOperation('DeleteObject', 'DeleteObjectVersion')],
-  ['CreateMultipartUpload', { ...onObject('PutObject', extraOfNewObject), isTagged: true }],
-  ['UploadPart', onObject('PutObject')],
-  ['UploadPartCopy', onObject('PutObject')],
+  ['CreateMultipartUpload', { ...PREPARES_OBJECT, extra: extraOfNewObject, isTagged: true }],
+  ['UploadPart', PREPARES_OBJECT],
+  ['UploadPartCopy', PREPARES_OBJECT],
   ['CompleteMultipartUpload', onObject('PutObject')],
   ['AbortMultipartUpload', onObject('AbortMultipartUpload')],
   ['ListParts', onObject('ListMultipartUploadParts')],
@@ -268,5 +274,8 @@ export function requiredAccess(
   if (extra.length === 0) return required;
   if (!isTagged || !request.headers.has(TAGGING)) return [...required, ...extra];
   const conditions = requestTagConditions(parseTaggingHeader(request.headers));
-  return [...required.map((each) => ({ ...each, conditions })), ...extra];
+  return [
+    ...required.map((each) => ({ ...each, conditions: { ...each.conditions, ...conditions } })),
+    ...extra,
+  ];
 }

@@ -155,6 +155,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListKeys', {}],
     ['RevokePrincipal', { principal: 'root' }],
     ['ListRevocations', {}],
+    ['ListFailOpenPolicies', {}],
     ['ListMetadataNodes', {}],
     ['ListNotificationTargets', {}],
     ['ListQuotas', {}],

@@ -1,7 +1,12 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { clusterRootPrincipal, parseBucketPolicy, parsePolicyDocument } from '@azimuth/access';
+import {
+  clusterRootPrincipal,
+  parseBucketPolicy,
+  parsePolicyDocument,
+  requireSuppliedKeys,
+} from '@azimuth/access';
 import type { CredentialName, Principal } from '@azimuth/access';
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
@@ -377,7 +382,7 @@ export class ConsoleServer {
     const { principal } = this.#require(request).credential;
     const shape = { policy: z.string(), bucket: text.optional() };
     const { policy, bucket } = await this.#read(request, shape, principal);
-    if (bucket === undefined) parsePolicyDocument(policy, 'identity');
+    if (bucket === undefined) requireSuppliedKeys(parsePolicyDocument(policy, 'identity'));
     else parseBucketPolicy(policy, bucket, () => true);
     return null;
   }

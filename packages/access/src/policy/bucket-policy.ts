@@ -1,4 +1,5 @@
 import { scopesOf } from './action-scopes';
+import { requireSuppliedKeys } from './conditions/unsupplied-keys';
 import { malformedPolicy } from './malformed-policy';
 import { parsePolicyDocument } from './parse-policy';
 import type { PolicyDocument, Statement } from './policy-document';
@@ -30,7 +31,7 @@ export function parseBucketPolicy(
       throw malformedPolicy('Invalid principal in policy');
     }
   }
-  return policy;
+  return requireSuppliedKeys(policy);
 }
 
 function requireConditionKeys({ conditions }: Statement): void {

@@ -157,6 +157,7 @@ export class PolicyAuthorizer implements Authorizer {
       region: this.#options.region,
       resourceAccountId: this.#accountIdOf(bucket),
       object,
+      identities: this.#options.view.identities(),
     });
     const bucketOwner = bucket?.owner ?? principal.canonicalId;
     const owner = ownerOf(applicable, object);

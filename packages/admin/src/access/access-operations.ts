@@ -9,6 +9,7 @@ import type { RevocationRecord } from '@azimuth/records';
 import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { requireTime } from '../past/past-inputs';
+import { listFailOpenPolicies } from './fail-open-policies';
 import { findPrincipal, holderIdOf, nameOf } from './find-principal';
 import type { Directory } from './find-principal';
 
@@ -24,6 +25,7 @@ export const ACCESS_OPERATIONS = {
   /** Lets a principal use new credentials. With `undo`, the revoked ones work again too. */
   ReinstatePrincipal: writes(REINSTATE, reinstate),
   ListRevocations: reads({}, listRevocations),
+  ListFailOpenPolicies: reads({}, listFailOpenPolicies),
 };
 
 /** The principals that are or were revoked. */

@@ -32,7 +32,17 @@ export function accessCommand(context: CliContext): CliCommand {
     .command('list')
     .summary('show the revoked principals')
     .calls('ListRevocations', { text: renderRevocations });
-  return command.summary('revoke the access of a principal');
+  command
+    .command('check')
+    .summary('find stored policies that rely on a condition key that is never supplied')
+    .calls('ListFailOpenPolicies', {
+      text: ({ policies, isTruncated }) => [
+        ...policies.map(({ holder, key }) => `${holder}: ${key} is never supplied`),
+        `policies that allow more than they say: ${isTruncated ? 'over ' : ''}${policies.length}`,
+      ],
+      exitCode: ({ policies }) => (policies.length === 0 ? 0 : 1),
+    });
+  return command.summary('revoke the access of a principal, and check policies');
 }
 
 function describeRevocation(

@@ -217,3 +217,21 @@ it('revokes one subject of a role, whatever it calls its session', async () => {
   expect(await refusalOf(s3.send(new ListBucketsCommand({})))).toBe('InvalidToken');
   expect(await refusalOf(assume(token()))).toBe('AccessDenied');
 });
+
+it.each([
+  ['email', 'eve@example.com', { email: 'eve@example.com' }],
+  ['email', 'eve@example.com', { EMAIL: 'bob@example.com', email: 'eve@example.com' }],
+  ['email_verified', 'false', { email_verified: false }],
+  ['cognito:Groups', 'guests', { 'cognito:Groups': ['staff', 'guests'] }],
+  ['realm_access.roles', 'guest', { realm_access: { roles: ['guest'] } }],
+])('applies a Deny on the claim %s', async (claim, value, claims) => {
+  const Principal = { Federated: `arn:aws:iam::${account}:oidc-provider/${HOST}` };
+  const all = { Effect: 'Allow', Principal, Action: 'sts:AssumeRoleWithWebIdentity' };
+  const Condition = { StringEquals: { [`${HOST}:${claim}`]: value } };
+  const PolicyDocument = JSON.stringify({
+    Statement: [all, { ...all, Effect: 'Deny', Condition }],
+  });
+  await new IAM(gateway.settings(ROOT)).updateAssumeRolePolicy({ RoleName: 'web', PolicyDocument });
+  await assume(token());
+  expect(await refusalOf(assume(token(claims)))).toBe('AccessDenied');
+});

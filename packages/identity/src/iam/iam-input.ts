@@ -1,4 +1,4 @@
-import { parsePolicyDocument, requestTags, tagKeys } from '@azimuth/access';
+import { parsePolicyDocument, requestTags, requireSuppliedKeys, tagKeys } from '@azimuth/access';
 import type { Conditions } from '@azimuth/access';
 
 import { QueryError } from '../query/query-error';
@@ -42,7 +42,7 @@ export function policyNameOf({ parameters }: IamCall): string {
 export function documentOf(parameters: QueryParameters, lengthMax: number): string {
   const document = parameters.requiredText('PolicyDocument', DOCUMENT);
   requireDocumentLength(document, lengthMax);
-  parsePolicyDocument(document, 'identity');
+  requireSuppliedKeys(parsePolicyDocument(document, 'identity'));
   return document;
 }
 

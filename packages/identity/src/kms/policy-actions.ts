@@ -7,6 +7,7 @@ import {
   malformedPolicy,
   parsePolicyDocument,
   requireKeyAccess,
+  requireSuppliedKeys,
   rootArn,
   showPrincipals,
 } from '@azimuth/access';
@@ -67,7 +68,12 @@ export async function checkedKeyPolicy(
   key: Omit<GuardedKey, 'policy'>,
   call: KmsCall,
 ): Promise<string> {
-  if (!hasKnownIdentities(parsePolicyDocument(input.Policy, 'resource'), call.ids))
+  if (
+    !hasKnownIdentities(
+      requireSuppliedKeys(parsePolicyDocument(input.Policy, 'resource')),
+      call.ids,
+    )
+  )
     throw malformedPolicy('Policy contains a statement with one or more invalid principals.');
   const policy = bindPrincipals(input.Policy, call.ids);
   if (input.BypassPolicyLockoutSafetyCheck) return policy;

@@ -14,6 +14,7 @@ import {
   parseIamArn,
   parsePolicyDocument,
   PolicyCache,
+  requireSuppliedKeys,
   roleArn,
   sessionArn,
   webIdentityNames,
@@ -34,7 +35,8 @@ import type { SessionRequest } from './session-issuer';
 import { sessionTagConditions, tagsOfRequest, withInheritedTags } from './session-tags';
 import type { SessionTags } from './session-tags';
 import type { StsAction, StsCall } from './sts-action';
-import { parseWebIdentityToken, verifyWebIdentityToken } from './web-identity-token';
+import { claimValues, parseWebIdentityToken, verifyWebIdentityToken } from './web-identity-token';
+import type { UnverifiedToken } from './web-identity-token';
 
 const SESSION_NAME = { lengthMin: 2, lengthMax: 64, pattern: /^[\w+=,.@-]*$/ };
 const EXTERNAL_ID = { lengthMin: 2, lengthMax: 1_224, pattern: /^[\w+=,.@:/-]*$/ };
@@ -53,7 +55,7 @@ export const assumeRole: StsAction = async (call) => {
   if (caller.kind === 'root') {
     throw new QueryError('AccessDenied', 'Roles may not be assumed by root accounts.');
   }
-  const sourceIdentity = parameters.optionalText('SourceIdentity', SESSION_NAME);
+  const sourceIdentity = sourceIdentityOf(call);
   const ownTags = tagsOfRequest(parameters);
   const conditions: Conditions = {
     'sts:RoleSessionName': [sessionName],
@@ -93,11 +95,11 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
   const conditions: Conditions = {
     'sts:RoleSessionName': [sessionName],
     ...Object.fromEntries(Object.entries(claims).map(([key, value]) => [key, [value]])),
+    [`${url}:oaud`]: [token.payload.aud].flat(),
     ...sessionTagConditions(tags),
   };
-  const providerArn = oidcProviderArn({ accountId, url });
   for (const action of actionsFor('sts:AssumeRoleWithWebIdentity', tags)) {
-    if (role !== null && trustsProvider(providerArn, { call, role, conditions, action })) continue;
+    if (role !== null && trustsProvider(url, token, { call, role, conditions, action })) continue;
     throw new QueryError('AccessDenied', `Not authorized to perform ${action}`);
   }
   assert(role !== null, 'a role that does not exist trusts somebody');
@@ -108,6 +110,14 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
     textElement('Audience', audience),
   ];
 };
+
+/** A source identity persists along a chain of roles, or a session could shed a Deny on it. */
+function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
+  const inherited = caller.session?.claims['sts:SourceIdentity'] ?? null;
+  const asked = parameters.optionalText('SourceIdentity', SESSION_NAME) ?? inherited;
+  if (inherited === null || asked === inherited) return asked;
+  throw new QueryError('AccessDenied', 'The source identity of a session cannot be changed.');
+}
 
 /** Refuses unsupported parameters that would change what a session may do. */
 function commonInputOf(parameters: QueryParameters) {
@@ -162,9 +172,14 @@ function trustsCaller(sources: TrustSources): boolean {
   });
 }
 
-function trustsProvider(providerArn: string, sources: TrustSources): boolean {
+/** The trust policy sees each claim of the token, which must be verified, as `URL:CLAIM`. */
+function trustsProvider(url: string, token: UnverifiedToken, sources: TrustSources): boolean {
   const { role, action } = sources;
-  const [names, context] = [webIdentityNames(providerArn), contextOf(ANONYMOUS, null, sources)];
+  const names = webIdentityNames(oidcProviderArn({ accountId: role.accountId, url }));
+  const [ofRequest, prefix] = [contextOf(ANONYMOUS, null, sources), `${url.toLowerCase()}:`];
+  const context: typeof ofRequest = (key) =>
+    ofRequest(key) ??
+    (key.startsWith(prefix) ? claimValues(token.payload, key.slice(prefix.length)) : undefined);
   return evaluateTrustPolicy(role.assumeRolePolicy, { action, names, context }) === 'allow';
 }
 
@@ -180,6 +195,7 @@ function contextOf(
     region: call.region,
     resourceAccountId: role.accountId,
     object: null,
+    identities: call.snapshot,
   });
 }
 
@@ -247,7 +263,7 @@ function sessionPoliciesOf({ parameters, snapshot }: StsCall, role: RoleRecord) 
   const isTooLong = (policy?.length ?? 0) > SESSION_POLICY_LENGTH_MAX;
   if (isTooLong || policyArns.length > POLICY_ARNS_MAX)
     throw new QueryError('PackedPolicyTooLarge');
-  if (policy !== null) parsePolicyDocument(policy, 'identity');
+  if (policy !== null) requireSuppliedKeys(parsePolicyDocument(policy, 'identity'));
   for (const arn of policyArns) {
     const accountId = parseIamArn(arn)?.accountId;
     const isUsable = accountId === role.accountId || accountId === 'aws';

@@ -1,3 +1,4 @@
+import { isDictionary } from '@azimuth/common';
 import { compactVerify, decodeJwt, decodeProtectedHeader } from 'jose';
 import * as z from 'zod';
 
@@ -79,6 +80,27 @@ export async function verifyWebIdentityToken(
   requireTime(payload, nowMs);
   const tags = tagsOfToken(payload);
   return { issuer: issuer.issuer, url: issuer.url, subject: payload.sub, audience, tags };
+}
+
+/**
+ * Returns the values of a claim for a condition; undefined when it has none. A list gives several.
+ *
+ * @param name in lower case. Dots reach into objects, as in `realm_access.roles`.
+ */
+export function claimValues(claims: unknown, name: string): readonly string[] | undefined {
+  if (!isDictionary(claims)) return undefined;
+  const keys = Object.keys(claims);
+  // Condition keys ignore case, but a custom claim `EMAIL` must not shadow the standard one.
+  const key = keys.includes(name) ? name : keys.find((each) => each.toLowerCase() === name);
+  if (key !== undefined)
+    return [claims[key]]
+      .flat()
+      .filter((each) => typeof each !== 'object')
+      .map(String);
+  const parent = keys.find((each) => name.startsWith(`${each.toLowerCase()}.`));
+  return parent === undefined
+    ? undefined
+    : claimValues(claims[parent], name.slice(parent.length + 1));
 }
 
 /** If the token names a key, only that key may have signed it. Otherwise any key may have. */

@@ -1,12 +1,15 @@
 import { DAY_MS, isHeld, activeEventHold, periodMsOf, retainUntilMs } from '@azimuth/bucket-rules';
+import type { IdentitySnapshot } from '@azimuth/clients';
 import { EVENT_HOLD, EVENT_HOLD_PERIOD, LOCK_UNTIL, periodsIn } from '@azimuth/messages';
-import { PERIOD_DAYS_MAX } from '@azimuth/records';
+import { identityName, PERIOD_DAYS_MAX } from '@azimuth/records';
 import { lookUp, normalizedIp } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, copySourceNames, parseCopySource } from '@azimuth/messages';
 import type { VersionHead, VersionLock } from '@azimuth/records';
 
 import { IMPLIED_KEY } from '../../authorize';
 import type { AccessRequest, Conditions } from '../../authorize';
+import { oidcProviderArn, parseIamArn } from '../../principals/arn';
+import { subjectOf } from '../../principals/lineage';
 import type { VariableSource } from '../policy-pattern';
 import { OBJECT_TAG } from './condition';
 
@@ -20,6 +23,8 @@ export interface ConditionSources {
   readonly resourceAccountId: string | null;
   /** The version that the action applies to, when a policy needs its tags. */
   readonly object: VersionHead | null;
+  /** The identities, for actions whose target is a user, role, policy or provider. */
+  readonly identities?: IdentitySnapshot;
 }
 
 type Read = (sources: ConditionSources) => string | null | undefined;
@@ -45,6 +50,8 @@ const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
   ['aws:username', ({ request }) => request.principal.userName],
   ['aws:userid', ({ request }) => request.principal.userId],
   ['aws:TokenIssueTime', ({ request }) => issueTime(request)],
+  ['aws:SourceIdentity', ({ request }) => request.principal.session?.claims['sts:SourceIdentity']],
+  ['aws:FederatedProvider', ({ request }) => federatedProvider(request)],
   // This server has no second factor. AWS sets this key only for temporary credentials.
   ['aws:MultiFactorAuthPresent', ({ request }) => request.principal.session && 'false'],
   ['aws:RequestedRegion', ({ region }) => region],
@@ -97,6 +104,12 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:max-keys', ({ request }) => listed(request, 'max-keys')],
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
   [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
+  ['iam:PermissionsBoundary', currentBoundary],
+  // The operations that only prepare an object override it.
+  [
+    's3:ObjectCreationOperation',
+    ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
+  ],
   ['s3:VersionId', ({ request }) => request.target.versionId],
   [
     's3:LocationConstraint',
@@ -121,6 +134,20 @@ const READERS: ReadonlyMap<string, Read> = new Map(
 
 const PRINCIPAL_TAG = 'aws:principaltag/';
 const COPY_SOURCE = 's3:x-amz-copy-source';
+const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
+/** The actions for which AWS supplies the boundary that their user or role has now. */
+const BOUNDED_ACTION =
+  /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
+
+/** True for a lower-case key that is read from any request, without the help of its operation. */
+export function isRequestKey(key: string): boolean {
+  return (
+    READERS.has(key) ||
+    key === COPY_SOURCE ||
+    key.startsWith(OBJECT_TAG) ||
+    key.startsWith(PRINCIPAL_TAG)
+  );
+}
 
 /** Returns the values of a condition key, by lower-case name. They are read only when needed. */
 export function conditionContext(sources: ConditionSources): VariableSource {
@@ -140,6 +167,8 @@ export function conditionContext(sources: ConditionSources): VariableSource {
       const value = read(sources);
       return value == null ? undefined : [value];
     }
+    if (RESOURCE_TAG.test(key))
+      return valuesOfTag(targetEntity(sources)?.tags, key.replace(RESOURCE_TAG, ''));
     return claimed(sources, key);
   };
 }
@@ -171,6 +200,29 @@ function claimed({ request }: ConditionSources, key: string): readonly string[] 
   if (claims === undefined || key.startsWith('aws:') || key.startsWith('s3:')) return undefined;
   const found = Object.entries(claims).find(([name]) => name.toLowerCase() === key);
   return found === undefined ? undefined : [found[1]];
+}
+
+/** The IAM record that the action applies to. */
+function targetEntity({ request, identities }: ConditionSources) {
+  const arn = parseIamArn(request.target.arn ?? '');
+  const kind = (['user', 'role', 'policy', 'oidc-provider'] as const).find(
+    (each) => each === arn?.type,
+  );
+  if (arn === null || kind === undefined) return null;
+  const name = kind === 'oidc-provider' ? arn.path.slice(1) + arn.name : arn.name;
+  return identities?.get(kind, identityName(arn.accountId, name)) ?? null;
+}
+
+function currentBoundary(sources: ConditionSources): string | null {
+  const entity = BOUNDED_ACTION.test(sources.request.action) ? targetEntity(sources) : null;
+  return entity !== null && 'permissionsBoundaryArn' in entity
+    ? entity.permissionsBoundaryArn
+    : null;
+}
+
+function federatedProvider({ principal: { accountId, session } }: AccessRequest): string | null {
+  const url = subjectOf(session?.claims)?.[0].replace(/:sub$/, '');
+  return url === undefined ? null : oidcProviderArn({ accountId, url });
 }
 
 function copySources({ facts }: AccessRequest): readonly string[] | undefined {

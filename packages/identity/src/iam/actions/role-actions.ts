@@ -3,6 +3,7 @@ import {
   hasKnownIdentities,
   malformedPolicy,
   parsePolicyDocument,
+  requireSuppliedKeys,
 } from '@azimuth/access';
 import { element } from '@azimuth/messages';
 import type { XmlFragment } from '@azimuth/messages';
@@ -95,7 +96,7 @@ function trustPolicyOf({ parameters, account }: IamCall, name: string): string {
   const text = parameters.requiredText(name, DOCUMENT);
   requireDocumentLength(text, TRUST_POLICY_LENGTH_MAX);
   const ids = account.principalIds;
-  if (!hasKnownIdentities(parsePolicyDocument(text, 'trust'), ids)) {
+  if (!hasKnownIdentities(requireSuppliedKeys(parsePolicyDocument(text, 'trust')), ids)) {
     throw malformedPolicy('Invalid principal in policy');
   }
   return bindPrincipals(text, ids);

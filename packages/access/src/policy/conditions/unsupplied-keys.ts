@@ -1,0 +1,85 @@
+/** Finds policies that fail open, because they rely on a condition key that no request has. */
+import { malformedPolicy } from '../malformed-policy';
+import type { PolicyDocument, Statement } from '../policy-document';
+import { conditionsHold } from './condition';
+import { isRequestKey } from './condition-keys';
+
+/** Keys that single operations supply. One that ends with `/` or `:` is a prefix. */
+const OPERATION_KEYS = [
+  ...['aws:RequestTag/', 'aws:TagKeys', 'aws:SourceArn', 'aws:SourceAccount'],
+  ...['s3:RequestObjectTag/', 's3:RequestObjectTagKeys'],
+  ...['iam:PolicyARN', 'iam:PassedToService', 'iam:ResourceTag/'],
+  ...['sts:RoleSessionName', 'sts:ExternalId', 'sts:SourceIdentity', 'sts:TransitiveTagKeys'],
+  ...['kms:CallerAccount', 'kms:ViaService', 'kms:EncryptionContext:', 'kms:EncryptionContextKeys'],
+].map((key) => key.toLowerCase());
+
+/**
+ * Keys whose absence is the truth, as on AWS: no request comes through a VPC or an access point,
+ * from an organization, or with a second factor.
+ */
+const ABSENT_KEY =
+  /^(?:aws:(?:sourcevpce?|vpcsourceip|(?:principal|resource|source)org(?:id|paths)|multifactorauthage)|s3:(?:dataaccesspoint(?:account|arn)|accesspointnetworkorigin|accessgrantsinstancearn))$/;
+/** The claims of an identity provider that a session keeps. */
+const SESSION_CLAIM = /:(?:sub|aud)$/;
+const NOT_A_PROVIDER = /^(?:aws|s3|iam|sts|kms|https?|jwt|ldap|saml):/;
+const OUR_ACTION = /^(?:(?:s3|iam|sts|kms|admin):|[^:]*[*?])/;
+
+/**
+ * Returns the lower-case keys that are never supplied, and whose absence turns a Deny off or lifts
+ * a condition of an Allow. Where an absent key only withholds access, it is harmless.
+ */
+export function failOpenKeys({ statements }: PolicyDocument): string[] {
+  const keys = statements
+    .filter((statement) => hasAction(statement, (action) => OUR_ACTION.test(action)))
+    .flatMap((statement) => neededKeys(statement).filter((key) => !isSupplied(key, statement)));
+  return [...new Set(keys)];
+}
+
+/** Returns a policy that is about to be stored. @throws S3Error MalformedPolicy if it fails open */
+export function requireSuppliedKeys(policy: PolicyDocument): PolicyDocument {
+  const [key] = failOpenKeys(policy);
+  if (key === undefined) return policy;
+  throw malformedPolicy(
+    `The condition key ${key} is never supplied here, so the policy would allow more than it says.`,
+  );
+}
+
+function neededKeys({ effect, conditions, resource }: Statement): string[] {
+  const isAllow = effect === 'Allow';
+  const tested = conditions.filter(
+    (each) => conditionsHold([each], () => undefined, !isAllow) === isAllow,
+  );
+  // A pattern with an unresolved variable matches nothing.
+  const patterns = [
+    ...(isAllow || resource?.isNegated !== false ? [] : resource.patterns),
+    ...conditions.flatMap(({ operator, values }) => (operator.isNegated === isAllow ? values : [])),
+  ];
+  const variables = patterns.flatMap(({ parts }) =>
+    parts.filter((part) => part.kind === 'variable'),
+  );
+  return [...tested, ...variables].map(({ key }) => key);
+}
+
+function isSupplied(key: string, statement: Statement): boolean {
+  if (isRequestKey(key) || ABSENT_KEY.test(key)) return true;
+  if (OPERATION_KEYS.some((each) => (/[/:]$/.test(each) ? key.startsWith(each) : key === each)))
+    return true;
+  // The tags of a bucket count only with ABAC, which is always disabled.
+  if (key.startsWith('aws:resourcetag/'))
+    return hasAction(statement, (action) => !action.startsWith('s3:'));
+  const principals = statement.principal?.principals ?? [];
+  const urls = principals.flatMap((each) =>
+    each.kind === 'federated'
+      ? each.provider.replace(/^.*?:oidc-provider\//, '').toLowerCase()
+      : [],
+  );
+  if (urls.length > 0) return urls.some((url) => key.startsWith(`${url}:`));
+  // A trust policy, which has no resource, sees each claim of a token.
+  const seesToken =
+    statement.resource === null && principals.some(({ kind }) => kind === 'everybody');
+  return !NOT_A_PROVIDER.test(key) && (seesToken || SESSION_CLAIM.test(key));
+}
+
+function hasAction({ action }: Statement, test: (lowerCaseAction: string) => boolean): boolean {
+  return action.isNegated || action.patterns.some(({ source }) => test(source));
+}

@@ -1,0 +1,53 @@
+import { failOpenKeys, PolicyCache, Turns } from '@azimuth/access';
+import type { PolicyDocument } from '@azimuth/access';
+import { bucketConfiguration } from '@azimuth/bucket-rules';
+import { Keyring } from '@azimuth/encryption';
+import type { IdentityEntry } from '@azimuth/records';
+
+import type { Call } from '../operation';
+
+const FINDINGS_MAX = 1_000;
+
+type StoredPolicy = readonly [holder: string, kind: PolicyDocument['kind'], text: string];
+
+/**
+ * Lists the stored policies that rely on a condition key that is never supplied. The APIs refuse
+ * such a policy, but release 1.0 did not, and a file of identities must not stop a server.
+ */
+export async function listFailOpenPolicies(call: Call) {
+  const [cache, turns] = [new PolicyCache(), new Turns()];
+  const identities = await call.metadata.queryRoot('ListIdentities', {});
+  const policies: { holder: string; key: string }[] = [];
+  for (const [holder, kind, text] of storedPolicies(call, identities)) {
+    await turns.take();
+    call.signal.throwIfAborted();
+    const [key] = failOpenKeys(cache.compile(text, kind));
+    if (key === undefined) continue;
+    if (policies.length === FINDINGS_MAX) return { policies, isTruncated: true };
+    policies.push({ holder, key });
+  }
+  return { policies, isTruncated: false };
+}
+
+function* storedPolicies(
+  call: Call,
+  identities: readonly IdentityEntry[],
+): Generator<StoredPolicy> {
+  for (const bucket of [...call.view.buckets()]) {
+    const text = bucketConfiguration(bucket, 'policy');
+    if (text !== null) yield [`bucket ${bucket.name}`, 'resource', text];
+  }
+  for (const { arn, policy } of new Keyring(call).keys.all().values())
+    yield [arn, 'resource', policy];
+  for (const { kind, name, record } of identities) {
+    const holder = `${kind} ${name}`;
+    if ('assumeRolePolicy' in record)
+      yield [`${holder}, trust policy`, 'trust', record.assumeRolePolicy];
+    for (const [policy, text] of Object.entries(
+      'inlinePolicies' in record ? record.inlinePolicies : {},
+    ))
+      yield [`${holder}, ${policy}`, 'identity', text];
+    for (const { versionId, document } of 'versions' in record ? record.versions : [])
+      yield [`${holder}, ${versionId}`, 'identity', document];
+  }
+}
