@@ -150,10 +150,11 @@ export class PolicyAuthorizer implements Authorizer {
     const { request, action, identity, session, bucketPolicy } = applicable;
     const { principal, target } = request;
     const { bucket } = target;
-    const names = namesOf(principal, identity?.roleArn ?? null);
+    const roleArn = identity?.roleArn ?? null;
+    const names = namesOf(principal, roleArn);
     const context = conditionContext({
       request,
-      roleArn: identity?.roleArn ?? null,
+      roleArn,
       region: this.#options.region,
       resourceAccountId: this.#accountIdOf(bucket),
       object,

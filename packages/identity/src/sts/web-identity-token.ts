@@ -1,4 +1,4 @@
-import { isDictionary } from '@azimuth/common';
+import { isDictionary, lookUp } from '@azimuth/common';
 import { compactVerify, decodeJwt, decodeProtectedHeader } from 'jose';
 import * as z from 'zod';
 
@@ -93,14 +93,14 @@ export function claimValues(claims: unknown, name: string): readonly string[] | 
   // Condition keys ignore case, but a custom claim `EMAIL` must not shadow the standard one.
   const key = keys.includes(name) ? name : keys.find((each) => each.toLowerCase() === name);
   if (key !== undefined)
-    return [claims[key]]
+    return [lookUp(claims, key)]
       .flat()
       .filter((each) => typeof each !== 'object')
       .map(String);
   const parent = keys.find((each) => name.startsWith(`${each.toLowerCase()}.`));
   return parent === undefined
     ? undefined
-    : claimValues(claims[parent], name.slice(parent.length + 1));
+    : claimValues(lookUp(claims, parent), name.slice(parent.length + 1));
 }
 
 /** If the token names a key, only that key may have signed it. Otherwise any key may have. */
