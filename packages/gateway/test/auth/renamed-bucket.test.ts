@@ -28,6 +28,7 @@ it.each<[string, string, object[], object[], string[]]>([
     [{ ...ALLOW, NotResource: SECRETS }],
     ['cat'],
   ],
+  ['a grant of the bucket', 'photos', [DENY], [OLD_ONLY], ['cat']],
   ['a Deny of the user', 'photos', [ALL, DENY], [], ['cat']],
   ['a NotResource of the user', 'photos', [{ ...ALLOW, NotResource: SECRETS }], [], ['cat']],
   ['no grant of the user', 'photos', [OLD_ONLY], [], []],
