@@ -81,7 +81,10 @@ function ownKeyIdsOf(id: string, directory: Directory): string[] {
 function derivedFrom(id: string, record: RevocationRecord, directory: Directory) {
   const revocations = new Map([[id, record]]);
   const sinceMs = record.revocations.at(-1)?.sinceMs ?? 0;
-  const keys = directory.identities.list('access-key', '');
+  const own = new Set(record.revocations.flatMap(({ keyIds }) => keyIds));
+  const keys = directory.identities
+    .list('access-key', '')
+    .filter(({ accessKeyId }) => !own.has(accessKeyId));
   const roles = directory.identities.list('role', '');
   return {
     derivedKeys: keys
