@@ -35,9 +35,11 @@ const DEVIATIONS = `## Where Azimuth differs on purpose
 - **Signature Version 2** is accepted in URLs and POST forms, where boto3 still uses it. In headers
   it is accepted only if the operator allows it.
   See [identities](operations/identities.md#signature-version-2).
-- **A long copy has no \`x-amz-version-id\` and no \`x-amz-expiration\`.** After 10 s, CopyObject and UploadPartCopy send status 200 and a space
-  every 5 s, so that proxies do not time out. As on AWS, an error is then in the body. The commit assigns the version id, which is too late for a header.
-  So a CopyObject into a versioned bucket waits 25 s instead of 10. A multipart copy always returns the id.
+- **A long copy has no \`x-amz-version-id\` and no \`x-amz-expiration\`.** After 10 s, CopyObject
+  and UploadPartCopy send status 200 and a space every 5 s, so that proxies do not time out. As on
+  AWS, an error is then in the body. The commit assigns the version id, which is too late for a
+  header. So a CopyObject into a versioned bucket waits 25 s instead of 10. A multipart copy always
+  returns the id.
 - **What we do not know.** A write or a delete with an unknown query parameter gets 501 and changes
   nothing. So does one with an unknown header that asks for protection or changes its effect: locks,
   encryption, conditions, grants, checksums, copy sources and offsets. Other unknown \`x-amz-*\`

@@ -7,10 +7,8 @@ import type {
   CredentialName,
   IpRanges,
   Principal,
-  SignatureFacts,
 } from '@azimuth/access';
 import type { RequestLog } from '@azimuth/admin';
-import { notificationOf } from '@azimuth/bucket-rules';
 import { CUT_OFF_AGE_MS } from '@azimuth/clients';
 import type { LeaderWatch } from '@azimuth/clients';
 import { hasCode, isBug, noQuorum, Roster, StoreError } from '@azimuth/common';
@@ -26,10 +24,8 @@ import {
   parseRequestHead,
   toS3Error,
 } from '@azimuth/messages';
-import type { RequestHead, RequestNotes, S3Error, S3Response } from '@azimuth/messages';
-import { namesItsEvents } from '@azimuth/notifications';
+import type { RequestHead, S3Error, S3Response } from '@azimuth/messages';
 import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
-import type { EventRequest } from '@azimuth/records';
 import type { ServedRequest } from '@azimuth/reports';
 
 import { charged, chargedHeaders } from '../s3/bucket-access';
@@ -37,12 +33,20 @@ import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin'
 import type { Operation, OperationContext } from '../s3/operation';
 import { isRefused } from '../s3/operations';
 import type { RefusedOperation } from '../s3/operations';
-import type { FormSender, RequestBody, S3Request, SignedForm } from '../s3/request';
-import { tooLong } from '../s3/request-document';
+import type { FormSender, S3Request, SignedForm } from '../s3/request';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
 import { bodyStreamOf } from './connections/http-connection';
 import type { ErrorBoundary } from './error-boundary';
+import {
+  attributed,
+  canKeepConnection,
+  DISCARDED_BODY_BYTES_MAX,
+  isS3Control,
+  prepareBody,
+  resourceOf,
+} from './exchange';
+import type { Exchange } from './exchange';
 import { formSender } from './form-sender';
 import { IgnoredHeaders } from './ignored-headers';
 import { IncomingBody } from './incoming-body';
@@ -58,20 +62,14 @@ import type { GatewayHealth } from './minio-requests';
 import { concealMissing, requireOperationAccess, requireSameAccess } from './request-access';
 import type { AccessAttempt } from './request-access';
 import { RequestBatches } from './request-batches';
-import { limitedSource, openRequestBody } from './request-body';
+import { openRequestBody } from './request-body';
 import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
 import { RequestSpans } from './request-spans';
 import { ResponseKeepAlive } from './response-keep-alive';
 import { clientGone, endAnswer, writeResponse } from './response-writer';
 import { notImplemented, routeRequest } from './router';
-import { attributedMetadata, formatPositions, witnessedMetadata } from './witnessed-metadata';
-import type { LogPosition } from './witnessed-metadata';
-
-/** Largest body for an operation that needs none. It is read, verified and dropped. */
-const IGNORED_BODY_BYTES_MAX = 64 * 1024;
-/** How much of a refused request's body we still read to keep its connection. */
-const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
+import { formatPositions, witnessedMetadata } from './witnessed-metadata';
 
 export interface PipelineOptions {
   readonly operations: ReadonlyMap<string, Operation | RefusedOperation>;
@@ -101,36 +99,6 @@ export interface PipelineOptions {
   readonly metrics: RequestMetrics;
   readonly boundary: ErrorBoundary;
   readonly onServed: (served: ServedRequest) => void;
-}
-
-/** One request while the pipeline serves it. */
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-  readonly requestId: string;
-  readonly body: IncomingBody;
-  readonly expectsContinue: boolean;
-  /** Set for a request of the console, which has no signature. */
-  readonly session: CredentialName | undefined;
-  /** Null unless somebody traces the requests. */
-  readonly spans: RequestSpans | null;
-  readonly abort: AbortController;
-  /** When `endStuckRequests` last saw new bytes of the body. At first, the start of the request. */
-  progressMs: number;
-  progressBytes: number;
-  isS3: boolean;
-  operation: string;
-  head: RequestHead | null;
-  /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
-  readonly positions: LogPosition[] | null;
-  readonly place: RequestPlace;
-  readonly notes: RequestNotes;
-  client: ClientFacts | null;
-  principal: Principal;
-  signature: SignatureFacts | null;
-  answer: S3Response | null;
-  answeredMs: number;
-  keepAlive: ResponseKeepAlive | null;
 }
 
 /**
@@ -377,9 +345,8 @@ export class Pipeline {
       return Promise.resolve(ofMinio);
     }
     const head = belowMinio ?? parse();
-    const isControlPlane = isQueryRequest(head) || isOwnRequest(head);
     // Check this before any work: under overload, a refusal must cost almost nothing.
-    if (!isControlPlane) this.#places.shared.requireAny();
+    if (!isControlPlane(head)) this.#places.shared.requireAny();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
     exchange.client = client;
@@ -395,7 +362,7 @@ export class Pipeline {
     if (typeof location === 'string')
       return Promise.resolve({ status: 302, headers: { location } });
     const nowMs = clock.wallMs();
-    if (isControlPlane) return this.#handleQuery(exchange, head, client, nowMs);
+    if (isControlPlane(head)) return this.#handleQuery(exchange, head, client, nowMs);
     exchange.isS3 = true;
     this.#countS3Requests(1);
     const held = awaitRecentView(context, this.#places.options.congestion.load);
@@ -597,7 +564,7 @@ export class Pipeline {
       resource: resourceOf(exchange),
       requestId: exchange.requestId,
       hostId: this.#options.hostId,
-      isControl: isControl(exchange),
+      isControl: isS3Control(exchange),
     });
     return { status, headers, body: { kind: 'xml', document } };
   }
@@ -632,46 +599,8 @@ export class Pipeline {
   }
 }
 
-/**
- * In a bucket with notifications, the events of a request say who has sent it. Any bucket may have
- * listeners, and these need the operation where it names the event.
- */
-function attributed(
-  context: OperationContext,
-  exchange: Exchange,
-  { bucketRecord, requestId, sourceIp }: S3Request,
-): OperationContext {
-  const { operation } = exchange;
-  if (bucketRecord === null) return context;
-  if (notificationOf(bucketRecord) === null && !namesItsEvents(operation)) return context;
-  // The sender of a form is known only after its fields.
-  const origin = (): EventRequest => ({
-    operation,
-    requestId,
-    sourceIp,
-    principalId: exchange.principal.userId,
-  });
-  return { ...context, metadata: attributedMetadata(context.metadata, origin) };
-}
-
 export function ignore(): void {
   // We act on the 'close' event that follows.
-}
-
-/** Limits the body to what the operation reads. A body that no operation reads is verified here. */
-async function prepareBody(
-  operation: Operation,
-  body: RequestBody,
-  { place, client }: Exchange,
-): Promise<RequestBody> {
-  if (body.sizeBytes === 0) return body;
-  const sliced = place.sliced(body.source, client?.sourceIp ?? '');
-  if (operation.isStreamed === true) return { ...body, source: sliced };
-  const bytesMax = operation.documentBytesMax ?? IGNORED_BODY_BYTES_MAX;
-  if ((body.sizeBytes ?? 0) > bytesMax) throw tooLong(bytesMax);
-  const source = limitedSource(sliced, bytesMax);
-  if (operation.documentBytesMax === undefined) await source.readInto(() => undefined);
-  return { ...body, source };
 }
 
 /** True when a person has typed the address of the endpoint. No S3 client asks for HTML. */
@@ -680,25 +609,7 @@ function isBrowserVisit({ method, rawPath, bucket, rawQuery, headers }: RequestH
   return !headers.has('authorization') && headers.get('accept')?.includes('text/html') === true;
 }
 
-function isWaitingForContinue({ expectsContinue, body }: Exchange): boolean {
-  return expectsContinue && !body.isStarted;
-}
-
-/** True when so little of the body is left that reading it is cheaper than a new connection. */
-function canKeepConnection(exchange: Exchange): boolean {
-  if (isWaitingForContinue(exchange)) return false;
-  const contentLength = exchange.request.headers['content-length'];
-  if (contentLength === undefined) return false;
-  return Number(contentLength) - exchange.body.receivedBytes <= DISCARDED_BODY_BYTES_MAX;
-}
-
-/** When the head cannot be parsed, a header that only clients of S3 Control send decides. */
-function isControl({ head, request }: Exchange): boolean {
-  return head === null ? 'x-amz-account-id' in request.headers : head.control !== null;
-}
-
-function resourceOf({ head, request }: Exchange): string {
-  if (head === null) return (request.url ?? '').split('?', 1)[0] ?? '';
-  if (head.bucket === null) return '/';
-  return head.key === null ? `/${head.bucket}` : `/${head.bucket}/${head.key}`;
+/** True for IAM, STS, KMS and the admin API. */
+function isControlPlane(head: RequestHead): boolean {
+  return isQueryRequest(head) || isOwnRequest(head);
 }

@@ -1,0 +1,116 @@
+/** The state of one request in the pipeline, and what follows from that state alone. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+
+import type { CredentialName, Principal, SignatureFacts } from '@azimuth/access';
+import { notificationOf } from '@azimuth/bucket-rules';
+import type { RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
+import { namesItsEvents } from '@azimuth/notifications';
+import type { EventRequest } from '@azimuth/records';
+
+import type { Operation, OperationContext } from '../s3/operation';
+import type { RequestBody, S3Request } from '../s3/request';
+import { tooLong } from '../s3/request-document';
+import type { ClientFacts } from './client-facts';
+import type { IncomingBody } from './incoming-body';
+import type { RequestPlace } from './limits/request-place';
+import { limitedSource } from './request-body';
+import type { RequestSpans } from './request-spans';
+import type { ResponseKeepAlive } from './response-keep-alive';
+import { attributedMetadata } from './witnessed-metadata';
+import type { LogPosition } from './witnessed-metadata';
+
+/** Largest body for an operation that needs none. It is read, verified and dropped. */
+const IGNORED_BODY_BYTES_MAX = 64 * 1024;
+/** How much of a refused request's body we still read to keep its connection. */
+export const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
+
+/** One request while the pipeline serves it. */
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly requestId: string;
+  readonly body: IncomingBody;
+  readonly expectsContinue: boolean;
+  /** Set for a request of the console, which has no signature. */
+  readonly session: CredentialName | undefined;
+  /** Null unless somebody traces the requests. */
+  readonly spans: RequestSpans | null;
+  readonly abort: AbortController;
+  /** When `endStuckRequests` last saw new bytes of the body. At first, the start of the request. */
+  progressMs: number;
+  progressBytes: number;
+  isS3: boolean;
+  operation: string;
+  head: RequestHead | null;
+  /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
+  readonly positions: LogPosition[] | null;
+  readonly place: RequestPlace;
+  readonly notes: RequestNotes;
+  client: ClientFacts | null;
+  principal: Principal;
+  signature: SignatureFacts | null;
+  answer: S3Response | null;
+  answeredMs: number;
+  keepAlive: ResponseKeepAlive | null;
+}
+
+/**
+ * In a bucket with notifications, the events of a request say who has sent it. Any bucket may have
+ * listeners, and these need the operation where it names the event.
+ */
+export function attributed(
+  context: OperationContext,
+  exchange: Exchange,
+  { bucketRecord, requestId, sourceIp }: S3Request,
+): OperationContext {
+  const { operation } = exchange;
+  if (bucketRecord === null) return context;
+  if (notificationOf(bucketRecord) === null && !namesItsEvents(operation)) return context;
+  // The sender of a form is known only after its fields.
+  const origin = (): EventRequest => ({
+    operation,
+    requestId,
+    sourceIp,
+    principalId: exchange.principal.userId,
+  });
+  return { ...context, metadata: attributedMetadata(context.metadata, origin) };
+}
+
+/** Limits the body to what the operation reads. A body that no operation reads is verified here. */
+export async function prepareBody(
+  operation: Operation,
+  body: RequestBody,
+  { place, client }: Exchange,
+): Promise<RequestBody> {
+  if (body.sizeBytes === 0) return body;
+  const sliced = place.sliced(body.source, client?.sourceIp ?? '');
+  if (operation.isStreamed === true) return { ...body, source: sliced };
+  const bytesMax = operation.documentBytesMax ?? IGNORED_BODY_BYTES_MAX;
+  if ((body.sizeBytes ?? 0) > bytesMax) throw tooLong(bytesMax);
+  const source = limitedSource(sliced, bytesMax);
+  if (operation.documentBytesMax === undefined) await source.readInto(() => undefined);
+  return { ...body, source };
+}
+
+function isWaitingForContinue({ expectsContinue, body }: Exchange): boolean {
+  return expectsContinue && !body.isStarted;
+}
+
+/** True when so little of the body is left that reading it is cheaper than a new connection. */
+export function canKeepConnection(exchange: Exchange): boolean {
+  if (isWaitingForContinue(exchange)) return false;
+  const contentLength = exchange.request.headers['content-length'];
+  if (contentLength === undefined) return false;
+  return Number(contentLength) - exchange.body.receivedBytes <= DISCARDED_BODY_BYTES_MAX;
+}
+
+/** When the head cannot be parsed, a header that only clients of S3 Control send decides. */
+export function isS3Control({ head, request }: Exchange): boolean {
+  return head === null ? 'x-amz-account-id' in request.headers : head.control !== null;
+}
+
+export function resourceOf({ head, request }: Exchange): string {
+  if (head === null) return (request.url ?? '').split('?', 1)[0] ?? '';
+  if (head.bucket === null) return '/';
+  return head.key === null ? `/${head.bucket}` : `/${head.bucket}/${head.key}`;
+}
