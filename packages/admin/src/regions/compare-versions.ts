@@ -29,6 +29,7 @@ type Status = ReplicationState['status'] | undefined;
  * - `pending` or `failed`: that is the state of its copy, so it is not equal yet.
  * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted
  *   it there by its id.
+ * - `unverified`: a plain S3 store has too many versions of the key to look for this copy.
  * - `not-requested`: no rule has asked for a copy, for example because it is older than the rules.
  * - `outdated` or `hidden-here`: the same for the newest version of a key, or for a delete marker
  *   in that place, while the other side serves another version.
@@ -43,6 +44,7 @@ export type Verdict =
   | 'failed'
   | 'missing'
   | 'different'
+  | 'unverified'
   | 'not-requested'
   | 'outdated'
   | 'hidden-here'
@@ -76,6 +78,8 @@ export interface ComparedPlaces {
  * same order, so a version that is so far behind has no partner.
  */
 const UNPAIRED_MAX = 10_000;
+/** The ids of one key in a plain S3 store that are kept in memory. */
+const COPY_IDS_MAX = 200_000;
 
 /**
  * Compares the versions of a bucket with those in another region. Both lists ascend by key, and
@@ -168,7 +172,9 @@ async function contentsOf(key: string, theirs: Lookahead<ListedVersion>): Promis
     if (their.key !== key) continue;
     if (their.isLatest) top = their;
     if (their.isDeleteMarker) hasMarker = true;
-    else sizes.set(their.versionId, their.sizeBytes);
+    // A copy of the id, because a substring would keep its whole page in memory.
+    else if (sizes.size < COPY_IDS_MAX)
+      sizes.set(Buffer.from(their.versionId).toString(), their.sizeBytes);
   }
   return { key, top, sizes, hasMarker, isTopChecked: false };
 }
@@ -187,7 +193,7 @@ function verdictIn(
   }
   if (isTopChecked && isUnversioned(copyIds)) return 'not-kept';
   const present = copyIds.filter((id) => sizes.get(id) === our.sizeBytes);
-  if (present.length === 0) return 'missing';
+  if (present.length === 0) return sizes.size < COPY_IDS_MAX ? 'missing' : 'unverified';
   return isTopChecked || present.some((id) => id === top?.versionId) ? 'equal' : 'different';
 }
 

@@ -22,8 +22,15 @@ const HORIZON_APPLY_VERSION = 28;
 /** The sequences of versions stop being safe integers in 2109. */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
-/** The verdicts that replication should have prevented. */
-const FAULTS: readonly Verdict[] = ['pending', 'failed', 'missing', 'different', 'outdated'];
+/** The verdicts that replication should have prevented, or that may hide such a case. */
+const FAULTS: readonly Verdict[] = [
+  'pending',
+  'failed',
+  'missing',
+  'different',
+  'outdated',
+  'unverified',
+];
 
 /** The end of the comparison with one destination. */
 export interface ComparisonTotals {

@@ -27,6 +27,7 @@ const VERDICTS: Readonly<Record<Verdict, string>> = {
   failed: 'not copied: FAILED',
   missing: 'missing there, or deleted there by its id',
   different: 'different there',
+  unverified: 'not verified, because that store has too many versions of this key',
   'not-requested': 'no rule has asked for a copy',
   outdated: 'newest here and not copied, so another version is served there',
   'hidden-here': 'deleted here by a marker that is not copied, so still served there',
