@@ -111,3 +111,5 @@ export { ThreadLoad } from './limits/thread-load';
 export { Throttle } from './limits/throttle';
 export { addTo, countEach, getOrAdd, groupBy, inBatches, lowerBound, sumOf } from './collections';
 export { firstBytes } from './byte-source';
+export { childrenNamed, elementsAt, readXml, textAt } from './xml-reader';
+export type { XmlElement } from './xml-reader';

@@ -1,54 +1,20 @@
-import { Buffer, isUtf8 } from 'node:buffer';
+import { childrenNamed, readXml } from '@azimuth/common';
+import type { XmlElement } from '@azimuth/common';
 
 import { S3Error } from '../s3-error';
 
-/** A parsed element. Names from a document are only values, never names of properties. */
-export interface XmlElement {
-  /** Name without its namespace prefix. */
-  readonly name: string;
-  readonly children: readonly XmlElement[];
-  /**
-   * Text directly inside the element, not trimmed. References are decoded, and CDATA is included.
-   */
-  readonly text: string;
-}
-
-/** The deepest S3 document has 5 levels. A much deeper one is an attack on the parser. */
-const DEPTH_MAX = 20;
-/** A list of 10,000 parts with PartNumber, ETag and one checksum has 40,001 elements. */
-const ELEMENTS_MAX = 60_000;
-const ATTRIBUTES_MAX = 20;
-
-// The patterns are sticky: each looks only at the current position. The longest name in S3 has
-// about fifty characters.
-const LOCAL_NAME = '[A-Za-z_\\u00c0-\\uffff][\\w.\\-\\u00b7-\\uffff]{0,99}';
-const NAME = `(?:${LOCAL_NAME}:)?${LOCAL_NAME}`;
-const START = new RegExp(`<(?:${LOCAL_NAME}:)?(${LOCAL_NAME})`, 'y');
-const ATTRIBUTE = new RegExp(`[ \\t\\n]+(${NAME})[ \\t\\n]*=[ \\t\\n]*("[^"<]*"|'[^'<]*')`, 'y');
-const START_END = /[ \t\n]*(\/?)>/y;
-const END_TAG = new RegExp(`</(${NAME})[ \\t\\n]*>`, 'y');
-const COMMENT = '<!--';
-const CDATA = '<![CDATA[';
-
-const FORBIDDEN = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/;
-
-/** An element whose end has not been read. */
-interface OpenElement {
-  /** Name with its prefix, which the end tag must repeat. */
-  readonly tag: string;
-  readonly name: string;
-  readonly children: XmlElement[];
-  text: string;
-}
+export { childrenNamed, elementsAt, textAt } from '@azimuth/common';
+export type { XmlElement } from '@azimuth/common';
 
 /**
  * Parses a request document. The caller has limited its size.
  *
- * @throws S3Error MalformedXML when it is not UTF-8, not well-formed, has a DOCTYPE, an entity that
- * is not predefined, or too many or too deep elements.
+ * @throws S3Error MalformedXML when {@link readXml} refuses it
  */
 export function parseXml(document: Uint8Array): XmlElement {
-  return new XmlReader(decodeUtf8(document)).read();
+  const root = readXml(document);
+  if (root === null) throw malformedXml();
+  return root;
 }
 
 export function malformedXml(): S3Error {
@@ -59,183 +25,6 @@ export function malformedXml(): S3Error {
 export function unimplementedElement(name: string, reason: string): S3Error {
   const message = `This server does not implement ${name}. ${reason}`;
   return new S3Error('NotImplemented', { Element: name }, { message });
-}
-
-function decodeUtf8(document: Uint8Array): string {
-  if (!isUtf8(document)) throw malformedXml();
-  // TextDecoder would use two bytes per character even for ASCII, and double the time from here on.
-  const text = Buffer.from(document.buffer, document.byteOffset, document.length).toString();
-  if (FORBIDDEN.test(text)) throw malformedXml();
-  // Every line end becomes one line feed (XML 1.0, section 2.11).
-  const lines = text.includes('\r') ? text.replaceAll(/\r\n?/g, '\n') : text;
-  return lines.startsWith('\ufeff') ? lines.slice(1) : lines;
-}
-
-/**
- * Reads the part of XML 1.0 that requests need: elements, text, CDATA and comments. There is no
- * DTD, so there are no entities. Attributes must be well-formed and are ignored. The time is linear
- * in the size of any document (`docs/decisions/0003-dependencies.md`).
- */
-class XmlReader {
-  readonly #text: string;
-  #at = 0;
-  #elementCount = 0;
-  readonly #open: OpenElement[] = [];
-  #root: XmlElement | null = null;
-
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  read(): XmlElement {
-    while (this.#at < this.#text.length) {
-      const tag = this.#text.indexOf('<', this.#at);
-      this.#addText(tag < 0 ? this.#text.length : tag);
-      if (tag >= 0) this.#readMarkup();
-    }
-    if (this.#root === null || this.#open.length > 0) throw malformedXml();
-    return this.#root;
-  }
-
-  #addText(end: number): void {
-    if (end === this.#at) return;
-    const text = this.#text.slice(this.#at, end);
-    this.#at = end;
-    const parent = this.#open.at(-1);
-    if (parent !== undefined && !text.includes(']]>')) parent.text += decodeReferences(text);
-    else if (parent !== undefined || /[^ \t\n]/.test(text)) throw malformedXml();
-  }
-
-  #readMarkup(): void {
-    switch (this.#text.charAt(this.#at + 1)) {
-      case '/':
-        this.#endElement();
-        break;
-      case '!':
-        this.#readDeclaration();
-        break;
-      case '?':
-        this.#skipInstruction();
-        break;
-      default:
-        this.#startElement();
-    }
-  }
-
-  #startElement(): void {
-    const start = this.#at;
-    const name = this.#take(START)[1] ?? '';
-    const tag = this.#text.slice(start + 1, this.#at);
-    const isEmpty = this.#skipAttributes();
-    this.#elementCount += 1;
-    const isSecondRoot = this.#open.length === 0 && this.#root !== null;
-    const isTooMuch = this.#elementCount > ELEMENTS_MAX || this.#open.length >= DEPTH_MAX;
-    if (isSecondRoot || isTooMuch) throw malformedXml();
-    const element: OpenElement = { tag, name, children: [], text: '' };
-    if (isEmpty) this.#add(element);
-    else this.#open.push(element);
-  }
-
-  #endElement(): void {
-    const [, tag] = this.#take(END_TAG);
-    const element = this.#open.pop();
-    if (element === undefined || element.tag !== tag) throw malformedXml();
-    this.#add(element);
-  }
-
-  #add({ name, children, text }: OpenElement): void {
-    const element = { name, children, text };
-    const parent = this.#open.at(-1);
-    if (parent === undefined) this.#root = element;
-    else parent.children.push(element);
-  }
-
-  /** Returns true when the element has no content and no end tag. */
-  #skipAttributes(): boolean {
-    const names: string[] = [];
-    for (;;) {
-      const end = this.#match(START_END);
-      if (end !== null) return end[1] === '/';
-      const [, name = '', value = ''] = this.#take(ATTRIBUTE);
-      decodeReferences(value);
-      if (names.includes(name) || names.length === ATTRIBUTES_MAX) throw malformedXml();
-      names.push(name);
-    }
-  }
-
-  #readDeclaration(): void {
-    if (this.#text.startsWith(COMMENT, this.#at)) {
-      this.#skipTo('--', this.#at + COMMENT.length);
-      if (this.#text.charAt(this.#at) !== '>') throw malformedXml();
-      this.#at += 1;
-      return;
-    }
-    const parent = this.#open.at(-1);
-    // All other declarations belong to a DTD.
-    if (parent === undefined || !this.#text.startsWith(CDATA, this.#at)) throw malformedXml();
-    parent.text += this.#skipTo(']]>', this.#at + CDATA.length);
-  }
-
-  /** `<?xml …?>` is allowed only at the beginning. Other instructions have no meaning for us. */
-  #skipInstruction(): void {
-    const isFirst = this.#at === 0;
-    const instruction = this.#skipTo('?>', this.#at + 2);
-    if (!/^[A-Za-z_]/.test(instruction)) throw malformedXml();
-    if (!isFirst && /^xml(?:[ \t\n]|$)/i.test(instruction)) throw malformedXml();
-  }
-
-  /** Moves behind the next `end` and returns the text before it. */
-  #skipTo(end: string, start: number): string {
-    const found = this.#text.indexOf(end, start);
-    if (found < 0) throw malformedXml();
-    this.#at = found + end.length;
-    return this.#text.slice(start, found);
-  }
-
-  #take(pattern: RegExp): RegExpExecArray {
-    const match = this.#match(pattern);
-    if (match === null) throw malformedXml();
-    return match;
-  }
-
-  #match(pattern: RegExp): RegExpExecArray | null {
-    pattern.lastIndex = this.#at;
-    const match = pattern.exec(this.#text);
-    if (match !== null) this.#at = pattern.lastIndex;
-    return match;
-  }
-}
-
-const NO_REFERENCE = /&(?!(?:amp|lt|gt|quot|apos|#[0-9]{1,7}|#x[0-9a-fA-F]{1,6});)/;
-/** The ampersand comes last, so that the text after it is not decoded again. */
-const PREDEFINED = [
-  ['&lt;', '<'],
-  ['&gt;', '>'],
-  ['&quot;', '"'],
-  ['&apos;', "'"],
-  ['&amp;', '&'],
-] as const;
-
-function decodeReferences(text: string): string {
-  if (!text.includes('&')) return text;
-  if (NO_REFERENCE.test(text)) throw malformedXml();
-  let decoded = text.includes('&#')
-    ? text.replaceAll(/&#([^;]+);/g, (_reference, number: string) => characterOf(number))
-    : text;
-  for (const [reference, character] of PREDEFINED) {
-    // `replaceAll` would build the text from many small pieces, which are slow to collect.
-    decoded = decoded.split(reference).join(character);
-  }
-  return decoded;
-}
-
-/** Decodes `233` or `xE9`. An ampersand stays a reference until the last pass. */
-function characterOf(number: string): string {
-  const isHex = number.startsWith('x');
-  const codePoint = Number.parseInt(isHex ? number.slice(1) : number, isHex ? 16 : 10);
-  const isSurrogate = codePoint >= 0xd800 && codePoint <= 0xdfff;
-  if (codePoint === 0 || codePoint > 0x10ffff || isSurrogate) throw malformedXml();
-  return codePoint === 0x26 ? '&amp;' : String.fromCodePoint(codePoint);
 }
 
 /** Checks the name of the root element. */
@@ -283,19 +72,4 @@ export function requireSetting<const Value extends string>(
   const value = values.find((each) => each === text);
   if (value === undefined) throw malformedXml();
   return value;
-}
-
-/** The children with this name, in document order. */
-export function childrenNamed(parent: XmlElement, name: string): readonly XmlElement[] {
-  return parent.children.filter((child) => child.name === name);
-}
-
-/** All descendants with this path of names. */
-export function elementsAt(parent: XmlElement, ...path: readonly string[]): readonly XmlElement[] {
-  return path.reduce((found, name) => found.flatMap((each) => childrenNamed(each, name)), [parent]);
-}
-
-/** The text of the first descendant with this path of names. */
-export function textAt(parent: XmlElement, ...path: readonly string[]): string | undefined {
-  return elementsAt(parent, ...path)[0]?.text;
 }
