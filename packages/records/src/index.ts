@@ -306,7 +306,9 @@ export type {
 } from './objects/past-records';
 export {
   IMPORT_LEASE,
+  isNumericVersionId,
   isVersionId,
+  storesNumericIds,
   PROBLEM_LENGTH_MAX,
   PROBLEMS_PER_KEY_MAX,
   SEQUENCES_PER_MS,

@@ -19,7 +19,7 @@ import {
   trackingFor,
 } from '@azimuth/objects';
 import type { CompletedPart, NewVersion, ObjectLocation } from '@azimuth/objects';
-import { CHECKSUM_ALGORITHMS } from '@azimuth/records';
+import { CHECKSUM_ALGORITHMS, isNumericVersionId, storesNumericIds } from '@azimuth/records';
 import type { StoredChecksum, UploadRecord } from '@azimuth/records';
 
 import type { BucketWork } from '../import-context';
@@ -51,6 +51,8 @@ export async function copyVersion(
   addition: Addition,
 ): Promise<void> {
   const { entry } = addition;
+  if (isNumericVersionId(entry.versionId) && !storesNumericIds(work.context.view.map().settings))
+    throw new SourceError('its id can be stored once all metadata nodes are upgraded');
   const partsCount = Number(/^[0-9a-f]{32}-(\d+)$/.exec(entry.etag)?.[1] ?? 0);
   if (entry.isDeleteMarker) await putMarker(work, location, addition);
   else if (partsCount > 0 || entry.sizeBytes > PART_BYTES_MAX)

@@ -46,8 +46,25 @@ export type KeyState = 'following' | 'written' | 'sealed';
 
 /** As ours, those of AWS and of Ceph; the UUIDs of MinIO; the long ones of some other stores. */
 const VERSION_ID = /^(?:null|[\w.-]{31,32}|[0-9a-f]{8}-[0-9a-f-]{27}|[\w.+/=-]{40,128})$/;
+/** Timestamps, such as `1798588051.07791` of OpenStack Swift. */
+const NUMERIC_VERSION_ID = /^\d{10,20}(?:\.\d{1,9})?$/;
+const NUMERIC_IDS_APPLY_VERSION = 28;
 
 /** True for a version id of this store, or of one that we can import. */
 export function isVersionId(text: unknown): text is string {
-  return typeof text === 'string' && VERSION_ID.test(text);
+  return typeof text === 'string' && (VERSION_ID.test(text) || isNumericVersionId(text));
+}
+
+/** True for a version id that is a timestamp. Release 1.0 refuses these. */
+export function isNumericVersionId(versionId: string): boolean {
+  return NUMERIC_VERSION_ID.test(versionId);
+}
+
+/** True once no metadata node runs 1.0, whose state would diverge on a numeric version id. */
+export function storesNumericIds({
+  applyVersion = 0,
+}: {
+  readonly applyVersion?: number;
+}): boolean {
+  return applyVersion >= NUMERIC_IDS_APPLY_VERSION;
 }

@@ -91,6 +91,11 @@ export interface ReplicaOrigin {
    * future-dated replicas. Only the receiving gateway sets it. It is not stored with the version.
    */
   readonly horizonMs?: number;
+  /**
+   * Admits a numeric version id, so that log entries of 1.0 with such an id stay refused on replay.
+   * Only the receiving gateway sets it. It is not stored with the version.
+   */
+  readonly hasNumericId?: true;
   /** True when the copy brings back a version that was deleted here by its id. It is not stored. */
   readonly isRepair?: true;
 }
@@ -156,14 +161,15 @@ function isTime(value: unknown): boolean {
 
 function isReplicaOrigin(value: unknown): boolean {
   const times = ['lastModifiedMs', 'receivedMs', 'completeMs', 'revokedMs', 'horizonMs'];
-  if (!hasOnly(value, ['region', 'versionId', 'sequence', 'isRepair', ...times])) return false;
-  const { region, versionId, sequence, lastModifiedMs } = value;
+  const flags = ['isRepair', 'hasNumericId'];
+  if (!hasOnly(value, ['region', 'versionId', 'sequence', ...flags, ...times])) return false;
+  const { region, versionId, sequence, lastModifiedMs, hasNumericId = true } = value;
   const { receivedMs = 0, completeMs = 0, revokedMs = 0, horizonMs = 0, isRepair = true } = value;
   return (
     isName(region) &&
     isName(versionId) &&
     isCount(sequence) &&
-    isRepair === true &&
+    [isRepair, hasNumericId].every((flag) => flag === true) &&
     [lastModifiedMs, receivedMs, completeMs, revokedMs, horizonMs].every(isTime)
   );
 }

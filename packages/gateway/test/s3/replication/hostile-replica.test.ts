@@ -56,6 +56,17 @@ describe('a tenant that sends replicas to its own bucket', () => {
     expect(headers['x-amz-object-lock-legal-hold']).toBe('ON');
   });
 
+  it('stores no numeric version id while a metadata node may run 1.0', async () => {
+    const harness = await lockedBucket();
+    const replica = { ...originAt(harness.clock.wallMs()), versionId: '1798588051.07791' };
+    const forged = { ...replica, hasNumericId: true };
+    expect(await sendReplica(harness, { replica })).toMatchObject({ status: 412 });
+    expect(await sendReplica(harness, { replica: forged })).toMatchObject({ status: 400 });
+    await harness.metadata.root('RaiseApplyVersion', { applyVersion: 28 });
+    expect(await sendReplica(harness, { replica })).toMatchObject({ status: 200 });
+    expect((await harness.get('key')).headers['x-amz-version-id']).toBe(replica.versionId);
+  });
+
   it('cannot grow a legal hold without end', async () => {
     const harness = await lockedBucket();
     const statuses = [];

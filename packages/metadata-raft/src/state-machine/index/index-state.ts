@@ -244,7 +244,14 @@ export class IndexState {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: its place is taken' });
     }
     if (versionId === NULL_VERSION_ID) this.removeVersion(at, NULL_VERSION_ID, context);
-    const stored = withoutField(replica, 'completeMs', 'revokedMs', 'horizonMs', 'isRepair');
+    const stored = withoutField(
+      replica,
+      'completeMs',
+      'revokedMs',
+      'horizonMs',
+      'isRepair',
+      'hasNumericId',
+    );
     const origin = { replica: { ...stored, receivedMs: context.nowMs } };
     return { identity: { versionId, sequence, lastModifiedMs }, origin };
   }

@@ -53,6 +53,7 @@ export function invalidAttributeOf(
     regions: [replica.region, changed?.region ?? replica.region].every((name) => ID.test(name)),
     times: changedMs <= Math.max(nowMs, horizonMs) + REPLICA_AHEAD_MS_MAX,
     'recovery point': pointMs <= nowMs + REPLICA_AHEAD_MS_MAX,
+    id: replica.hasNumericId === undefined,
     horizon: replica.horizonMs === undefined,
   };
   return Object.entries(validities).find(([, isValid]) => !isValid)?.[0] ?? null;

@@ -9,7 +9,9 @@ import {
   decodeReplicaHeader,
   encodeReplicaHeader,
   fieldsExcept,
+  isNumericVersionId,
   REPLICA_HEADER,
+  storesNumericIds,
   TIERING_ATTRIBUTES,
 } from '@azimuth/records';
 import type {
@@ -38,7 +40,7 @@ export async function receivedReplica(
   { headers, principal, access }: S3Request,
   location: ObjectLocation,
   action: 's3:ReplicateObject' | 's3:ReplicateDelete' | 's3:ReplicateTags',
-  { clock }: OperationContext,
+  { clock, view }: OperationContext,
 ): Promise<ReplicaAttributes | null> {
   const text = headers.get(REPLICA_HEADER);
   if (text === undefined) return null;
@@ -61,7 +63,13 @@ export async function receivedReplica(
   if (invalid !== null) {
     throw invalidArgument(`The replica has invalid attributes: ${invalid}`, REPLICA_HEADER, text);
   }
-  const replica = { ...sent.replica, ...(horizonMs !== undefined && { horizonMs }) };
+  const hasNumericId =
+    isNumericVersionId(sent.replica.versionId) && storesNumericIds(view.map().settings);
+  const replica = {
+    ...sent.replica,
+    ...(hasNumericId && { hasNumericId }),
+    ...(horizonMs !== undefined && { horizonMs }),
+  };
   const attributes = fieldsExcept(
     { ...sent, replica },
     TIERING_ATTRIBUTES,

@@ -1,4 +1,5 @@
 import {
+  isNumericVersionId,
   isVersionId,
   REPLICA_AHEAD_MS_MAX,
   SEQUENCES_PER_MS,
@@ -81,6 +82,7 @@ export function isOlderId(versionId: string, other: string): boolean {
 /** Returns the place of a replica; null when it would need an impossible time. */
 export function placeOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
   const { versionId, sequence, lastModifiedMs } = replica;
+  if (isNumericVersionId(versionId) && replica.hasNumericId !== true) return null;
   if (isForeignId(versionId) && !(isVersionId(versionId) && sequence >= SEQUENCE_MIN)) return null;
   const place = placeOf(replica);
   const isAhead = lastModifiedMs > nowMs + REPLICA_AHEAD_MS_MAX;
