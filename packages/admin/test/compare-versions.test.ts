@@ -1,5 +1,6 @@
 import { decodeReplicaHeader, encodeReplicaHeader, plainAttributes } from '@azimuth/records';
 import type { ReplicationState, VersionHead } from '@azimuth/records';
+import type { ListedVersion } from '@azimuth/s3-client';
 
 import { compareContents, compareVersions } from '../src/regions/compare-versions';
 import type { VersionVerdict } from '../src/regions/compare-versions';
@@ -152,10 +153,37 @@ describe('the comparison of two regions', () => {
   });
 });
 
+async function comparePlain(
+  here: VersionHead[],
+  there: ListedVersion[],
+  hasTags: boolean | null = true,
+) {
+  const store = {
+    versionsOf: (key: string) => listOf(there.filter((each) => each.key === key)),
+    hasLockOf: () => Promise.resolve(true),
+    hasTagsOf: () => Promise.resolve(hasTags),
+  };
+  const found: VersionVerdict[] = [];
+  for await (const each of compareContents(listOf(here), listOf(there), PLACES, store))
+    found.push(each);
+  return found;
+}
+
+it.each([
+  [true, { verdict: 'equal' }],
+  [false, { verdict: 'different', differences: ['tags'] }],
+  [null, { verdict: 'tags-unknown' }],
+])('finds copies in an unordered listing, whose tags are equal: %s', async (hasTags, expected) => {
+  const replication = { copy: { rule: 'r', status: 'COMPLETED', copyIds: ['x'] } } as const;
+  const here = ['logs-old/a 1', 'logs/a 1'].map((name) => ({ ...version(name), replication }));
+  const there = here.toReversed().map((head) => ({ ...head, versionId: 'x', isLatest: true }));
+  expect(await comparePlain(here, there, hasTags)).toMatchObject([expected, expected]);
+});
+
 // MinIO 2025-01-20 answers a DELETE of a key that it does not have with 204, and makes no marker.
 describe('a delete marker that a plain S3 store does not have', () => {
   const marker = { ...version('a 2'), isDeleteMarker: true };
-  const copy = { ...version('a x'), isLatest: true, replica: '' };
+  const copy = { ...version('a x'), isLatest: true };
 
   it.each([
     [
@@ -169,11 +197,7 @@ describe('a delete marker that a plain S3 store does not have', () => {
     ['is missing over a lost copy', [marker, version('a 1')], [], 'missing'],
     ['is missing over the copy of a version that is gone here', [marker], [copy], 'missing'],
   ])('%s', async (_name, here, there, verdict) => {
-    const found: VersionVerdict[] = [];
-    for await (const each of compareContents(listOf(here), listOf(there), PLACES, () =>
-      Promise.resolve(true),
-    ))
-      found.push(each);
+    const found = await comparePlain(here, there);
     expect(found.find(({ versionId }) => versionId === marker.versionId)?.verdict).toBe(verdict);
   });
 });

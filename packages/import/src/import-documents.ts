@@ -2,6 +2,7 @@
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import type { ImportNote } from '@azimuth/identity';
+import type { ListCursor } from '@azimuth/s3-client';
 
 /** A cluster imports from one source at a time. Its document has this name. */
 export const SOURCE = 'source';
@@ -54,16 +55,30 @@ export const NO_COUNTS = {
 };
 export type PassCounts = typeof NO_COUNTS;
 
+/** Examples of keys on which the source contradicts itself. Records of 1.0 lack the fields. */
+export interface Disagreements {
+  /** Keys that the listing of all versions omits, although a listing of each key shows it. */
+  readonly omittedKeys?: readonly string[];
+  /** Keys that a listing shows, but that neither a HEAD nor a listing of the key finds. */
+  readonly phantomKeys?: readonly string[];
+}
+
 /** One walk over all keys of both sides, and then over the keys that have a report. */
-export interface Pass extends PassRequest {
+export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
+  /**
+   * The position in ListObjectsV2, with which a requested pass begins; null once that is done. It
+   * is no `phase`, because a gateway of 1.0 would skip the keys after an unknown phase.
+   */
+  readonly crossCheck?: ListCursor | null;
   /** All keys up to this one are done. */
   readonly afterKey: string | null;
   readonly counts: PassCounts;
 }
 
-export interface BucketImport {
+/** The import of one bucket. Its disagreements are those of the last verification. */
+export interface BucketImport extends Disagreements {
   readonly bucketId: string;
   readonly request: PassRequest;
   readonly running: Pass | null;

@@ -83,7 +83,7 @@ export class ReadThrough implements ImportSource {
   list(...[bucket, query, signal]: Args<'list'>): Promise<ListObjectsResult> {
     const { prefix, delimiter, after, limit } = query;
     const { min, max } = LIST_PAGE_ENTRIES;
-    const listing = { bucket: bucket.name, withVersions: false, prefix, delimiter };
+    const listing = { bucket: bucket.name, operation: 'ListObjects', prefix, delimiter } as const;
     const part = { afterKey: after?.key ?? null, limit: Math.max(min, Math.min(max, limit + 1)) };
     const isWanted = (key: string): boolean =>
       key.startsWith(prefix) &&

@@ -260,9 +260,10 @@ async function requestAgain(
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
   const { head, state } = version;
-  // Somebody in a plain S3 store may have weakened the lock that came with the copy.
-  const mendsLock = state.isRepair === true && hasLock(head) && 'findOnTop' in context.destination;
-  if (head.changed === undefined && !mendsLock) return false;
+  // A plain S3 store may have other tags or a weaker lock than those that came with the copy.
+  const hasAttributes = hasLock(head) || Object.keys(head.tags).length > 0;
+  const isRepaired = state.isRepair === true && hasAttributes && 'findOnTop' in context.destination;
+  if (head.changed === undefined && !isRepaired) return false;
   return context.destination.putAttributes(sentHead(context, version), context.signal);
 }
 

@@ -10,3 +10,16 @@ export function encodeValue(text: string): string {
 export function encodeKey(key: string): string {
   return encodeValue(key).replaceAll('%2F', '/');
 }
+
+/** Query parameters before encoding. Undefined values are left out. */
+export type QueryParameters = Readonly<Record<string, string | undefined>>;
+
+/** Encodes a query in the canonical form of SigV4: sorted, and with `%20` for a space. */
+export function encodeQuery(parameters: QueryParameters): string {
+  return Object.entries(parameters)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .flatMap(([name, value]) =>
+      value === undefined ? [] : `${encodeValue(name)}=${encodeValue(value)}`,
+    )
+    .join('&');
+}

@@ -22,7 +22,7 @@ import { PARALLEL_MAX, requireRootKey, VIEW_POLL_MS } from '../cluster-access';
 import { flag, text } from '../operation';
 import type { Call, Fields } from '../operation';
 import { followIdentities } from './follow-identities';
-import { notesOf, problemsOf } from './import-status';
+import { disagreementsOf, notesOf, problemsOf } from './import-status';
 import { blindSpotsOf, bucketNames, refusal, using } from './stated-source';
 
 const FAILURES_MAX = 3;
@@ -223,7 +223,12 @@ async function reportOf(
     .map(([name, { running }]) =>
       bucketNote(name, `keys after ${JSON.stringify(running?.afterKey ?? '')} were never copied`),
     );
-  const leftOut = [...found.differences, ...(isAll ? source.notes : []), ...unfinished];
+  const leftOut = [
+    ...found.differences,
+    ...(isAll ? source.notes : []),
+    ...unfinished,
+    ...buckets.flatMap(disagreementsOf),
+  ];
   let differences = leftOut.length;
   await call.report(leftOut);
   for await (const problems of problemsOf(call, buckets)) {

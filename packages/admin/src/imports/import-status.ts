@@ -11,6 +11,10 @@ const SHOWN_PROBLEMS_MAX = 100;
 const READ_RECORDS_MAX = 10_000;
 const SHRUNK =
   'the source has lost many versions, so we remove none; if that is right, run `azimuth import verify --accept-deletions`';
+const OMITTED =
+  "the source's listing of all versions omits this key, so it may omit others that no request finds";
+const PHANTOM =
+  'the source lists this key, but does not serve it; if it was deleted meanwhile, verify again';
 
 /** Null when no import runs. */
 export async function importStatus(call: Call) {
@@ -18,7 +22,7 @@ export async function importStatus(call: Call) {
   const source = await documents.sources.read(SOURCE);
   if (source === null) return null;
   const buckets = [...documents.buckets.all()];
-  const problems: ImportNote[] = [];
+  const problems = buckets.flatMap(disagreementsOf).slice(0, SHOWN_PROBLEMS_MAX);
   let hasMoreProblems = false;
   let recordsCount = 0;
   for await (const ofKey of problemsOf(call, buckets)) {
@@ -62,6 +66,15 @@ export function notesOf([name, record]: readonly [string, BucketImport]): Import
   const { notes, remarks, last, peakVersions } = record;
   const shrunk = last !== null && hasShrunk(peakVersions, last) ? [SHRUNK] : [];
   return [...shrunk, ...notes, ...remarks].map((note) => bucketNote(name, note));
+}
+
+/** Returns the keys on which the source contradicted itself in the last verification. */
+export function disagreementsOf([name, record]: readonly [string, BucketImport]): ImportNote[] {
+  const { omittedKeys = [], phantomKeys = [] } = record;
+  return [
+    ...omittedKeys.map((key) => keyNote(name, key, OMITTED)),
+    ...phantomKeys.map((key) => keyNote(name, key, PHANTOM)),
+  ];
 }
 
 /** Yields the problems of each key that the index has a record of. */

@@ -82,7 +82,9 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
     survey.keys += 1;
     survey.versions += versions.length;
     survey.bytes += sumOf(versions.map(({ sizeBytes }) => sizeBytes));
-    const { problems } = planKey({ there: versions, here: [], nowMs: call.clock.wallMs() });
+    // An import takes an ETag that the listing lacks from a HEAD.
+    const there = versions.map((entry) => ({ ...entry, etag: entry.etag || 'unlisted' }));
+    const { problems } = planKey({ there, here: [], nowMs: call.clock.wallMs() });
     if (problems.length > 0) await call.report(problems.map((each) => keyNote(name, key, each)));
   }
   return survey;

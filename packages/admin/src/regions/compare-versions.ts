@@ -18,7 +18,7 @@ import type {
 } from '@azimuth/records';
 import type { ListedVersion } from '@azimuth/s3-client';
 
-import type { RemoteVersion } from './remote-versions';
+import type { PlainStore, RemoteVersion } from './remote-versions';
 
 type Status = ReplicationState['status'] | undefined;
 
@@ -34,6 +34,7 @@ type Status = ReplicationState['status'] | undefined;
  * - `outdated` or `hidden-here`: the same for the newest version of a key, or for a delete marker
  *   in that place, while the other side serves another version.
  * - `not-kept`: a plain S3 store keeps no versions of this key, so a newer copy has replaced it.
+ * - `tags-unknown`: the copy is in a plain S3 store, which denies the request for its tags.
  * - `deleted-here` or `deleted-there`: the other region has a copy, or the original, of a version
  *   that was deleted by its id. Replication does not repeat such deletions (R-7).
  * - `written-there`: it was written in the other region, and is not here.
@@ -49,6 +50,7 @@ export type Verdict =
   | 'outdated'
   | 'hidden-here'
   | 'not-kept'
+  | 'tags-unknown'
   | 'deleted-here'
   | 'deleted-there'
   | 'written-there';
@@ -107,14 +109,12 @@ export async function* compareVersions(
  * Compares the versions of a bucket with those in a plain S3 store. Its list has other ids and no
  * attributes, so a version counts as copied when the list has one of the ids in its state. The
  * newest one must be on top (R-24). Keeps the ids of one key in memory.
- *
- * @param hasLockOf tells whether the copy with this id is locked at least as the version is
  */
 export async function* compareContents(
   here: AsyncIterable<VersionHead>,
   there: AsyncIterable<ListedVersion>,
   places: ComparedPlaces,
-  hasLockOf: (head: VersionHead, copyId: string) => Promise<boolean>,
+  store: PlainStore,
 ): AsyncGenerator<VersionVerdict> {
   const theirs = new Lookahead(there);
   const ours = new Lookahead(here);
@@ -124,10 +124,6 @@ export async function* compareContents(
     lookUp(replication, places.destination)?.copyIds ?? [];
   const isCopied = (head: VersionHead): boolean =>
     !head.isDeleteMarker && statusHere(head) !== undefined && !isUnversioned(idsOf(head));
-  const lacksLock = async (head: VersionHead, { sizes }: KeyContents): Promise<boolean> => {
-    const copyId = idsOf(head).findLast((id) => sizes.has(id));
-    return copyId !== undefined && !(await hasLockOf(head, copyId));
-  };
   let contents: KeyContents | null = null;
   for (let our = await ours.peek(); our !== null; our = await ours.peek()) {
     const { key, versionId } = our;
@@ -139,17 +135,53 @@ export async function* compareContents(
     const status = statusHere(our);
     let verdict: Verdict = 'not-requested';
     if (status !== undefined) {
-      verdict = openVerdict(status) ?? verdictIn(contents, our, idsOf(our), isOverCopy);
+      const judge = (listed: KeyContents): Verdict =>
+        openVerdict(status) ?? verdictIn(listed, our, idsOf(our), isOverCopy);
+      // The listing of the bucket may be unordered or incomplete, and a repair would add duplicates.
+      if (status === 'COMPLETED' && (contents.top === null || judge(contents) !== 'equal'))
+        contents = await relisted(contents, store);
+      verdict = judge(contents);
       contents.isTopChecked = true;
     } else if (isNewest && servesOther(contents.top, our)) {
       verdict = uncopiedVerdict(our);
     }
-    const isWeaker = verdict === 'equal' && (await lacksLock(our, contents));
-    const differences = verdict === 'different' ? ['order'] : [];
-    yield isWeaker
-      ? { verdict: 'different', key, versionId, differences: ['lock'] }
-      : { verdict, key, versionId, differences };
+    const found = {
+      verdict,
+      key,
+      versionId,
+      differences: verdict === 'different' ? ['order'] : [],
+    };
+    yield await withAttributes(found, our, presentCopy(contents, idsOf(our)), store);
   }
+}
+
+function presentCopy({ sizes }: KeyContents, copyIds: readonly string[]): string | undefined {
+  return copyIds.findLast((id) => sizes.has(id));
+}
+
+/** Refines the verdict `equal` by the lock and the tags, which no listing shows. */
+async function withAttributes(
+  found: VersionVerdict,
+  head: VersionHead,
+  copyId: string | undefined,
+  store: PlainStore,
+): Promise<VersionVerdict> {
+  if (found.verdict !== 'equal' || copyId === undefined) return found;
+  const [hasLock, hasTags] = await Promise.all([
+    store.hasLockOf(head, copyId),
+    store.hasTagsOf(head, copyId),
+  ]);
+  const differences = [...(hasLock ? [] : ['lock']), ...(hasTags === false ? ['tags'] : [])];
+  if (differences.length > 0) return { ...found, verdict: 'different', differences };
+  return hasTags === null ? { ...found, verdict: 'tags-unknown' } : found;
+}
+
+/** Lists the key by itself, at most once. */
+async function relisted(contents: KeyContents, store: PlainStore): Promise<KeyContents> {
+  const { key, isTopChecked, isRelisted } = contents;
+  if (isRelisted) return contents;
+  const listed = await contentsOf(key, new Lookahead(store.versionsOf(key)));
+  return { ...listed, isTopChecked, isRelisted: true };
 }
 
 /** What a plain S3 store has under a key. */
@@ -159,6 +191,7 @@ interface KeyContents {
   /** The sizes of the versions by their ids. */
   readonly sizes: ReadonlyMap<string, number>;
   readonly hasMarker: boolean;
+  readonly isRelisted: boolean;
   isTopChecked: boolean;
 }
 
@@ -170,13 +203,14 @@ async function contentsOf(key: string, theirs: Lookahead<ListedVersion>): Promis
   for (; their !== null && compareKeys(their.key, key) <= 0; their = await theirs.peek()) {
     await theirs.takeOf(their.key);
     if (their.key !== key) continue;
-    if (their.isLatest) top = their;
+    // SeaweedFS 4.18 also marks an old null version as the latest, and lists it last.
+    if (their.isLatest) top ??= their;
     if (their.isDeleteMarker) hasMarker = true;
     // A copy of the id, because a substring would keep its whole page in memory.
     else if (sizes.size < COPY_IDS_MAX)
       sizes.set(Buffer.from(their.versionId).toString(), their.sizeBytes);
   }
-  return { key, top, sizes, hasMarker, isTopChecked: false };
+  return { key, top, sizes, hasMarker, isRelisted: false, isTopChecked: false };
 }
 
 function verdictIn(

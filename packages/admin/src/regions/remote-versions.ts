@@ -1,26 +1,34 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { coversRetention, isHeld, lockEndMs } from '@azimuth/bucket-rules';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { EVENT_HOLD, EVENT_HOLD_PERIOD, eventHoldIn } from '@azimuth/messages';
 import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
 import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
-import {
-  encodeKey,
-  encodeValue,
-  parseVersionPage,
-  textOf,
-  versionsQuery,
-} from '@azimuth/s3-client';
-import type { ListedVersion, S3Answer, S3Call, VersionPage } from '@azimuth/s3-client';
+import { encodeKey, encodeValue, listBucket, parseTagSet, textOf } from '@azimuth/s3-client';
+import type { ListedVersion, S3Answer, S3Call } from '@azimuth/s3-client';
 
-const PAGE_VERSIONS = 1_000;
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
 
 /** A version in another region, as a list for that purpose describes it. */
-export interface RemoteVersion extends Omit<ListedVersion, 'isLatest' | 'replica'> {
+export interface RemoteVersion extends Omit<
+  ListedVersion,
+  'isLatest' | 'lastModifiedMs' | 'replicaHeader'
+> {
   /** The attributes that a copy of this version has. */
   readonly attributes: ReplicaAttributes;
+}
+
+/** What a comparison asks a plain S3 store beside its listing. */
+export interface PlainStore {
+  /** Lists the versions of one key. */
+  versionsOf(key: string): AsyncIterable<ListedVersion>;
+  /** Tells whether the copy with this id is locked at least as the version is. */
+  hasLockOf(head: VersionHead, copyId: string): Promise<boolean>;
+  /** Tells whether the copy has the tags of the version; null when the store refuses to say. */
+  hasTagsOf(head: VersionHead, copyId: string): Promise<boolean | null>;
 }
 
 interface RemoteBucket {
@@ -36,8 +44,8 @@ interface RemoteBucket {
  */
 export async function* remoteVersions(remote: RemoteBucket): AsyncGenerator<RemoteVersion> {
   const send = (call: S3Call) => remote.send({ ...call, headers: { [REPLICA_HEADER]: 'list' } });
-  for await (const { replica, ...version } of listedVersions({ ...remote, send })) {
-    const attributes = decodeReplicaHeader(replica);
+  for await (const { replicaHeader = '', ...version } of listedVersions({ ...remote, send })) {
+    const attributes = decodeReplicaHeader(replicaHeader);
     if (attributes === null) {
       throw invalidArgument(
         'the other region does not describe its versions',
@@ -50,19 +58,45 @@ export async function* remoteVersions(remote: RemoteBucket): AsyncGenerator<Remo
 
 /**
  * Lists all versions and delete markers of a bucket in any S3 store, in the order of
- * ListObjectVersions. Keeps one page in memory.
+ * that store. Keeps one page in memory.
  *
  * @throws StoreError UNAVAILABLE, TIMEOUT, PERMISSION_DENIED, INVALID_ARGUMENT
  */
 export async function* listedVersions(remote: RemoteBucket): AsyncGenerator<ListedVersion> {
-  let after: VersionPage['next'] = null;
-  do {
-    const query = versionsQuery({ prefix: '', after, limit: PAGE_VERSIONS });
-    const { body } = await ask(remote, { method: 'GET', path: `/${remote.bucket}`, query });
-    const page: VersionPage = parseVersionPage(body.toString());
-    yield* page.versions;
-    after = page.next;
-  } while (after !== null);
+  for await (const { entries } of versionPages(remote, '')) yield* entries;
+}
+
+/** Returns the lookups in a bucket of a plain S3 store. They throw as `listedVersions`. */
+export function plainStore(remote: RemoteBucket): PlainStore {
+  return {
+    async *versionsOf(key) {
+      for await (const { entries } of versionPages(remote, key)) {
+        const own = entries.filter((entry) => entry.key === key);
+        yield* own;
+        if (own.length < entries.length) return;
+      }
+    },
+    hasLockOf: (head, copyId) => hasLockOf(remote, head, copyId),
+    hasTagsOf: (head, copyId) => hasTagsOf(remote, head, copyId),
+  };
+}
+
+function versionPages(remote: RemoteBucket, prefix: string) {
+  return listBucket(
+    { operation: 'ListObjectVersions', prefix },
+    async (query) => (await ask(remote, { method: 'GET', path: `/${remote.bucket}`, query })).body,
+  );
+}
+
+/** A version that never had tags costs no request. */
+async function hasTagsOf(remote: RemoteBucket, head: VersionHead, copyId: string) {
+  const ours = new Map(Object.entries(head.tags));
+  if (ours.size === 0 && head.changed === undefined) return true;
+  const path = `/${remote.bucket}/${encodeKey(head.key)}`;
+  const query = `tagging=&versionId=${encodeValue(copyId)}`;
+  const { status, body } = await ask(remote, { method: 'GET', path, query }, [403, 404, 501]);
+  if (status === 403) return null;
+  return isDeepStrictEqual(ours, new Map(Object.entries(parseTagSet(body) ?? {})));
 }
 
 /**
@@ -71,7 +105,7 @@ export async function* listedVersions(remote: RemoteBucket): AsyncGenerator<List
  *
  * @throws StoreError as `listedVersions`
  */
-export async function hasLockOf(
+async function hasLockOf(
   remote: RemoteBucket,
   head: VersionHead,
   copyId: string,
@@ -81,7 +115,8 @@ export async function hasLockOf(
     lockEndMs({ retention: head.retention }) > clock.wallMs() ? head.retention : undefined;
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
-  const { headers } = await ask(remote, { method: 'HEAD', path, query });
+  // A copy that was deleted meanwhile has no lock.
+  const { headers } = await ask(remote, { method: 'HEAD', path, query }, [404]);
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
   // Some stores drop the milliseconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
@@ -93,12 +128,15 @@ export async function hasLockOf(
   );
 }
 
-async function ask({ send, clock }: RemoteBucket, call: S3Call): Promise<S3Answer> {
+async function ask(
+  { send, clock }: RemoteBucket,
+  call: S3Call,
+  expectedStatuses: readonly number[] = [],
+): Promise<S3Answer> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       const answer = await send(call);
-      // A copy that was deleted meanwhile has no lock.
-      return call.method === 'HEAD' && answer.status === 404 ? answer : requireSuccess(answer);
+      return expectedStatuses.includes(answer.status) ? answer : requireSuccess(answer);
     } catch (error) {
       const isTemporary = hasCode(error, 'UNAVAILABLE', 'TIMEOUT');
       if (!isTemporary || attempt === ATTEMPTS_MAX) throw error;

@@ -9,7 +9,7 @@ import type { ViewedCluster } from '../buckets/bucket-records';
 import type { ClusterAccess } from '../cluster-access';
 import { compareContents, compareVersions } from './compare-versions';
 import type { VersionVerdict } from './compare-versions';
-import { hasLockOf, listedVersions, remoteVersions } from './remote-versions';
+import { listedVersions, plainStore, remoteVersions } from './remote-versions';
 
 const SILENT_MS_MAX = 30_000;
 
@@ -51,9 +51,7 @@ export async function* verifyCopies(
     const places = { region: view.map().settings.region, destination, rules };
     yield* target.kind === 'azimuth'
       ? compareVersions(here, remoteVersions(remote), places)
-      : compareContents(here, listedVersions(remote), places, (head, copyId) =>
-          hasLockOf(remote, head, copyId),
-        );
+      : compareContents(here, listedVersions(remote), places, plainStore(remote));
   } finally {
     session.close();
   }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { encodeKey, encodeValue, S3Session, textOf } from '@azimuth/s3-client';
+import { encodeKey, listBucket, S3Session, textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
 import { isObjectName } from '../backup-format';
@@ -52,20 +52,12 @@ export class BucketStore implements BackupStore {
 
   async list(): Promise<readonly string[]> {
     const names: string[] = [];
-    let token = '';
-    do {
-      const query = [
-        ...(token === '' ? [] : [`continuation-token=${encodeValue(token)}`]),
-        'delimiter=%2F&list-type=2',
-        ...(this.#prefix === '' ? [] : [`prefix=${encodeValue(this.#prefix)}`]),
-      ].join('&');
-      const xml = String(
-        (await this.#send({ method: 'GET', path: `/${this.#bucket}`, query })).body,
-      );
-      for (const [, name = ''] of xml.matchAll(/<Key>(?:[^<]*\/)?([^</]*)<\/Key>/g))
-        names.push(name);
-      token = textOf(xml, 'NextContinuationToken');
-    } while (token !== '');
+    const pages = listBucket(
+      { operation: 'ListObjectsV2', prefix: this.#prefix, delimiter: '/' },
+      async (query) => (await this.#send({ method: 'GET', path: `/${this.#bucket}`, query })).body,
+    );
+    for await (const { entries } of pages)
+      names.push(...entries.map(({ key }) => key.slice(key.lastIndexOf('/') + 1)));
     return names.filter(isObjectName);
   }
 

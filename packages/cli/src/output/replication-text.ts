@@ -32,6 +32,7 @@ const VERDICTS: Readonly<Record<Verdict, string>> = {
   outdated: 'newest here and not copied, so another version is served there',
   'hidden-here': 'deleted here by a marker that is not copied, so still served there',
   'not-kept': 'replaced there, because that store keeps no versions of this key',
+  'tags-unknown': 'there, but tags not compared: the target needs s3:GetObjectVersionTagging',
   'deleted-here': 'deleted here by its id, which is not copied',
   'deleted-there': 'deleted there by its id, which is not copied',
   'written-there': 'written there, and not here',
@@ -89,7 +90,9 @@ export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): 
   );
   const lines = [
     `${bucket} → ${destination}: ${sums.join('; ') || 'no versions'}`,
-    isEqual ? 'all copies are there and equal' : 'not all copies are there and equal',
+    isEqual
+      ? `all copies are there${'tags-unknown' in versions ? '' : ' and equal'}`
+      : 'not all copies are there and equal',
   ];
   const hidden = versions['hidden-here'];
   if (hidden !== undefined)

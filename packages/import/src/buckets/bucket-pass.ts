@@ -4,6 +4,8 @@
  * P1 A pass stores its position, and all keys up to it are done. So any gateway can go on with it.
  * P2 A pass removes a version only at its end, when it knows how much the source has. A source that
  *    has lost a mount looks like one whose clients have deleted everything.
+ * P3 A requested pass does not rely on the listing that was copied from. It first copies each key
+ *    of ListObjectsV2, so that its walk notices those that ListObjectVersions omits.
  */
 import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/clients';
 import type { CallOptions } from '@azimuth/clients';
@@ -14,12 +16,19 @@ import type { BucketRecord, ImportedKey, VersionHead } from '@azimuth/records';
 
 import type { BucketWork, ImportContext } from '../import-context';
 import { addCounts, boundedLines, NO_COUNTS, SOURCE } from '../import-documents';
-import type { BucketImport, ImportDocuments, Pass, PassCounts } from '../import-documents';
+import type {
+  BucketImport,
+  Disagreements,
+  ImportDocuments,
+  Pass,
+  PassCounts,
+} from '../import-documents';
 import { planKey } from '../keys/plan-key';
 import { isRetryDue, needsWork, recordOf, stampOf, syncKey } from '../keys/sync-key';
 import type { KeyView } from '../keys/sync-key';
-import { listKeys } from '../source/source-listing';
-import type { SourceKey } from '../source/source-listing';
+import { listCurrentObjects, listKeys } from '../source/source-listing';
+import type { SourceEntry, SourceKey } from '../source/source-listing';
+import { ListingAudit } from './listing-audit';
 
 /** Then other buckets get the slot. */
 const TURN_MS = 5 * 60_000;
@@ -31,9 +40,12 @@ const PAGE_RECORDS = 100;
 const SHRINK_VERSIONS_MAX = 100;
 const SHRINK_SHARE_MAX = 0.1;
 
+type Position = Partial<Pick<Pass, 'afterKey' | 'crossCheck'>>;
+
 /** The work for one key. It is absent when the key is as it should be. */
 interface KeyTask {
-  readonly key: string;
+  /** Where the pass can resume once this task and all earlier ones are done. */
+  readonly position: Position;
   readonly counts?: Partial<PassCounts>;
   readonly run?: () => Promise<{ readonly counts: Partial<PassCounts> }>;
 }
@@ -61,11 +73,12 @@ export async function takeTurn(
   const untilMs = clock.monotonicMs() + TURN_MS;
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
+  const audit = new ListingAudit(pass);
   // Only progress ends a failure. A turn may take long to fail again, for example on a full disk.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
-      failure: pass === atStart && change.last === undefined ? now.failure : null,
+      failure: isSamePosition(pass, atStart) && change.last === undefined ? now.failure : null,
       remarks: boundedLines([...now.remarks, ...remarks]),
     }));
   const isOver = (): boolean => {
@@ -74,7 +87,7 @@ export async function takeTurn(
     const isOtherLink = source?.sealedSecretKey !== work.link.record.sealedSecretKey;
     return (
       isOtherLink ||
-      clock.monotonicMs() > untilMs ||
+      (clock.monotonicMs() > untilMs && audit.isResumable) ||
       request.id > record.request.id ||
       isClosing === true
     );
@@ -82,20 +95,34 @@ export async function takeTurn(
   const walk = (tasks: AsyncIterable<KeyTask>): Promise<boolean> =>
     runTasks(tasks, clock, {
       isOver,
-      onDone: (afterKey, counts) =>
-        (pass = { ...pass, afterKey, counts: addCounts(pass.counts, counts) }),
-      save: () => save({ running: pass }),
+      onDone: (position, counts) =>
+        (pass = { ...pass, ...position, counts: addCounts(pass.counts, counts) }),
+      save: () => save({ running: { ...pass, ...audit.disagreements() } }),
     });
+  if (pass.crossCheck != null && !(await walk(crossCheckTasks(work, pass, audit)))) return null;
   if (pass.phase === 'keys') {
-    if (!(await walk(keyTasks(work, pass, record.last === null)))) return null;
+    if (!(await walk(keyTasks(work, pass, audit, record.last === null)))) return null;
     pass = { ...pass, phase: 'reports', afterKey: null };
   }
   const mayRemove = !hasShrunk(record.peakVersions, pass);
   if (!(await walk(reportTasks(work, pass, { mayRemove, isEager: isRequested(record) }))))
     return null;
   const peakVersions = mayRemove ? pass.counts.versions : record.peakVersions;
-  await save({ running: null, last: { ...pass, endedMs: clock.wallMs() }, peakVersions });
+  const last = { ...pass, endedMs: clock.wallMs() };
+  await save({ running: null, last, peakVersions, ...verdictOf(record, pass, audit) });
   return pass;
+}
+
+function isSamePosition(a: Pass, b: Pass): boolean {
+  return a.phase === b.phase && a.afterKey === b.afterKey && a.crossCheck === b.crossCheck;
+}
+
+/** Only a requested pass gives a verdict, and a flat listing does not overrule a walk by folder. */
+function verdictOf(record: BucketImport, pass: Pass, audit: ListingAudit): Disagreements {
+  if (pass.crossCheck === undefined) return {};
+  const found = audit.disagreements();
+  const { omittedKeys = found.omittedKeys } = pass.depth === 'listing' ? record : found;
+  return { ...found, omittedKeys };
 }
 
 /** A request replaces the running pass, except for the first, which does most of the copying. */
@@ -104,7 +131,10 @@ function passOf(record: BucketImport, startedMs: number): Pass {
   if (running !== null && (last === null || running.id === request.id)) return running;
   const ordinary = { id: last?.id ?? 0, depth: 'listing', acceptsDeletions: false } as const;
   const start = { startedMs, phase: 'keys', afterKey: null, counts: NO_COUNTS } as const;
-  return { ...(last !== null && isRequested(record) ? request : ordinary), ...start };
+  return {
+    ...(last !== null && isRequested(record) ? { ...request, crossCheck: {} } : ordinary),
+    ...start,
+  };
 }
 
 /** Runs the tasks side by side, and tells of them in their order (P1). True when all are done. */
@@ -113,11 +143,11 @@ async function runTasks(
   clock: ImportContext['clock'],
   progress: {
     isOver(): boolean;
-    onDone(key: string, counts: Partial<PassCounts>): unknown;
+    onDone(position: Position, counts: Partial<PassCounts>): unknown;
     save(): Promise<void>;
   },
 ): Promise<boolean> {
-  const queue = new Set<{ readonly key: string; counts: PassCounts | null }>();
+  const queue = new Set<{ readonly position: Position; counts: PassCounts | null }>();
   const failures: unknown[] = [];
   let [inFlight, savedMs, isAtEnd] = [0, clock.monotonicMs(), false];
   let wake = (): void => undefined;
@@ -126,7 +156,7 @@ async function runTasks(
       for (const item of queue) {
         if (item.counts === null) break;
         queue.delete(item);
-        progress.onDone(item.key, item.counts);
+        progress.onDone(item.position, item.counts);
       }
       if (clock.monotonicMs() - savedMs > CHECKPOINT_MS) {
         await progress.save().catch((error: unknown) => failures.push(error));
@@ -135,8 +165,8 @@ async function runTasks(
       else await new Promise<void>((resolve) => (wake = resolve));
     }
   };
-  const begin = async ({ key, counts = {}, run }: KeyTask): Promise<void> => {
-    const item = { key, counts: null as PassCounts | null };
+  const begin = async ({ position, counts = {}, run }: KeyTask): Promise<void> => {
+    const item = { position, counts: null as PassCounts | null };
     queue.add(item);
     inFlight += 1;
     try {
@@ -163,28 +193,77 @@ async function runTasks(
   return isAtEnd;
 }
 
-async function* keyTasks(work: BucketWork, pass: Pass, isFirst: boolean): AsyncGenerator<KeyTask> {
+/** P3. Point lookups make it independent of the order of the listing. */
+async function* crossCheckTasks(
+  work: BucketWork,
+  pass: Pass,
+  audit: ListingAudit,
+): AsyncGenerator<KeyTask> {
+  const { bucket, context, caller, there } = work;
+  const check = async ({ key, etag, sizeBytes }: SourceEntry) => {
+    const location = locateObject(bucket, key, context);
+    const query = { ...location.address, versionId: null, withBody: false };
+    const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
+    const head = found?.head.isDeleteMarker === false ? found.head : null;
+    if (head?.etag === etag && head.sizeBytes === sizeBytes) return { counts: {} };
+    // The last phase retries each key that has a report.
+    if ((await recordOf(work, location))?.report !== undefined) return { counts: {} };
+    const outcome = await syncKey(work, key, {
+      depth: 'listing',
+      mayGoBack: pass.acceptsDeletions,
+    });
+    audit.resolveListed(key, outcome.view);
+    return outcome;
+  };
+  const listing = { bucket: there.name, start: pass.crossCheck ?? null };
+  for await (const { entries, next } of listCurrentObjects(there.source, listing, there.signal)) {
+    for (const entry of entries) yield { position: {}, run: () => check(entry) };
+    yield { position: { crossCheck: next } };
+  }
+}
+
+async function* keyTasks(
+  work: BucketWork,
+  pass: Pass,
+  audit: ListingAudit,
+  isFirst: boolean,
+): AsyncGenerator<KeyTask> {
   const { bucket, context } = work;
   const options = { depth: pass.depth, mayGoBack: pass.acceptsDeletions };
-  const isDeep = pass.depth !== 'listing';
+  const syncSkipped = async (key: string) => {
+    audit.skipped(key);
+    const outcome = await syncKey(work, key, options);
+    audit.resolveSkipped(key, outcome.view);
+    return outcome;
+  };
+  const sync = async (key: string, view?: KeyView) => {
+    const outcome = await syncKey(work, key, options, view);
+    audit.resolveListed(key, outcome.view);
+    return outcome;
+  };
+  const syncListed = async (key: string, view: KeyView) => {
+    // The first pass saves a query for each key. A refusal makes it look.
+    if (isFirst && view.here.length === 0) return sync(key, view);
+    const record = await recordOf(work, locateObject(bucket, key, context));
+    // The last phase takes it up when its time has come.
+    if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
+    // A listing alone must not clear what a HEAD has reported.
+    return sync(key, record?.report === undefined ? { ...view, record } : undefined);
+  };
+  let afterKey = pass.afterKey ?? '';
   for await (const { key, ...view } of bothSides(work, pass)) {
-    const { there, here } = view;
+    const { there } = view;
     const counts = { versions: there.length, bytes: sumOf(there.map((each) => each.sizeBytes)) };
-    const isPlain = there.length === 0 || !isDeep;
-    if (isPlain && !needsWork(planKey({ ...view, nowMs: context.clock.wallMs() }))) {
-      yield { key, counts };
+    if (compareKeys(key, afterKey) <= 0) {
+      audit.listedLate(key);
+      yield { position: {}, counts, run: () => sync(key) };
       continue;
     }
-    const run = async () => {
-      if (there.length === 0) return syncKey(work, key, options);
-      // The first pass saves a query for each key. A refusal makes it look.
-      if (isFirst && here.length === 0) return syncKey(work, key, options, view);
-      const record = await recordOf(work, locateObject(bucket, key, context));
-      // The second phase takes it up when its time has come.
-      if (record?.report?.stamp === stampOf(there)) return { counts: {} };
-      return syncKey(work, key, options, { ...view, record });
-    };
-    yield { key, counts, run };
+    afterKey = key;
+    const isPlain = there.length === 0 || pass.depth === 'listing';
+    const isDone = isPlain && !needsWork(planKey({ ...view, nowMs: context.clock.wallMs() }));
+    const run = () => (there.length === 0 ? syncSkipped(key) : syncListed(key, view));
+    yield { position: { afterKey }, counts, ...(!isDone && { run }) };
   }
 }
 
@@ -197,7 +276,7 @@ async function* reportTasks(
   const options = { depth, mayRemove, mayGoBack: acceptsDeletions };
   for await (const { key, report } of importedKeys(context, bucket, afterKey, caller.signal)) {
     const isDue = report !== undefined && (isEager || isRetryDue(report, context.clock.wallMs()));
-    yield isDue ? { key, run: () => syncKey(work, key, options) } : { key };
+    yield { position: { afterKey: key }, ...(isDue && { run: () => syncKey(work, key, options) }) };
   }
 }
 

@@ -37,7 +37,11 @@ export async function inspectBucket(
   if (here !== null && here.bucketId !== (await documents.buckets.read(name))?.bucketId)
     return EXISTS;
   try {
-    await listPages(source, { bucket: name, withVersions: true, limit: 1 }, signal).next();
+    await listPages(
+      source,
+      { bucket: name, operation: 'ListObjectVersions', limit: 1 },
+      signal,
+    ).next();
     return await readSettings(source, name, signal);
   } catch (error) {
     if (error instanceof SourceError && error.status > 0 && error.status < 500)

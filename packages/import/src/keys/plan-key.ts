@@ -113,11 +113,17 @@ function newSlot(entry: SourceEntry, head: VersionHead | undefined, sides: KeySi
 
 /** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */
 export function isSameVersion(entry: SourceEntry, head: VersionHead): boolean {
-  if (entry.versionId !== head.versionId || entry.isDeleteMarker !== head.isDeleteMarker)
-    return false;
   const hasSameTime = wholeSeconds(entry.lastModifiedMs) === wholeSeconds(head.lastModifiedMs);
-  const hasSameBytes = entry.etag === head.etag && entry.sizeBytes === head.sizeBytes;
-  return hasSameBytes && (entry.versionId !== 'null' || entry.isDeleteMarker || hasSameTime);
+  return (
+    hasSameContent(entry, head) &&
+    (entry.versionId !== 'null' || entry.isDeleteMarker || hasSameTime)
+  );
+}
+
+/** Compares id, ETag and size, but not the time: in rclone, HEAD and the listing disagree on it. */
+export function hasSameContent(entry: SourceEntry, head: VersionHead): boolean {
+  const fields = ['versionId', 'isDeleteMarker', 'etag', 'sizeBytes'] as const;
+  return fields.every((field) => entry[field] === head[field]);
 }
 
 export function isOlderVersion(entry: SourceEntry, head: VersionHead): boolean {

@@ -28,13 +28,13 @@ import {
   attributesIn,
   hasOtherMarks,
   headVersion,
-  idOf,
   lookAtKey,
   readVersion,
+  withServedEtag,
 } from '../source/source-version';
 import type { SourceAttributes } from '../source/source-version';
 import { copyVersion } from './copy-version';
-import { about, isSameVersion, planKey } from './plan-key';
+import { about, hasSameContent, planKey } from './plan-key';
 import type { Addition, KeyPlan, Pair } from './plan-key';
 
 const RETRY_MS_MIN = 10_000;
@@ -71,6 +71,8 @@ export interface KeyOutcome {
   readonly counts: PassCounts;
   /** True when a version that belongs here could not be copied. */
   readonly isIncomplete: boolean;
+  /** What both sides had at the last attempt. */
+  readonly view: KeyView;
 }
 
 /**
@@ -93,11 +95,11 @@ export async function syncKey(
   if (attempt.hasFailed) {
     await requireSource(work);
     attempt = new Attempt(work, location, options, counts);
-    await attempt.run();
+    await attempt.run(undefined, { isRetry: true });
   }
   if (attempt.hasFailed) await requireSource(work);
   if (options.isForClient !== true) await attempt.report();
-  return { counts, isIncomplete: attempt.isIncomplete };
+  return { counts, isIncomplete: attempt.isIncomplete, view: attempt.view };
 }
 
 /** True when a listing alone shows that there is work, or something to report. */
@@ -139,12 +141,12 @@ export async function recordOf(
 class Attempt {
   hasFailed = false;
   isIncomplete = false;
+  view: KeyView = { there: [], here: [] };
   readonly #work: BucketWork;
   readonly #location: ObjectLocation;
   readonly #options: SyncOptions;
   readonly #counts: PassCounts;
   readonly #problems: string[] = [];
-  #view: KeyView = { there: [], here: [] };
 
   constructor(
     work: BucketWork,
@@ -158,12 +160,13 @@ class Attempt {
     this.#counts = counts;
   }
 
-  async run(given?: KeyView): Promise<void> {
-    const view = (this.#view = given ?? (await this.#look()));
+  async run(given?: KeyView, { isRetry = false } = {}): Promise<void> {
+    const view = (this.view = given ?? (await this.#look()));
     if (this.hasFailed) return;
     const { sealedMs, report } = view.record ?? {};
     const nowMs = this.#work.context.clock.wallMs();
-    const plan = planKey({ ...view, ...this.#options, sealedMs, nowMs });
+    const there = await this.#confirmEtags(isRetry);
+    const plan = planKey({ ...view, there, ...this.#options, sealedMs, nowMs });
     this.#note(plan, view);
     for (const addition of plan.additions) await this.#add(addition);
     for (const [at, pair] of plan.pairs.entries())
@@ -176,14 +179,14 @@ class Attempt {
   async report(): Promise<void> {
     const { context, caller } = this.#work;
     const { group, address } = this.#location;
-    const before = this.#view.record?.report;
+    const before = this.view.record?.report;
     const problems = boundedLines(this.#problems, PROBLEMS_PER_KEY_MAX);
     if (problems.length === 0 && before === undefined) return;
     const isWaiting = this.#problems.every((problem) => problem.endsWith(GONE));
     const attempts = isWaiting ? 0 : (before?.attempts ?? 0) + 1;
     const waitMs = isWaiting ? 0 : Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 4 ** (attempts - 1));
     const retryMs = isWaiting ? 0 : Math.ceil(context.clock.wallMs() + waitMs);
-    const stamp = stampOf(this.#view.there);
+    const stamp = stampOf(this.view.there);
     const report = problems.length === 0 ? null : { problems, stamp, attempts, retryMs };
     if (isDeepStrictEqual(report, before)) return;
     await context.metadata.index(group, 'ReportImportedKey', { ...address, report }, caller);
@@ -198,13 +201,27 @@ class Attempt {
     ]);
     try {
       const { versions, isHidden } = await lookAtKey(work.there, this.#location.key);
-      return { there: versions, here, record, isHidden };
+      const there = isHidden === true ? withKnownTime(versions, here) : versions;
+      return { there, here, record, isHidden };
     } catch (error) {
       if (!(error instanceof SourceError)) throw error;
       this.#problems.push(error.message);
       this.hasFailed = this.isIncomplete = true;
       return { there: [], here, record };
     }
+  }
+
+  /** Replaces each listed ETag that is empty, differs from our copy's, or may have failed a copy. */
+  async #confirmEtags(isRetry: boolean): Promise<SourceEntry[]> {
+    const ours = new Map(this.view.here.map(({ versionId, etag }) => [versionId, etag]));
+    const confirmed = [];
+    for (const entry of this.view.there) {
+      const etag = ours.get(entry.versionId);
+      const isSuspect = etag === undefined ? isRetry || entry.etag === '' : etag !== entry.etag;
+      const needsHead = isSuspect && !entry.isDeleteMarker;
+      confirmed.push(needsHead ? await withServedEtag(this.#work.there, entry) : entry);
+    }
+    return confirmed;
   }
 
   /** Returns false when the step has failed for a reason that concerns only its version. */
@@ -222,7 +239,9 @@ class Attempt {
   #note({ problems, keepsDeleted }: KeyPlan, { isHidden = false }: KeyView): void {
     this.#problems.push(...problems);
     if (isHidden && this.#work.bucket.versioning !== 'unversioned')
-      this.#problems.push('the source does not list this key, so older versions may be missing');
+      this.#problems.push(
+        'the source does not list its current version, so older versions may be missing',
+      );
     if (keepsDeleted) this.#work.remarks.add(KEPT);
   }
 
@@ -236,7 +255,7 @@ class Attempt {
 
   #depthOf({ entry }: Pair, newerCount: number): Depth {
     // Only a look at the bytes can take back what an earlier one has found.
-    if ((this.#view.record?.report?.attempts ?? 0) > 0) return 'bytes';
+    if ((this.view.record?.report?.attempts ?? 0) > 0) return 'bytes';
     const { depth, isForClient = false } = this.#options;
     // A client may be about to delete a version that the source has locked since it was copied.
     const mayBeLocked = this.#work.there.hasObjectLock && entry.marks === undefined;
@@ -246,12 +265,13 @@ class Attempt {
   async #compare({ entry, head }: Pair, depth: Depth): Promise<void> {
     const { there } = this.#work;
     if (entry.isDeleteMarker || (depth === 'listing' && !hasOtherMarks(entry, head))) return;
-    const found = await headVersion(there, entry.key, idOf(entry));
-    if (found === null || !isSameVersion(found.entry, head))
+    // Without an id, the HEAD also verifies which version the source serves.
+    const found = await headVersion(there, entry.key, entry.isLatest ? null : entry.versionId);
+    if (found === null || !hasSameContent(found.entry, head))
       throw new SourceError('the source lists it, but its HEAD shows another version, or none');
     const asksForTags = !there.source.isMinio;
     const wanted = await attributesIn(there, found, { asksForTags, here: head });
-    if (this.#view.record?.sealedMs !== undefined) {
+    if (this.view.record?.sealedMs !== undefined) {
       if (isBehind(head, wanted)) this.#problems.push(about(head, BEHIND));
     } else if (!hasAttributes(head, wanted)) await this.#follow(head, wanted);
     if (depth === 'bytes') await compareBytes(this.#work, this.#location, { entry, head });
@@ -277,6 +297,13 @@ class Attempt {
     await context.metadata.index(group, 'FollowSource', args, caller);
     this.#counts.changedVersions += 1;
   }
+}
+
+/** Gives the first version, which only a HEAD has shown, the time with which it was imported. */
+function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here']): SourceEntry[] {
+  if (served === undefined) return [];
+  const copy = here.find((head) => head.isImported === true && hasSameContent(served, head));
+  return [{ ...served, lastModifiedMs: (copy ?? served).lastModifiedMs }, ...older];
 }
 
 /** @throws the error itself when it is not about one version */
@@ -329,7 +356,11 @@ async function digestOf(bytes: ByteSource): Promise<string> {
 }
 
 async function requireSource({ there: { source, name, signal } }: BucketWork): Promise<void> {
-  await listPages(source, { bucket: name, withVersions: true, limit: 1 }, signal).next();
+  await listPages(
+    source,
+    { bucket: name, operation: 'ListObjectVersions', limit: 1 },
+    signal,
+  ).next();
 }
 
 function versionsHere(

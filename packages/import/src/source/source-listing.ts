@@ -2,47 +2,34 @@
  * Listings of the source. MinIO ends a resumed listing early without an error, so its end counts
  * only after a second request has brought nothing new.
  */
-import { unescape } from 'node:querystring';
+import { isDeepStrictEqual } from 'node:util';
 
-import { KEY_BYTES_MAX, parseXml } from '@azimuth/messages';
+import { hasCode } from '@azimuth/common';
+import { KEY_BYTES_MAX } from '@azimuth/messages';
 import { compareKeys } from '@azimuth/records';
-import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
+import {
+  listQuery,
+  PAGE_ENTRIES_MAX,
+  paginate,
+  parseBucketNames,
+  parseListPage,
+} from '@azimuth/s3-client';
+import type { ListCursor, ListPage, ListRequest } from '@azimuth/s3-client';
 
+import { ENTRY_BYTES, withMarks } from './minio-marks';
+import type { MarkedVersion } from './minio-marks';
 import { SourceError, TOO_LONG } from './source-store';
-import type { SourceCall, SourceStore } from './source-store';
+import type { SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
-const PAGE_ENTRIES = 1_000;
-/** Tenants decide how long an entry is. A page with longer ones is asked for in parts. */
-const ENTRY_BYTES = 8 * 1024;
 const PAGE_PARTS = 8;
 /** MinIO takes a listing of one entry for the lookup of a key. */
 const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
-const TAGS_MAX = 10;
-const ENTRY_NAMES = ['Version', 'DeleteMarker', 'Contents', 'CommonPrefixes'];
+/** Listings go wrong between pages, so a walk by folder ends its pages at other entries. */
+const FOLDER_PAGE_ENTRIES = 997;
 
 /** A version or a delete marker of the source. */
-export interface SourceEntry {
-  readonly key: string;
-  readonly versionId: string;
-  readonly isLatest: boolean;
-  readonly isDeleteMarker: boolean;
-  readonly sizeBytes: number;
-  /** Without quotes; empty for a delete marker. */
-  readonly etag: string;
-  readonly lastModifiedMs: number;
-  /** Only MinIO lists them. Null when it has not done so for this version. */
-  readonly marks?: Marks | null;
-}
-
-/** The lock fields are as in the headers. */
-interface Marks {
-  readonly tags: string;
-  readonly mode: string;
-  readonly until: string;
-  readonly hold: string;
-  readonly hasCustomerKey: boolean;
-}
+export type SourceEntry = MarkedVersion;
 
 /** A key with its versions, newest first. Beyond `VERSIONS_PER_KEY_MAX`, only one more is there. */
 export interface SourceKey {
@@ -50,52 +37,59 @@ export interface SourceKey {
   readonly versions: readonly SourceEntry[];
 }
 
-export interface Listing {
+interface Listing extends ListRequest {
   readonly bucket: string;
-  /** False lists the current objects. */
-  readonly withVersions: boolean;
-  readonly prefix?: string;
-  readonly delimiter?: string;
   readonly afterKey?: string | null;
-  readonly limit?: number;
 }
 
-interface Marker {
-  readonly key: string;
-  readonly versionId?: string;
-}
-
-interface SourcePage {
+interface SourcePage extends ListPage {
   readonly entries: readonly SourceEntry[];
-  readonly prefixes: readonly string[];
-  readonly next: Marker | null;
 }
 
-/** Yields all pages. An entry may come twice. */
+/** Yields all pages of a listing that is paged by markers. An entry may come twice. */
 export async function* listPages(
   source: SourceStore,
   listing: Listing,
   signal: AbortSignal,
 ): AsyncGenerator<SourcePage> {
   // MinIO's own form of a marker gives a full page where the plain key does not.
-  const after = (key: string): Marker => ({
+  const after = (key: string): ListCursor => ({
     key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
   });
-  let lastKey = startOf(listing);
-  if (lastKey === null) return;
-  let marker: Marker | null = lastKey === '' ? null : after(lastKey);
-  for (;;) {
-    const page = await readPage(source, listing, marker, signal);
-    yield page;
+  const startKey = startOf(listing);
+  if (startKey === null) return;
+  let lastKey = startKey;
+  yield* sourcePages(startKey === '' ? null : after(startKey), async (cursor) => {
+    const page = await readPage(source, listing, cursor, signal);
     lastKey = greatestKey(page, lastKey);
-    if (page.next === null && (marker === null || !source.isMinio)) return;
-    const next = page.next ?? after(lastKey);
-    if (next.key === marker?.key && next.versionId === marker.versionId) {
-      if (page.next === null) return;
-      throw new SourceError('a listing of the source does not advance');
-    }
-    marker = next;
+    if (page.next !== null || cursor === null || !source.isMinio) return page;
+    return isDeepStrictEqual(cursor, after(lastKey)) ? page : { ...page, next: after(lastKey) };
+  });
+}
+
+/** Yields the pages of ListObjectsV2, whose tokens depend on no order or encoding of the keys. */
+export function listCurrentObjects(
+  source: SourceStore,
+  { bucket, start }: { readonly bucket: string; readonly start: ListCursor | null },
+  signal: AbortSignal,
+): AsyncGenerator<SourcePage> {
+  const listing = { bucket, operation: 'ListObjectsV2' } as const;
+  return sourcePages(start, (cursor) => readPage(source, listing, cursor, signal));
+}
+
+async function* sourcePages(...args: Parameters<typeof paginate<SourcePage>>) {
+  try {
+    yield* paginate(...args);
+  } catch (error) {
+    throw asSourceError(error);
   }
+}
+
+/** A malformed listing is a fault of the source, and not of this cluster. */
+function asSourceError(error: unknown): unknown {
+  return hasCode(error, 'INVALID_ARGUMENT')
+    ? new SourceError(String(error.detail['reason']))
+    : error;
 }
 
 /** MinIO takes no marker from outside the prefix. Null when all its keys come before the marker. */
@@ -112,23 +106,49 @@ function greatestKey({ entries, prefixes }: SourcePage, known: string): string {
 /**
  * Yields the keys after `afterKey`. With `byFolder`, it asks for each folder in turn, which is
  * another way through the source, and does not share the faults of a flat listing.
+ * From an unordered source, keys come out of order, and the versions of a key may come in parts.
  */
 export async function* listKeys(
   source: SourceStore,
-  { byFolder = false, ...listing }: Omit<Listing, 'withVersions'> & { byFolder?: boolean },
+  { byFolder = false, ...listing }: Omit<Listing, 'operation'> & { byFolder?: boolean },
   signal: AbortSignal,
 ): AsyncGenerator<SourceKey> {
-  const all = { ...listing, withVersions: true, delimiter: byFolder ? '/' : '' };
-  let [key, versions] = ['', new Map<string, SourceEntry>()];
+  const walk = byFolder && { delimiter: '/', limit: FOLDER_PAGE_ENTRIES };
+  const all = { ...listing, ...walk, operation: 'ListObjectVersions' } as const;
+  const versions = new Map<string, SourceEntry>();
+  let key = '';
   for await (const entry of listEntries(source, all, signal)) {
     if (entry.key === listing.afterKey) continue;
-    if (entry.key !== key && versions.size > 0) yield { key, versions: [...versions.values()] };
-    // A key begins again when the version that a marker names was deleted.
-    if (entry.key !== key || entry.isLatest)
-      [key, versions] = [entry.key, new Map<string, SourceEntry>()];
+    if (entry.key !== key && versions.size > 0) {
+      yield { key, versions: newestFirst([...versions.values()]) };
+      versions.clear();
+    }
+    key = entry.key;
+    // A key begins again when the version that a marker names was deleted. The later place counts.
+    versions.delete(entry.versionId);
     if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
   }
-  if (versions.size > 0) yield { key, versions: [...versions.values()] };
+  if (versions.size > 0) yield { key, versions: newestFirst([...versions.values()]) };
+}
+
+/**
+ * Orders the versions of a key. The listed order counts, with two exceptions: the latest version
+ * is first, and a null version at the end is placed by its time. SeaweedFS always lists it last.
+ */
+function newestFirst(listed: readonly SourceEntry[]): readonly SourceEntry[] {
+  const last = listed.at(-1);
+  if (last === undefined || listed.length === 1) return listed;
+  const others = listed.slice(0, -1);
+  const newer = others.findLastIndex((each) => each.lastModifiedMs >= last.lastModifiedMs);
+  const ordered = last.versionId === 'null' ? others.toSpliced(newer + 1, 0, last) : listed;
+  const latest = ordered.find(({ isLatest }) => isLatest);
+  return latest === undefined ? ordered : withLatest(latest, ordered);
+}
+
+/** Returns the versions of a key with `latest` first, and as the only one marked so. */
+export function withLatest(latest: SourceEntry, versions: readonly SourceEntry[]): SourceEntry[] {
+  const older = versions.filter(({ versionId }) => versionId !== latest.versionId);
+  return [latest, ...older].map((entry, at) => ({ ...entry, isLatest: at === 0 }));
 }
 
 async function* listEntries(
@@ -137,18 +157,18 @@ async function* listEntries(
   signal: AbortSignal,
 ): AsyncGenerator<SourceEntry> {
   const { prefix = '', delimiter, afterKey = null } = listing;
-  let folder = delimiter === '/' ? folderOf(afterKey ?? '', prefix) : '';
+  const folder = delimiter === '/' ? folderOf(afterKey ?? '', prefix) : '';
   if (folder !== '') yield* listEntries(source, { ...listing, prefix: folder }, signal);
   const rest = { ...listing, afterKey: folder || afterKey };
+  // A page may repeat the folder that its marker names.
+  let walked = new Set([folder]);
   for await (const { entries, prefixes } of listPages(source, rest, signal)) {
-    const items = [...entries, ...prefixes.map((key) => ({ key }))];
-    if (prefixes.length > 0) items.sort((a, b) => compareKeys(a.key, b.key));
-    for (const item of items) {
+    const folders = prefixes.filter((key) => key.length > prefix.length && !walked.has(key));
+    walked = new Set(prefixes);
+    const items = [...entries, ...[...new Set(folders)].map((key) => ({ key }))];
+    for (const item of items.sort((a, b) => compareKeys(a.key, b.key))) {
       if ('versionId' in item) yield item;
-      else if (item.key.length > prefix.length && compareKeys(item.key, folder) > 0) {
-        folder = item.key;
-        yield* listEntries(source, { ...listing, prefix: folder, afterKey: null }, signal);
-      }
+      else yield* listEntries(source, { ...listing, prefix: item.key, afterKey: null }, signal);
     }
   }
 }
@@ -160,157 +180,49 @@ function folderOf(key: string, prefix: string): string {
 
 /** The names of all buckets. */
 export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
-  const xml = (await source.send({ bucket: '' }, signal)).body.toString();
-  requireDocument(xml, /<\/ListAllMyBucketsResult>\s*$/);
-  return elementsOf(xml, 'Bucket').map(({ content }) => textOf(content, 'Name'));
+  const { body } = await source.send({ bucket: '' }, signal);
+  try {
+    return parseBucketNames(body);
+  } catch (error) {
+    throw asSourceError(error);
+  }
 }
 
 async function readPage(
   source: SourceStore,
   listing: Listing,
-  marker: Marker | null,
+  cursor: ListCursor | null,
   signal: AbortSignal,
 ): Promise<SourcePage> {
-  const { bucket, withVersions, limit = PAGE_ENTRIES } = listing;
+  const { bucket, operation, limit = PAGE_ENTRIES_MAX } = listing;
   const isSmallest = limit <= SMALLEST_PAGE.entries;
   // The markers and the prefix take the room of one more entry.
   const call = {
     bucket,
-    query: queryOf(listing, marker, limit),
+    query: listQuery(listing, cursor),
     answerBytesMax: (limit + 1) * ENTRY_BYTES,
   };
   try {
     const plain = isSmallest ? { ...call, answerBytesMax: SMALLEST_PAGE.bytesMax } : call;
-    const page = parsePage((await source.send(plain, signal)).body.toString());
-    return source.isMinio && withVersions ? await withMarks(page, source, call, signal) : page;
+    const page = parseListPage((await source.send(plain, signal)).body);
+    page.entries.forEach(requireKeyLength);
+    if (!source.isMinio || operation !== 'ListObjectVersions') return page;
+    return { ...page, entries: await withMarks(page.entries, source, call, signal) };
   } catch (error) {
     if (!(error instanceof SourceError)) throw error;
     if (error.code === TOO_LONG && !isSmallest) {
       const fewer = Math.max(SMALLEST_PAGE.entries, Math.floor(limit / PAGE_PARTS));
-      return readPage(source, { ...listing, limit: fewer }, marker, signal);
+      return readPage(source, { ...listing, limit: fewer }, cursor, signal);
     }
     // MinIO refuses a prefix that none of its keys can have.
     if (/^XMinioInvalid(?:Object|Resource)Name$/.test(error.code))
       return { entries: [], prefixes: [], next: null };
-    if (!withVersions || error.status !== 501) throw error;
-    return readPage(source, { ...listing, withVersions: false }, marker, signal);
+    if (operation === 'ListObjects' || error.status !== 501) throw error;
+    return readPage(source, { ...listing, operation: 'ListObjects' }, cursor, signal);
   }
 }
 
-function queryOf(
-  { withVersions, prefix, delimiter }: Listing,
-  marker: Marker | null,
-  limit: number,
-) {
-  const ofVersions = {
-    versions: '',
-    'key-marker': marker?.key,
-    'version-id-marker': marker?.versionId,
-  };
-  return {
-    ...(withVersions ? ofVersions : { marker: marker?.key }),
-    ...(prefix !== '' && { prefix }),
-    ...(delimiter !== '' && { delimiter }),
-    'encoding-type': 'url',
-    'max-keys': String(limit),
-  };
-}
-
-/**
- * Adds the marks from MinIO's listing with metadata. Tenants have written most of that answer, so
- * it never says what exists, and a version gets marks only when it is there exactly once.
- */
-async function withMarks(
-  page: SourcePage,
-  source: SourceStore,
-  call: SourceCall,
-  signal: AbortSignal,
-): Promise<SourcePage> {
-  if (page.entries.length === 0) return page;
-  const found = new Map<string, Marks | null>();
-  try {
-    const query = { ...call.query, metadata: 'true' };
-    const { body } = await source.send({ ...call, query }, signal);
-    // Each start counts, so that no element can hide another.
-    const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES + 2);
-    for (const fields of versions.length > PAGE_ENTRIES ? [] : versions) {
-      const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));
-      const id = `${textOf(fields, 'VersionId') || 'null'} ${key}`;
-      found.set(id, found.has(id) ? null : marksIn(fields));
-    }
-  } catch (error) {
-    if (!(error instanceof SourceError)) throw error;
-  }
-  const marked = (entry: SourceEntry): SourceEntry =>
-    entry.isDeleteMarker
-      ? entry
-      : { ...entry, marks: found.get(`${entry.versionId} ${entry.key}`) ?? null };
-  return { ...page, entries: page.entries.map(marked) };
-}
-
-function parsePage(xml: string): SourcePage {
-  requireDocument(xml, /<\/List(?:Versions|ObjectVersions|Bucket)Result>\s*$/);
-  const isEncoded = xml.includes('<EncodingType>url<');
-  const keyIn = (text: string, name: string): string => decoded(textOf(text, name), isEncoded);
-  const [entries, prefixes] = [[] as SourceEntry[], [] as string[]];
-  for (const { name: element, content: fields } of elementsOf(xml, ...ENTRY_NAMES)) {
-    if (element === 'CommonPrefixes') prefixes.push(keyIn(fields, 'Prefix'));
-    else entries.push(parseEntry(keyIn(fields, 'Key'), element, fields));
-  }
-  const isTruncated = textOf(xml, 'IsTruncated');
-  requireDocument(isTruncated, /^(?:true|false)$/);
-  if (isTruncated === 'false') return { entries, prefixes, next: null };
-  const key = keyIn(xml, 'NextKeyMarker') || keyIn(xml, 'NextMarker') || entries.at(-1)?.key;
-  if (key === undefined) throw new SourceError('a listing of the source does not say how to go on');
-  const versionId = textOf(xml, 'NextVersionIdMarker');
-  return { entries, prefixes, next: { key, ...(versionId !== '' && { versionId }) } };
-}
-
-function parseEntry(key: string, element: string, fields: string): SourceEntry {
-  const isDeleteMarker = element === 'DeleteMarker';
-  const size = isDeleteMarker ? '0' : textOf(fields, 'Size');
-  const lastModifiedMs = Date.parse(textOf(fields, 'LastModified'));
-  const isKey = key !== '' && Buffer.byteLength(key) <= KEY_BYTES_MAX;
-  if (!isKey || !/^\d{1,15}$/.test(size) || Number.isNaN(lastModifiedMs))
-    throw new SourceError(
-      `the source lists a malformed entry: ${JSON.stringify(key.slice(0, 99))}`,
-    );
-  return {
-    key,
-    versionId: textOf(fields, 'VersionId') || 'null',
-    isLatest: element === 'Contents' || textOf(fields, 'IsLatest') === 'true',
-    isDeleteMarker,
-    sizeBytes: Number(size),
-    etag: isDeleteMarker ? '' : unquoted(textOf(fields, 'ETag')),
-    lastModifiedMs: Math.max(0, lastModifiedMs),
-  };
-}
-
-function marksIn(rest: string): Marks | null {
-  const [fields = '', after] = rest.slice(0, ENTRY_BYTES).split('</Version>', 2);
-  const tags = textOf(fields, 'UserTags').split(/&(?:amp;)?/, TAGS_MAX + 1);
-  if (after === undefined || tags.length > TAGS_MAX) return null;
-  const metadata = textOf(fields, 'UserMetadata').toLowerCase();
-  const lock = (name: string) => textOf(metadata, `x-amz-object-lock-${name}`).toUpperCase();
-  return {
-    tags: tags.join('&'),
-    mode: lock('mode'),
-    until: lock('retain-until-date'),
-    hold: lock('legal-hold'),
-    hasCustomerKey: metadata.includes('<x-amz-server-side-encryption-customer-algorithm>'),
-  };
-}
-
-function decoded(text: string, isEncoded: boolean): string {
-  try {
-    const plain = text.includes('&') ? parseXml(Buffer.from(`<a>${text}</a>`)).text : text;
-    return isEncoded ? decodeURIComponent(plain.replaceAll('+', ' ')) : plain;
-  } catch {
-    throw new SourceError(`the source lists a name that is not UTF-8: ${text.slice(0, 99)}`);
-  }
-}
-
-/** A page of a proxy must not pass for an empty bucket. */
-function requireDocument(text: string, pattern: RegExp): void {
-  if (!pattern.test(text.slice(-100))) throw new SourceError('the source did not send a listing');
+function requireKeyLength({ key }: SourceEntry): void {
+  if (Buffer.byteLength(key) > KEY_BYTES_MAX)
+    throw new SourceError(`the source lists a key that is too long: ${key.slice(0, 99)}`);
 }

@@ -1,11 +1,12 @@
-import { hasCode, offAbort, onAbort, StoreError } from '@azimuth/common';
+import { hasCode, offAbort, onAbort, readXml, StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
-import { encodeKey, encodeValue, S3Session, textOf } from '@azimuth/s3-client';
-import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
+import { encodeKey, encodeQuery, S3Session, textOf } from '@azimuth/s3-client';
+import type { QueryParameters, S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
 
 const MESSAGE_LENGTH_MAX = 200;
 /** The code of a {@link SourceError} for an answer above its limit. */
 export const TOO_LONG = 'AnswerTooLong';
+const SUBRESOURCE_BYTES_MAX = 16 * 1024;
 const DONE = new StoreError('CANCELLED');
 
 export type SourceHeaders = S3Answer['headers'];
@@ -15,8 +16,7 @@ export interface SourceCall {
   readonly method?: 'GET' | 'HEAD';
   readonly bucket: string;
   readonly key?: string;
-  /** Not encoded. Undefined values are left out. */
-  readonly query?: Readonly<Record<string, string | undefined>>;
+  readonly query?: QueryParameters;
   readonly headers?: S3Call['headers'];
   readonly answerBytesMax?: number;
 }
@@ -66,13 +66,11 @@ export class SourceStore {
     signal: AbortSignal,
     stream?: Pick<S3Call, 'answerSink' | 'onAnswer'>,
   ): Promise<S3Answer> {
-    const parameters = Object.entries(query)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${encodeValue(value)}`));
+    const parameters = encodeQuery(query);
     const call = {
       method,
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
-      ...(parameters.length > 0 && { query: parameters.join('&') }),
+      ...(parameters !== '' && { query: parameters }),
       headers: { ...headers, 'user-agent': this.#userAgent },
       answerBytesMax,
       ...stream,
@@ -102,7 +100,10 @@ export class SourceStore {
   /** The text of an answer; null when the source lacks the thing, or the whole feature. */
   async find(call: SourceCall, signal: AbortSignal): Promise<string | null> {
     try {
-      return (await this.send(call, signal)).body.toString();
+      const { body } = await this.send(call, signal);
+      // A store that does not know the subresource of a bucket may list the bucket instead.
+      const isAbsent = body.length === 0 || readXml(body)?.name === 'ListBucketResult';
+      return isAbsent ? null : body.toString();
     } catch (error) {
       if (error instanceof SourceError && isAbsence(error)) return null;
       throw error;
@@ -110,11 +111,34 @@ export class SourceStore {
   }
 
   /**
+   * Reads a subresource of an object, such as its tags; empty when there is none. A store that does
+   * not know the subresource may send the object instead, which is then not downloaded.
+   */
+  async findOfObject(
+    call: SourceCall,
+    isObject: (headers: SourceHeaders) => boolean,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const collect = async (headers: SourceHeaders, body: ByteSource): Promise<string> => {
+      const chunks: Buffer[] = [];
+      if (!isObject(headers)) await body.readInto((chunk) => void chunks.push(Buffer.from(chunk)));
+      return Buffer.concat(chunks).toString();
+    };
+    try {
+      return await this.read({ ...call, sizeBytes: null }, signal, collect);
+    } catch (error) {
+      if (error instanceof SourceError && isAbsence(error)) return '';
+      throw error;
+    }
+  }
+
+  /**
    * Sends a GET, and lets `use` read the body after it has seen the headers. The body rejects
-   * unless it has exactly `sizeBytes`. The errors of `use` and of its sink stay as they are.
+   * unless it has exactly `sizeBytes`; with null, at most 16 KiB.
+   * The errors of `use` and of its sink stay as they are.
    */
   async read<Result>(
-    { sizeBytes, ...call }: SourceCall & { readonly sizeBytes: number },
+    { sizeBytes, ...call }: SourceCall & { readonly sizeBytes: number | null },
     signal: AbortSignal,
     use: (headers: SourceHeaders, body: ByteSource) => Promise<Result>,
   ): Promise<Result> {
@@ -152,19 +176,19 @@ export function headerOf(headers: SourceHeaders, name: string): string | undefin
 
 /** Holds the bytes of an answer back until its reader is there. */
 class AwaitedSink {
-  readonly #sizeBytes: number;
+  readonly #sizeBytes: number | null;
   #receivedBytes = 0;
   #reader: ByteSink | null = null;
   #onReader: () => void = () => undefined;
   #readerFailure: { readonly error: unknown } | null = null;
 
-  constructor(sizeBytes: number) {
+  constructor(sizeBytes: number | null) {
     this.#sizeBytes = sizeBytes;
   }
 
   readonly sink: ByteSink = async (chunk) => {
     this.#receivedBytes += chunk.length;
-    if (this.#receivedBytes > this.#sizeBytes) throw this.#wrongLength();
+    if (this.#receivedBytes > (this.#sizeBytes ?? SUBRESOURCE_BYTES_MAX)) throw this.#wrongLength();
     if (this.#reader === null) await new Promise<void>((resolve) => (this.#onReader = resolve));
     try {
       await this.#reader?.(chunk);
@@ -180,10 +204,11 @@ class AwaitedSink {
     await ended.catch((error: unknown) => {
       throw this.#readerFailure === null ? error : this.#readerFailure.error;
     });
-    if (this.#receivedBytes !== this.#sizeBytes) throw this.#wrongLength();
+    if (this.#receivedBytes < (this.#sizeBytes ?? 0)) throw this.#wrongLength();
   }
 
   #wrongLength(): SourceError {
+    if (this.#sizeBytes === null) return new SourceError('its tags or its lock are too large');
     return new SourceError(`the source did not send the ${this.#sizeBytes} bytes that it named`);
   }
 }

@@ -1,14 +1,13 @@
 /** Single versions of the source. */
 import { changeHold, isHeld } from '@azimuth/bucket-rules';
 import type { ByteSource } from '@azimuth/common';
-import { elementsAt, parseXml, S3Error, textAt } from '@azimuth/messages';
 import type { ByteRange } from '@azimuth/messages';
 import { DEFAULT_CONTENT_TYPE } from '@azimuth/objects';
 import { RETENTION_MODES } from '@azimuth/records';
 import type { VersionAttributes, VersionHead, VersionLock } from '@azimuth/records';
-import { textOf, unquoted } from '@azimuth/s3-client';
+import { parseTagSet, textOf, unquoted } from '@azimuth/s3-client';
 
-import { listKeys } from './source-listing';
+import { listKeys, withLatest } from './source-listing';
 import type { SourceEntry, SourceKey } from './source-listing';
 import { headerOf, SourceError } from './source-store';
 import type { SourceCall, SourceHeaders, SourceStore } from './source-store';
@@ -19,7 +18,6 @@ const STORED_HEADER =
 const IMPOSSIBLE_NAME =
   /^(?:XMinioInvalid(?:Object|Resource)Name|KeyTooLongError|InvalidArgument)$/;
 const METADATA_PREFIX = 'x-amz-meta-';
-const TAGS_BYTES_MAX = 16 * 1024;
 /** Most keys have few versions, and the rest of the page belongs to other keys. */
 const ONE_KEY_PAGE_ENTRIES = 50;
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' };
@@ -79,19 +77,49 @@ export async function headVersion(
   return { entry, headers };
 }
 
-/** The versions of one key. MinIO lists no key below an object: only a HEAD finds such a one. */
+/**
+ * Returns the versions of one key, from a listing of that key. A HEAD decides which is the latest.
+ * `isHidden` says that the listing lacks that version: MinIO lists no key below an object.
+ */
 export async function lookAtKey(
   bucket: SourceBucket,
   key: string,
-): Promise<SourceKey & { readonly isHidden?: boolean }> {
-  const { source, name, signal } = bucket;
-  const listing = { bucket: name, prefix: key, limit: ONE_KEY_PAGE_ENTRIES };
-  for await (const first of listKeys(source, listing, signal)) {
-    if (first.key === key) return first;
-    break;
+): Promise<Pick<SourceKey, 'versions'> & { readonly isHidden?: boolean }> {
+  const versions = await listedVersionsOf(bucket, key);
+  const [first] = versions;
+  if (first === undefined) {
+    const found = isPlainKey(key) ? await headVersion(bucket, key, null) : null;
+    return found === null ? { versions } : { versions: [found.entry], isHidden: true };
   }
-  const found = source.isMinio && isPlainKey(key) ? await headVersion(bucket, key, null) : null;
-  return { key, versions: found === null ? [] : [found.entry], isHidden: found !== null };
+  const served = (await headVersion(bucket, key, null).catch(unlessUnreadable))?.entry;
+  // Not all stores name the id of a delete marker.
+  if (served === undefined || served.isDeleteMarker) return { versions };
+  const listed = versions.find(({ versionId }) => versionId === served.versionId);
+  const latest = listed?.isDeleteMarker === false ? listed : served;
+  return { versions: withLatest(latest, versions), isHidden: listed === undefined };
+}
+
+async function listedVersionsOf({ source, name, signal }: SourceBucket, key: string) {
+  const listing = { bucket: name, prefix: key, limit: ONE_KEY_PAGE_ENTRIES };
+  for await (const first of listKeys(source, listing, signal))
+    return first.key === key ? first.versions : [];
+  return [];
+}
+
+/** Returns the entry with the ETag of its HEAD. SeaweedFS and Swift list another one, or none. */
+export async function withServedEtag(
+  bucket: SourceBucket,
+  entry: SourceEntry,
+): Promise<SourceEntry> {
+  const served = (await headVersion(bucket, entry.key, idOf(entry)).catch(unlessUnreadable))?.entry;
+  const isSame = served?.versionId === entry.versionId && served.sizeBytes === entry.sizeBytes;
+  return isSame ? { ...entry, etag: served.etag } : entry;
+}
+
+/** One unreadable version must not keep back the others. Its copy or comparison reports it. */
+function unlessUnreadable(error: unknown): null {
+  if (error instanceof SourceError) return null;
+  throw error;
 }
 
 /** Stores without versioning may refuse the id `null`. */
@@ -140,8 +168,11 @@ export async function attributesIn(
   { asksForTags = false, here = {} }: { asksForTags?: boolean; here?: VersionLock } = {},
 ): Promise<SourceAttributes> {
   const { source, signal, hasObjectLock, region } = bucket;
+  const isObject = (sent: SourceHeaders): boolean =>
+    headerOf(sent, 'etag') === headerOf(headers, 'etag') &&
+    headerOf(sent, 'content-length') === String(entry.sizeBytes);
   const ask = async (isNeeded: boolean, query: object): Promise<string> =>
-    (isNeeded ? await source.find(callFor(bucket, entry, query), signal) : null) ?? '';
+    isNeeded ? source.findOfObject(callFor(bucket, entry, query), isObject, signal) : '';
   const lock = (name: string) => headerOf(headers, `x-amz-object-lock-${name}`);
   const [tagging, retained, held] = await Promise.all([
     ask(asksForTags || Number(headerOf(headers, 'x-amz-tagging-count')) > 0, { tagging: '' }),
@@ -198,15 +229,7 @@ function holdOf(status: string, here: VersionLock, region: string): VersionLock[
 
 /** They stay as they are, also those that our clients may not set. */
 function tagsIn(xml: string): VersionAttributes['tags'] {
-  if (xml === '') return {};
-  try {
-    if (xml.length > TAGS_BYTES_MAX) throw new S3Error('InvalidTag');
-    const tags = elementsAt(parseXml(Buffer.from(xml)), 'TagSet', 'Tag');
-    const pairs = tags.map(
-      (tag) => [textAt(tag, 'Key') ?? '', textAt(tag, 'Value') ?? ''] as const,
-    );
-    return Object.fromEntries(pairs);
-  } catch (error) {
-    throw error instanceof S3Error ? new SourceError('its tags are malformed or too large') : error;
-  }
+  const tags = xml === '' ? {} : parseTagSet(Buffer.from(xml));
+  if (tags === null) throw new SourceError('its tags are malformed');
+  return tags;
 }

@@ -7,12 +7,12 @@ import {
   mergeLocks,
   retainUntilMs,
 } from '@azimuth/bucket-rules';
-import { lookUp, required } from '@azimuth/common';
+import { hasCode, lookUp, required } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { eventHoldHeaders, eventHoldIn } from '@azimuth/messages';
 import { isName, RETENTION_MODES, usesKms } from '@azimuth/records';
 import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
-import { encodeValue, parseVersionPage, textOf, versionsQuery } from '@azimuth/s3-client';
+import { encodeQuery, encodeValue, listQuery, parseListPage, textOf } from '@azimuth/s3-client';
 import type { ListedVersion } from '@azimuth/s3-client';
 
 import { DestinationError } from './destination';
@@ -290,10 +290,17 @@ export class S3Destination implements Destination {
 
   /** The versions of a key come before those of longer keys. */
   async #newestOf(key: string, limit: number, signal: AbortSignal): Promise<ListedVersion[]> {
-    const query = versionsQuery({ prefix: key, after: null, limit });
+    const query = encodeQuery(
+      listQuery({ operation: 'ListObjectVersions', prefix: key, limit }, null),
+    );
     const call = { method: 'GET', key: null, query } as const;
     const { body } = await this.#bucket.request('ListObjectVersions', call, signal);
-    return parseVersionPage(body.toString()).versions.filter((version) => version.key === key);
+    try {
+      return parseListPage(body).entries.filter((version) => version.key === key);
+    } catch (error) {
+      if (!hasCode(error, 'INVALID_ARGUMENT')) throw error;
+      throw new DestinationError('version', 'DstMalformedListing', error);
+    }
   }
 
   /** Returns the version that this one names as its source. Several can have the same bytes. */
@@ -336,9 +343,8 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
   return {
     ...headers,
     ...(Object.fromEntries(metadata) as Record<string, string>),
-    ...(Object.keys(tags).length === 0
-      ? {}
-      : { 'x-amz-tagging': new URLSearchParams(tags).toString() }),
+    // Not form encoding: Ceph RGW keeps a `+` as it is.
+    ...(Object.keys(tags).length > 0 && { 'x-amz-tagging': encodeQuery(tags) }),
     ...(storageClass === 'STANDARD' ? {} : { 'x-amz-storage-class': storageClass }),
     ...(hasRoomForSource(head) && { [SOURCE_HEADER]: sourceOf(head) }),
   };

@@ -16,6 +16,8 @@ let writes: string[];
 let status: number;
 let refusesUploads: boolean;
 let own: Record<string, string>;
+let listing: string;
+let tagging: unknown;
 let destination: Destination;
 
 /** Accepts everything, and drops the leading slashes of a key, as MinIO 2025-01-20 does. */
@@ -28,7 +30,9 @@ const store = createServer((request, response) => {
     'x-amz-version-id': '1',
     ...own,
   });
-  request.resume().on('end', () => response.end(`<Status>Enabled</Status><Key>${key}</Key>`));
+  tagging = request.headers['x-amz-tagging'];
+  const body = url.endsWith('versions=') ? listing : `<Status>Enabled</Status><Key>${key}</Key>`;
+  request.resume().on('end', () => response.end(body));
 });
 
 beforeAll(() => once(store.listen(0, '127.0.0.1'), 'listening'));
@@ -97,4 +101,24 @@ it('R-28: a proxy that has lost its way to the region fails no version for good'
   await destination.putMarker(headOf('k'), signal);
   [own, status] = [{}, 404];
   await expect(destination.putMarker(headOf('k'), signal)).rejects.toThrow('bucket DstNotAzimuth');
+});
+
+it('Ceph RGW: a space in a tag is not sent as a plus', async () => {
+  open('s3');
+  await destination.putVersion(
+    { ...headOf('k'), tags: { 'a b': 'data science+1' } },
+    EMPTY,
+    signal,
+  );
+  expect(tagging).toBe('a%20b=data%20science%2B1');
+});
+
+it('SeaweedFS: finds a key with % in a listing that is not encoded', async () => {
+  open('s3');
+  const head = { ...headOf('100%.txt'), isDeleteMarker: true };
+  listing = `<ListVersionsResult><IsTruncated>false</IsTruncated><DeleteMarker><Key>100%.txt</Key>
+    <IsLatest>true</IsLatest><LastModified>2026-01-01</LastModified></DeleteMarker></ListVersionsResult>`;
+  expect(await destination.findOnTop?.([head], signal)).toMatchObject({ head });
+  listing = '<html/>';
+  await expect(destination.findOnTop?.([head], signal)).rejects.toThrow('DstMalformedListing');
 });
