@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { soon } from '../chaos/eventually';
 
@@ -28,6 +28,23 @@ export function installed(file: string, command: string): string {
 export function fromConda(...packages: readonly string[]): string {
   const name = packages.join('-').replaceAll('=', '-');
   return installed(name, `micromamba create -qy -p ./${name} -c conda-forge ${packages.join(' ')}`);
+}
+
+/** Installs a package of PyPI, given as `NAME==VERSION`. Returns its virtual environment. */
+export function fromPypi(requirement: string): string {
+  const name = requirement.replace('==', '-');
+  const install = `python3 -m venv ${name}; ${name}/bin/pip install -q ${requirement}`;
+  return dirname(installed(`${name}/complete`, `${install}; touch ${name}/complete`));
+}
+
+/** Unpacks Debian packages and their missing dependencies, and installs nothing. Returns the root. */
+export function unpackedDebian(...packages: readonly string[]): string {
+  const name = packages.join('-');
+  const plan = `apt-get install -s --reinstall --no-install-recommends ${packages.join(' ')}`;
+  const unpack = `mkdir -p ${name}; cd ${name}
+    apt-get download -qq $(${plan} | awk '/^Inst/ { print $2 }')
+    for each in *.deb; do dpkg -x $each .; rm $each; done; touch complete`;
+  return dirname(installed(`${name}/complete`, unpack));
 }
 
 /** Installs artifacts of Maven Central, given as `GROUP:ARTIFACT:VERSION`. Returns a class path. */
