@@ -28,6 +28,7 @@ import { isRetryDue, needsWork, recordOf, stampOf, syncKey } from '../keys/sync-
 import type { KeyView } from '../keys/sync-key';
 import { listCurrentObjects, listKeys } from '../source/source-listing';
 import type { SourceEntry, SourceKey } from '../source/source-listing';
+import { isBelowMinioObject } from '../source/source-version';
 import { ListingAudit } from './listing-audit';
 
 /** Then other buckets get the slot. */
@@ -233,7 +234,9 @@ async function* keyTasks(
   const syncSkipped = async (key: string) => {
     audit.skipped(key);
     const outcome = await syncKey(work, key, options);
-    audit.resolveSkipped(key, outcome.view);
+    // A hidden key has a report of its own, and every report names MinIO's blind spot.
+    const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
+    audit.resolveSkipped(key, isListable && !(await isBelowMinioObject(work.there, key)));
     return outcome;
   };
   const sync = async (key: string, view?: KeyView) => {

@@ -34,9 +34,9 @@ export class ListingAudit {
     this.#skipped.delete(key);
   }
 
-  /** Records the lookup of a skipped key. A hidden key is a matter for its own report. */
-  resolveSkipped(key: string, { there, isHidden = false }: KeyView): void {
-    if (there.length === 0 || isHidden) this.#skipped.delete(key);
+  /** Records the lookup of a skipped key. */
+  resolveSkipped(key: string, isOmitted: boolean): void {
+    if (!isOmitted) this.#skipped.delete(key);
     else if (this.#skipped.has(key)) this.#skipped.set(key, true);
   }
 

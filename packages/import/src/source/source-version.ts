@@ -99,6 +99,16 @@ export async function lookAtKey(
   return { versions: withLatest(latest, versions), isHidden: listed === undefined };
 }
 
+/** True for a key that MinIO leaves out of the bucket's listing, such as `a/b/c` below `a`. */
+export async function isBelowMinioObject(bucket: SourceBucket, key: string): Promise<boolean> {
+  if (!bucket.source.isMinio) return false;
+  for (let end = key.indexOf('/', 1); end > 0; end = key.indexOf('/', end + 1)) {
+    const above = await headVersion(bucket, key.slice(0, end), null).catch(unlessUnreadable);
+    if (above !== null) return true;
+  }
+  return false;
+}
+
 async function listedVersionsOf({ source, name, signal }: SourceBucket, key: string) {
   const listing = { bucket: name, prefix: key, limit: ONE_KEY_PAGE_ENTRIES };
   for await (const first of listKeys(source, listing, signal))
