@@ -4,7 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { ROOT_KEYS, SingleServer } from '../integration/single-server';
-import { fromMaven, outputOf } from './service';
+import { hadoopClasses } from './clients/hadoop-classes';
+import { outputOf } from './service';
 
 const Bucket = 'lake';
 const FILES = new Map([
@@ -24,12 +25,7 @@ it.each([
 ])(
   'Hadoop S3A writes, lists, renames, reads and deletes a tree %s',
   async (_name, region) => {
-    const classes = fromMaven(
-      'hadoop-3.5.0',
-      ...['aws', 'client-api', 'client-runtime'].map((n) => `org.apache.hadoop:hadoop-${n}:3.5.0`),
-      // hadoop-aws needs it, and the client has it only under another name.
-      'org.apache.commons:commons-lang3:3.18.0',
-    );
+    const classes = hadoopClasses();
     server = await SingleServer.start();
     await server.s3.createBucket({ Bucket });
     const cwd = server.directory;

@@ -5,9 +5,12 @@ import { join } from 'node:path';
 
 import { installed, outputOf } from '../service';
 
+/** Some clients retry without limit. `timeout` also ends the children of a driver. */
+const TIME_LIMIT = '180s';
+
 /** The command line of a driver, without the names. */
 export interface Driver {
-  readonly command: readonly [string, ...string[]];
+  readonly command: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
 }
 
@@ -15,7 +18,7 @@ type Target = Readonly<Record<'endpoint' | 'accessKey' | 'secretKey' | 'bucket',
 
 /** Returns the lines that a driver prints. Rejects with its output when it fails. */
 export async function runClient(
-  { command: [program, ...args], env: more }: Driver,
+  { command, env: more }: Driver,
   { endpoint, accessKey, secretKey, bucket }: Target,
   names: readonly string[],
 ): Promise<string[]> {
@@ -33,7 +36,11 @@ export async function runClient(
     ...more,
   };
   try {
-    return (await outputOf(program, [...args, ...names], { cwd, env })).trimEnd().split('\n');
+    return (
+      await outputOf('timeout', ['--verbose', TIME_LIMIT, ...command, ...names], { cwd, env })
+    )
+      .trimEnd()
+      .split('\n');
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
