@@ -201,3 +201,21 @@ describe('a delete marker that a plain S3 store does not have', () => {
     expect(found.find(({ versionId }) => versionId === marker.versionId)?.verdict).toBe(verdict);
   });
 });
+
+it('calls a copy beyond the remembered ids of its key unverified, and not missing', async () => {
+  const replication = { copy: { rule: 'r', status: 'COMPLETED', copyIds: ['200000'] } } as const;
+  const copy = {
+    key: 'a',
+    isDeleteMarker: false,
+    sizeBytes: 3,
+    etag: 'e',
+    lastModifiedMs: 0,
+  };
+  const there = Array.from({ length: 200_001 }, (_, at) => ({
+    versionId: String(at),
+    isLatest: at === 0,
+    ...copy,
+  }));
+  const [found] = await comparePlain([{ ...version('a 1'), replication }], there);
+  expect(found).toMatchObject({ verdict: 'unverified' });
+});
