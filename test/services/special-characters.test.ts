@@ -102,11 +102,11 @@ const PREFIX_CLIENTS: Record<string, () => Driver> = {
 /** All other clients get a server with the default settings. */
 const NEED_MINIO_COMPATIBILITY = new Set(['bun', 'git-annex', 's3mini', 'tus']);
 
-/** These encode `%` wrongly themselves, with MinIO too. See docs/clients.md. */
-const MISHANDLE_PERCENT = new Set(['deltalake', 'icechunk', 'polars', 'slatedb']);
+/** These run with fewer names. See docs/clients.md. */
+const WITH_FEWER_NAMES = new Set(['deltalake', 'icechunk', 'polars', 'slatedb']);
 
 function namesFor(client: string): string[] {
-  return MISHANDLE_PERCENT.has(client) ? ['a b', 'a+b', 'k=100'] : NAMES;
+  return WITH_FEWER_NAMES.has(client) ? ['a b', 'a+b', 'k=100'] : NAMES;
 }
 
 let strict: SingleServer;

@@ -119,7 +119,18 @@ export class ReadThrough implements ImportSource {
     const isMissing = isPlainKey(at.key)
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
-    if (isMissing) await this.fetch(at, waitMs);
+    if (!isMissing) return;
+    await this.fetch(at, waitMs);
+    if (here === null && isPlainKey(at.key)) await this.#requireArrival(at, versionId, signal);
+  }
+
+  /** `fetch` skips a version that can never be copied. Its overwrite would leave no trace. */
+  async #requireArrival(at: Args<'fetch'>[0], versionId: string | null, signal: AbortSignal) {
+    const { group, address } = locateObject(at.bucket, at.key, this.#context);
+    const query = { ...address, versionId: 'null', withBody: false };
+    if (await this.#context.metadata.queryIndex(group, 'GetVersion', query, { signal })) return;
+    if (await this.find(at, { versionId, here: null }, signal))
+      unavailable(new SourceError('the object cannot be copied from the source'));
   }
 
   async fetch({ bucket, key }: Args<'fetch'>[0], waitMs = FETCH_WAIT_MS): Promise<void> {

@@ -70,6 +70,16 @@ it('the write fails and changes nothing while the object cannot be copied', asyn
   expect(await textIn(s.here, 'put')).toBe('old put');
 });
 
+it('the write also fails when the import rejects the object for its ETag', async () => {
+  await start();
+  await setWindow();
+  s.fault = (_, answer) => {
+    answer.headers.etag = '"not valid"';
+    answer.body = Buffer.from(String(answer.body).replaceAll(/<ETag>[^<]*/g, '<ETag>not valid'));
+  };
+  expect(await refusalOf(WRITES['put']!(s.here, 'put'))).toBe('ServiceUnavailable');
+});
+
 it('a new key costs one HEAD, and its next write none', async () => {
   await start();
   await setWindow();
