@@ -1,7 +1,7 @@
 /** Ends and restores the access of principals. See docs/operations/revocation.md. */
 import { clusterRootPrincipal, isRevoked, lineageOfKey, roleArn } from '@azimuth/access';
 import { Documents, IdentityTable } from '@azimuth/clients';
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import { readIdentities } from '@azimuth/identity';
 import { LINEAGE_APPLY_VERSION, REVOCATION } from '@azimuth/records';
 import type { RevocationRecord } from '@azimuth/records';
@@ -16,8 +16,6 @@ import type { Directory } from './find-principal';
 const PRINCIPAL = { principal: text, subject: text.min(1).max(255).optional() };
 const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag };
 const REINSTATE = { ...PRINCIPAL, undo: flag };
-/** Remote calls have a share of their own, so a stolen key cannot use up the system's reserve. */
-const REMOTE_PAYER = 'revocations';
 
 export const ACCESS_OPERATIONS = {
   /** Suspends a principal, and ends its keys and all credentials that derive from it. */
@@ -61,8 +59,22 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
   const documents = new Documents(call, REVOCATION);
   const record = input.dryRun
     ? change(await documents.read(id))
-    : await documents.update(id, change, () => (call.isRemote ? REMOTE_PAYER : undefined));
+    : await documents.update(id, change, () => payerOf(call, id, directory)).catch(adviseLocalCall);
   return { id, name, ownKeyIds, ...derivedFrom(id, record, directory) };
+}
+
+/**
+ * Remote calls have shares of their own, so a stolen key cannot use up the system's reserve. Ids
+ * and subjects can be invented, so they do not count against the share of existing principals.
+ */
+function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
+  if (!isRemote) return undefined;
+  return id.includes(':') || nameOf(id, directory) === id ? 'revocations/other' : 'revocations';
+}
+
+function adviseLocalCall(error: unknown): never {
+  if (!hasCode(error, 'INVALID_ARGUMENT') || error.detail['isShared'] !== true) throw error;
+  throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
 /** The keys of web identities are left out, because their lineage covers them. */

@@ -177,3 +177,21 @@ it.each([
   await expect(admin('RevokePrincipal', input)).rejects.toThrow(/NOT_FOUND|INVALID_ARGUMENT/);
   expect(await admin('ListRevocations', {})).toEqual([]);
 });
+
+it('revocations of invented principals leave space for that of the thief', async () => {
+  const stolen = await newUser(ROOT, 'alice');
+  const flood = async (): Promise<void> => {
+    for (let n = 0; ; n += 1) {
+      const principal = `AROA${String(n).padStart(17, '0')}`;
+      await admin('RevokePrincipal', { principal, subject: 's'.repeat(255) });
+    }
+  };
+  // Eight large documents stand for the first 4,000 revocations.
+  for (let n = 0; n < 8; n += 1) {
+    const filler = { name: `filler/${n}`, document: '1'.repeat(262_000), expected: null };
+    await gateway.metadata.root('SetDocument', { ...filler, account: 'revocations/other' });
+  }
+  await expect(flood()).rejects.toThrow('with --data');
+  await admin('RevokePrincipal', { principal: stolen.accessKeyId });
+  expect(await working({ stolen })).toEqual([]);
+});
