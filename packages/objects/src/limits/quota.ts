@@ -76,7 +76,8 @@ export async function deletableKeys(
 export function metadataQuotaExceeded(): S3Error {
   const message =
     'The quota for metadata is used up. Delete versions or delete markers by their id, abort ' +
-    'uploads, or remove notifications that cannot be delivered.';
+    'uploads, or remove notifications that cannot be delivered. What a recovery window keeps ' +
+    'counts until the window ends.';
   return new S3Error('QuotaExceeded', {}, { message });
 }
 

@@ -109,6 +109,8 @@ export interface VersionHead extends VersionAttributes {
   readonly rewindMs?: number;
   /** True for a version that an import has brought. */
   readonly isImported?: true;
+  /** True for a delete marker under a size quota whose key had no object version at its creation. */
+  readonly hidesNothing?: true;
   /** Set with `foreignEtag`: the ETag that follows from the bytes. */
   readonly computedEtag?: string;
 }
@@ -172,6 +174,7 @@ const OTHER_FIELDS = {
   bodyId: true,
   rewindMs: true,
   isImported: true,
+  hidesNothing: true,
   computedEtag: true,
   initiatedMs: true,
   initiator: true,

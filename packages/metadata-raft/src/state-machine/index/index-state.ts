@@ -29,6 +29,7 @@ import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
 import { ChangeCounts } from './past/change-counts';
 import { RemovedVersions } from './past/removed-versions';
+import type { StoredVersion } from './record-codec';
 import { encodeAddress } from './record-keys';
 import { RegionFence } from './region-fence';
 import { OwnedSlots } from './splits/owned-slots';
@@ -164,6 +165,8 @@ export class IndexState {
   putMarker(at: KeyAddress, args: NewMarker, context: CommandContext): string {
     const { versioning, owner, marker: attributes = {} } = args;
     const isDelete = this.#hasTrackedObject(at, context);
+    const hidesNothing =
+      context.budget !== undefined && this.#hidesNothing(at, this.versions.current(at)?.head);
     const { identity, origin } = this.#makePlace(at, versioning, attributes, context);
     const marker: VersionHead = {
       key: at.key,
@@ -176,11 +179,18 @@ export class IndexState {
       ...plainAttributes(owner),
       ...withoutField(attributes, 'imported'),
       ...origin,
+      ...(hidesNothing && { hidesNothing }),
     };
     this.#insertVersion(at, marker, attributes.replica, context);
     if (isDelete) this.changes.add(at.bucketId, 'deletes', context);
     this.events.append('marker-created', at, marker, context);
     return identity.versionId;
+  }
+
+  /** True when no object was ever at or below `head`. Replicas and imports can arrive below it. */
+  #hidesNothing(at: KeyAddress, head: VersionHead | undefined): boolean {
+    if (head !== undefined && head.hidesNothing !== true) return false;
+    return this.usage.read(at.bucketId).replicaMs === 0;
   }
 
   #hasTrackedObject(at: KeyAddress, { tracking }: CommandContext): boolean {
@@ -311,13 +321,21 @@ export class IndexState {
     const forgottenMs = tracking === undefined ? nowMs : 0;
     this.usage.add(at, { versions: -1, bytes: -before.sizeBytes, forgottenMs }, nowMs);
     if (isEarlyDelete(before, nowMs)) this.counters.earlyDeletes += 1;
+    this.#retire(at, version, context);
+    return before;
+  }
+
+  /** Moves a removed version into the recovery window, or releases its body. */
+  #retire(at: KeyAddress, version: StoredVersion, context: CommandContext): void {
+    const [{ head }, { tracking, nowMs }] = [version, context];
     const isKept = tracking?.hasWindow === true;
-    if (!isKept) this.releaseBody(at, before, nowMs);
+    // No rewind needs such a marker, so its owner can free its charge at once.
+    if (isKept && this.#hidesNothing(at, head)) return;
+    if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
     // A body that outlives its version keeps the sequence, so no later version may get that.
-    if (isKept || before.bodyId !== undefined)
-      this.usage.noteDeletion(at.bucketId, timeOfSequence(before.sequence));
-    return before;
+    if (isKept || head.bodyId !== undefined)
+      this.usage.noteDeletion(at.bucketId, timeOfSequence(head.sequence));
   }
 
   /** Ends the hold of a version on its body. Returns the number of blobs that are garbage now. */

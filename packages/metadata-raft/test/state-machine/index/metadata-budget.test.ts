@@ -145,3 +145,13 @@ it('a split divides the charge', async () => {
   expect(charged()).toBeLessThan(bytes);
   expect(charged() + charged(new IndexDriver(child))).toBe(bytes);
 });
+
+it('a window keeps a removed delete marker only if it has hidden an object', async () => {
+  const inWindow = { tracking: IN_WINDOW.tracking };
+  await churnMarker(1, inWindow);
+  expect(charged()).toBe(0);
+  await put(keyOf(1), inWindow);
+  await churnMarker(1, inWindow);
+  const kept = await index.query('ListKeptOfKey', { bucketId, key: keyOf(1), from: null });
+  expect(kept.versions).toHaveLength(1);
+});
