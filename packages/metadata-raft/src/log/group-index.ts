@@ -99,7 +99,7 @@ export class GroupIndex implements GroupLog {
   /** Appends `entry`. Replaces the log from its index on when that index exists already. */
   put(entry: Entry, slot: LogSlot): void {
     assert(entry.index <= this.lastIndex() + 1 && entry.index > this.#snapshot.index);
-    this.#truncateFrom(entry.index);
+    this.truncateFrom(entry.index);
     this.#slots.push(slot);
     slot.segment.liveEntries += 1;
     this.#starts.push(this.#endBytes);
@@ -167,7 +167,8 @@ export class GroupIndex implements GroupLog {
     this.#slots = slots;
   }
 
-  #truncateFrom(index: LogIndex): void {
+  /** Removes the entries from `index` on, which must be after the snapshot. */
+  truncateFrom(index: LogIndex): void {
     const keep = index - this.#snapshot.index - 1;
     if (keep >= this.#slots.length) return;
     for (const [position, slot] of this.#slots.slice(keep).entries()) {

@@ -520,6 +520,8 @@ export class Wal {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
     if (group.isDropped) return;
+    // A compacted record still replaced the entries after its index when it was written.
+    if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
     const entry: Entry = { index, term, data: Buffer.from(record.data) };

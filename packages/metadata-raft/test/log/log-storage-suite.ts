@@ -99,6 +99,16 @@ export function logStorageSuite(
       expect([log.snapshotIndex(), log.snapshotTerm(), log.lastIndex()]).toEqual([10, 4, 11]);
     });
 
+    it('does not bring back entries that a compacted entry had replaced', async () => {
+      const { open, reopen } = make();
+      const storage = await open();
+      // As in figure 8 of the Raft paper, a later leader restores the entry of term 1.
+      for (const entries of [[entry(1, 1), entry(2, 1)], [entry(1, 2)], [entry(1, 1)]])
+        await storage.write([write(entries)]);
+      await storage.write([write([], { snapshot: { index: 1, term: 1, configuration: MEMBERS } })]);
+      expect((await reopen(storage)).group('root').lastIndex()).toBe(1);
+    });
+
     it('agrees with the reference under any sequence of writes and restarts', async () => {
       const step = fc.record({
         group: fc.constantFrom('root', 'index-0'),
