@@ -14,6 +14,10 @@ it.each([
   ['Deny', 's3:*', 'StringEquals', 'idp.example.com:email', true],
   ['Deny', 's3:*', 'StringEquals', 'idp.example.com:sub', false],
   ['Deny', 's3:*', 'StringEquals', 'aws:SourceVpc', false],
+  ['Deny', '*', 'StringEquals', 'aws:ResourceTag/tier', true],
+  ['Deny', 's3:*', 'StringEquals', 'oidc:sub', true],
+  ['Deny', 's3:*', 'ForAnyValue:StringEquals', 'aws:CalledVia', false],
+  ['Deny', '*', 'StringEquals', 'ec2:Region', false],
   ['Deny', 'ec2:*', 'StringEquals', 'ec2:Region', false],
 ])('%s %s if %s %s fails open: %s', (Effect, Action, operator, key, failsOpen) => {
   const policy = identityPolicy({

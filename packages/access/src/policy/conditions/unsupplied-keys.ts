@@ -15,13 +15,14 @@ const OPERATION_KEYS = [
 
 /**
  * Keys whose absence is the truth, as on AWS: no request comes through a VPC or an access point,
- * from an organization, or with a second factor.
+ * from an organization or another service of AWS, or with a second factor.
  */
 const ABSENT_KEY =
-  /^(?:aws:(?:sourcevpce?|vpcsourceip|(?:principal|resource|source)org(?:id|paths)|multifactorauthage)|s3:(?:dataaccesspoint(?:account|arn)|accesspointnetworkorigin|accessgrantsinstancearn))$/;
+  /^(?:(?:ec2|lambda):.*|aws:(?:calledvia(?:first|last)?|sourcevpce?|vpcsourceip|(?:principal|resource|source)org(?:id|paths)|multifactorauthage)|s3:(?:dataaccesspoint(?:account|arn)|accesspointnetworkorigin|accessgrantsinstancearn))$/;
 /** The claims of an identity provider that a session keeps. */
 const SESSION_CLAIM = /:(?:sub|aud)$/;
-const NOT_A_PROVIDER = /^(?:aws|s3|iam|sts|kms|https?|jwt|ldap|saml):/;
+const NOT_A_PROVIDER = /^(?:aws|s3|iam|sts|kms|https?|jwt|ldap|oidc|saml):/;
+const S3_ACTION = /^(?:s3:|[^:]*[*?])/;
 const OUR_ACTION = /^(?:(?:s3|iam|sts|kms|admin):|[^:]*[*?])/;
 
 /**
@@ -66,7 +67,7 @@ function isSupplied(key: string, statement: Statement): boolean {
     return true;
   // The tags of a bucket count only with ABAC, which is always disabled.
   if (key.startsWith('aws:resourcetag/'))
-    return hasAction(statement, (action) => !action.startsWith('s3:'));
+    return !hasAction(statement, (action) => S3_ACTION.test(action));
   const principals = statement.principal?.principals ?? [];
   const urls = principals.flatMap((each) =>
     each.kind === 'federated'
