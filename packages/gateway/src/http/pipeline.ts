@@ -494,7 +494,7 @@ export class Pipeline {
   ): Promise<S3Response> {
     const { requestId, body, abort, place } = exchange;
     const { query, headers } = head;
-    place.awaitSender(body, client.sourceIp);
+    place.awaitSender(body, client.sourceIp, 'control');
     return this.#options.queryApi.serve({
       requestId,
       head,

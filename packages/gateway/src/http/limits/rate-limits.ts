@@ -8,9 +8,10 @@
  * L3 Bytes count while they flow, never by a length that a client announces.
  * L4 The workers that use a budget divide it. Others never make the share of the owner smaller.
  * L5 The control plane has separate budgets of the same size, so that a key that exhausts the limit
- *    of its account can still be revoked.
+ *    of its account can still be revoked. There, a user or role that was just rejected leaves a
+ *    third of the burst to the others.
  */
-import { controlSenderOf } from '@azimuth/access';
+import { controlSenderOf, entityIdOf } from '@azimuth/access';
 import type { AccountDirectory, Principal } from '@azimuth/access';
 import { bucketConfiguration } from '@azimuth/bucket-rules';
 import type { RateLimit } from '@azimuth/bucket-rules';
@@ -28,6 +29,8 @@ const DEBT_MS_MAX = 1_000;
 /** Bytes are paid in steps of this time, so that no large chunk reaches into the reserve. */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
+/** How long after a rejection a caller of the control plane has the lower priority (L5). */
+const PENALTY_MS = 1_000;
 
 interface Budget {
   readonly id: string;
@@ -53,6 +56,8 @@ export class RateLimits {
   readonly #options: RateLimitsOptions;
   /** By canonical id or bucket id. Only an operator adds entries. */
   readonly #budgets = new Map<string, Budget>();
+  /** By user or role: when its penalty ends (L5). The earliest is first. */
+  readonly #penalties = new Map<string, number>();
   readonly #demand: Demand;
   readonly #refused: Counter<'scope' | 'name' | 'limit'>;
 
@@ -87,7 +92,19 @@ export class RateLimits {
   /** Counts a request to the control plane (L5). @throws StoreError OVERLOADED above the limit */
   admitControl(sender: Principal): void {
     const budget = this.#ofAccount(sender.canonicalId, accountOf(controlSenderOf(sender)));
-    if (budget !== null) this.#charge([budget], RESERVE_MS.owner);
+    if (budget === null) return;
+    const [id, nowMs] = [entityIdOf(sender), this.#options.clock.monotonicMs()];
+    for (const [other, endMs] of this.#penalties) {
+      if (endMs > nowMs) break;
+      this.#penalties.delete(other);
+    }
+    try {
+      this.#charge([budget], RESERVE_MS[this.#penalties.has(id) ? 'foreign' : 'owner']);
+    } catch (error) {
+      this.#penalties.delete(id);
+      this.#penalties.set(id, nowMs + PENALTY_MS);
+      throw error;
+    }
   }
 
   #charge(budgets: readonly Budget[], reserveMs: number): void {

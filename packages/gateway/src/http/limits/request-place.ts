@@ -48,6 +48,8 @@ const SLICED_BODY_BYTES_MIN = 8 * 1024;
 /** A body costs time for each piece, however small. */
 const PIECES_PER_SLICE = 1_024;
 
+type Plane = 'data' | 'control';
+
 export interface RequestPlacesOptions {
   readonly requestsInFlightMax: number;
   /** How many downloads run at a time. Further ones wait. */
@@ -76,7 +78,7 @@ export class RequestPlaces {
    * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
    * The rest of a refused body counts too.
    */
-  readonly #awaitedBodies: WaitingRoom;
+  readonly #awaitedBodies: Record<Plane, WaitingRoom>;
   /** At most four entries for each account. */
   readonly #steps = new Map<string, Turns>();
 
@@ -97,11 +99,12 @@ export class RequestPlaces {
       ),
       share: shareOf,
     });
-    this.#awaitedBodies = new WaitingRoom({
+    const limits = {
       placesMax: AWAITED_BODIES_MAX,
       stayMsMax: AWAITED_BODY_MS_MAX,
       clock: options.clock,
-    });
+    };
+    this.#awaitedBodies = { data: new WaitingRoom(limits), control: new WaitingRoom(limits) };
   }
 
   /** Lets other accounts run between the chunks, or the metadata calls, of all requests of one. */
@@ -121,8 +124,11 @@ export class RequestPlaces {
   }
 
   /** Limits how long we wait for a body, until the returned function is called. */
-  awaitBody(body: IncomingBody, address: string): () => void {
-    return this.#awaitedBodies.enter(() => body.stop(new S3Error('RequestTimeout')), address);
+  awaitBody(body: IncomingBody, address: string, plane: Plane = 'data'): () => void {
+    return this.#awaitedBodies[plane].enter(
+      () => body.stop(new S3Error('RequestTimeout')),
+      address,
+    );
   }
 }
 
@@ -156,8 +162,8 @@ export class RequestPlace {
   }
 
   /** Waits for a body that tells who the sender is. */
-  awaitSender(body: IncomingBody, address: string): void {
-    this.#endWait = this.#places.awaitBody(body, address);
+  awaitSender(body: IncomingBody, address: string, plane: Plane = 'data'): void {
+    this.#endWait = this.#places.awaitBody(body, address, plane);
   }
 
   /** Call it when the signature is verified. @throws StoreError OVERLOADED */

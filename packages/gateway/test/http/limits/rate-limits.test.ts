@@ -202,3 +202,15 @@ it('L5: a user that exhausts the rate limit cannot keep the root from the contro
   }).toThrow('OVERLOADED');
   expect(() => limits.admitControl(OWNER)).not.toThrow();
 });
+
+it('L5: nor can it starve another user of its account there', () => {
+  const { limits, clock } = open('account', { requestsPerSecond: 20 });
+  const call = (userId: string) => limits.admitControl({ ...OWNER, kind: 'user', userId });
+  for (let step = 1; step <= 100; step += 1) {
+    expect(() => {
+      for (let count = 0; count < 99; count += 1) call('AIDATHIEF');
+    }).toThrow('OVERLOADED');
+    if (step % 10 === 0) call('AIDAOPERATOR');
+    clock.advance(25);
+  }
+});

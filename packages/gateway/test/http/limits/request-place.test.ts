@@ -49,6 +49,15 @@ describe('places of requests in flight', () => {
     expect((await sendSigned(gateway, 'GET')).status).toBe(404);
   });
 
+  it('of the control plane are not displaced by rejected uploads from the same address', async () => {
+    const control = await begin('POST', '/');
+    const response = once(control, 'data');
+    for (let count = 0; count < 140; count += 1)
+      await once(await begin('PUT', '/bucket/k'), 'data');
+    control.write(Buffer.alloc(150_000));
+    expect(String(await response)).toMatch(/^HTTP.1.1 413 /);
+  });
+
   it('are not taken by forms whose sender nobody knows yet', async () => {
     const first = await begin('POST', '/bucket');
     const ended = once(first, 'data') as Promise<[Buffer]>;
