@@ -12,7 +12,7 @@ const READ_RECORDS_MAX = 10_000;
 const SHRUNK =
   'the source has lost many versions, so we remove none; if that is right, run `azimuth import verify --accept-deletions`';
 const OMITTED =
-  "the source's listing of all versions omits this key, so it may omit others that no request finds";
+  "the source's listing of all versions omits this key, so it may omit others that no request finds; verify again, which pages differently";
 const PHANTOM =
   'the source lists this key, but does not serve it; if it was deleted meanwhile, verify again';
 

@@ -5,7 +5,7 @@ const DIFFERENCES = [
   'new policies follow AWS: versions and tags have their own actions, and a bucket policy binds users too',
   'a new bucket blocks public policies, and needs a CORS rule for browsers',
   'keys are not normalized: /a and a are different objects',
-  'the source of a copy must be percent-encoded: a bare % is rejected',
+  'the source of a copy must be percent-encoded',
   'with versioning, deleting an absent key creates a delete marker',
   'metadata outside ASCII is returned in RFC 2047 encoding, and x-minio-meta-* is dropped',
   "tags that begin with aws:, and MinIO's extensions of lifecycle and versioning, are rejected",

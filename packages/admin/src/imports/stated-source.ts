@@ -70,7 +70,7 @@ export function blindSpotsOf(record: Pick<SourceRecord, 'isMinio' | 'hasKeyList'
     : 'pass the keys on its drives to `azimuth import verify --keys-from`';
   const problem = record.isMinio
     ? `MinIO lists no key below another object, such as a/b below a; ${advice}`
-    : 'users, their policies and the ACLs of objects are left out';
+    : 'users, their policies and the ACLs of objects are left out, and so are keys that it serves but never lists; pass those to `azimuth import verify --keys-from`';
   return [{ subject: 'the source', problem }];
 }
 

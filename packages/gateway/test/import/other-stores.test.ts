@@ -120,3 +120,15 @@ it('rclone: takes no object for its own tags, keys in any order, and another tim
   expect((await s.here.getObjectTagging({ Bucket, Key: 'a' })).TagSet).toEqual([]);
   expect(s.requests.filter((line) => line === 'GET /moving/a')).toHaveLength(1);
 });
+
+it('SeaweedFS: a second verification passes a fault at the end of one page', async () => {
+  await put('k');
+  let faultySize: string | undefined;
+  rewriteListings((xml, line) => {
+    const size = /delimiter=.*max-keys=(\d+)/.exec(line)?.[1];
+    return size !== undefined && size === (faultySize ??= size) ? without(xml, '>k<') : xml;
+  });
+  await s.start();
+  expect(await s.verify()).toEqual([expect.stringContaining('verify again')]);
+  expect(await s.verify()).toEqual([]);
+});

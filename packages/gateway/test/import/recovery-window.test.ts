@@ -80,6 +80,19 @@ it('the write also fails when the import rejects the object for its ETag', async
   expect(await refusalOf(WRITES['put']!(s.here, 'put'))).toBe('ServiceUnavailable');
 });
 
+it('a rewind restores an object that the source has dated in the future', async () => {
+  const time = await start();
+  await setWindow();
+  const future = new Date(Date.now() + 600_000);
+  s.fault = (_, answer) => {
+    answer.headers['last-modified'] = future.toUTCString();
+    const dated = String(answer.body).replaceAll(/(?<=<LastModified>)[^<]*/g, future.toISOString());
+    answer.body = Buffer.from(dated);
+  };
+  await WRITES['put']!(s.here, 'put');
+  expect(await preview(time)).toMatchObject({ restore: 1, remove: 0 });
+});
+
 it('a new key costs one HEAD, and its next write none', async () => {
   await start();
   await setWindow();

@@ -24,7 +24,7 @@ import type {
   PassCounts,
 } from '../import-documents';
 import { planKey } from '../keys/plan-key';
-import { isRetryDue, needsWork, recordOf, stampOf, syncKey } from '../keys/sync-key';
+import { isRetryDue, needsWork, recordOf, stampOf, syncKey, versionsHere } from '../keys/sync-key';
 import type { KeyView } from '../keys/sync-key';
 import { listCurrentObjects, listKeys } from '../source/source-listing';
 import type { SourceEntry, SourceKey } from '../source/source-listing';
@@ -38,6 +38,10 @@ const KEYS_IN_FLIGHT_MAX = 128;
 /** So many keys can pass one that takes long. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
+/** Listings go wrong between pages, so each walk by folder ends its pages at other entries. */
+const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
+const UNTRACKED =
+  'too many keys are listed out of order to tell whether the listing of all versions omits one';
 const SHRINK_VERSIONS_MAX = 100;
 const SHRINK_SHARE_MAX = 0.1;
 
@@ -232,7 +236,7 @@ async function* keyTasks(
   const { bucket, context } = work;
   const options = { depth: pass.depth, mayGoBack: pass.acceptsDeletions };
   const syncSkipped = async (key: string) => {
-    audit.skipped(key);
+    if (!audit.skipped(key) && pass.crossCheck !== undefined) work.remarks.add(UNTRACKED);
     const outcome = await syncKey(work, key, options);
     // A hidden key has a report of its own, and every report names MinIO's blind spot.
     const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
@@ -253,13 +257,19 @@ async function* keyTasks(
     // A listing alone must not clear what a HEAD has reported.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
   };
+  const syncLate = async (key: string, there: KeyView['there']) => {
+    // Only with versioning can the listing have shown a part of the key.
+    if (bucket.versioning !== 'unversioned') return sync(key);
+    const here = await versionsHere(work, locateObject(bucket, key, context));
+    return syncListed(key, { there, here });
+  };
   let afterKey = pass.afterKey ?? '';
   for await (const { key, ...view } of bothSides(work, pass)) {
     const { there } = view;
     const counts = { versions: there.length, bytes: sumOf(there.map((each) => each.sizeBytes)) };
     if (compareKeys(key, afterKey) <= 0) {
       audit.listedLate(key);
-      yield { position: {}, counts, run: () => sync(key) };
+      yield { position: {}, counts, run: () => syncLate(key, there) };
       continue;
     }
     afterKey = key;
@@ -286,10 +296,11 @@ async function* reportTasks(
 /** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
 async function* bothSides(
   work: BucketWork,
-  { afterKey, depth }: Pass,
+  { id, afterKey, depth }: Pass,
 ): AsyncGenerator<KeyView & { readonly key: string }> {
   const { source, name, signal } = work.there;
-  const listing = { bucket: name, afterKey, byFolder: depth !== 'listing' };
+  const limit = required(FOLDER_PAGE_SIZES[id % FOLDER_PAGE_SIZES.length], 'page size');
+  const listing = { bucket: name, afterKey, ...(depth !== 'listing' && { byFolder: true, limit }) };
   const ours = keysHere(work.context, work.bucket.bucketId, afterKey, work.caller);
   let next = await ours.next();
   const upTo = async function* (theirs: SourceKey | null) {

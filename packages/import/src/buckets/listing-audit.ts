@@ -23,9 +23,11 @@ export class ListingAudit {
     return !this.#isUnordered && this.#skipped.size === 0;
   }
 
-  /** Records a key that is here, and that the listing has passed over. */
-  skipped(key: string): void {
-    if (this.#skipped.size < TRACKED_KEYS_MAX) this.#skipped.set(key, false);
+  /** Records a key that is here, and that the listing has passed over. False when too many are. */
+  skipped(key: string): boolean {
+    if (this.#skipped.size >= TRACKED_KEYS_MAX) return false;
+    this.#skipped.set(key, false);
+    return true;
   }
 
   /** Records a key that the listing shows after a greater one. */

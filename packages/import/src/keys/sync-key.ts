@@ -39,6 +39,7 @@ import type { Addition, KeyPlan, Pair } from './plan-key';
 
 const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
+const EXISTS_SINCE_APPLY_VERSION = 28;
 const PAGE_VERSIONS = 100;
 /** A client waits for these requests. */
 const LOCK_CHECKS_MAX = 20;
@@ -168,7 +169,7 @@ class Attempt {
     const there = await this.#confirmEtags(isRetry);
     const plan = planKey({ ...view, there, ...this.#options, sealedMs, nowMs });
     this.#note(plan, view);
-    for (const addition of plan.additions) await this.#add(addition);
+    for (const addition of plan.additions) await this.#add(this.#dated(addition));
     for (const [at, pair] of plan.pairs.entries())
       await this.#step(pair.head, () => this.#compare(pair, this.#depthOf(pair, at)));
     const isSeenTwice = report?.stamp.startsWith(stampOfVersions(view.there)) === true;
@@ -243,6 +244,22 @@ class Attempt {
         'the source does not list its current version, so older versions may be missing',
       );
     if (keepsDeleted) this.#work.remarks.add(KEPT);
+  }
+
+  /**
+   * A time in the future does not tell when the source got a key. Its first version then counts as
+   * old as the bucket, or a rewind would take the key for a new one and delete it.
+   */
+  #dated({ entry, origin }: Addition): Addition {
+    const { bucket, context } = this.#work;
+    const { here, there } = this.view;
+    const isFirst =
+      entry.versionId === there.at(-1)?.versionId && !here.some((head) => head.isImported === true);
+    const isUndated =
+      isFirst &&
+      entry.lastModifiedMs > context.clock.wallMs() &&
+      (context.view.map().settings.applyVersion ?? 0) >= EXISTS_SINCE_APPLY_VERSION;
+    return { entry, origin: isUndated ? { ...origin, existsSinceMs: bucket.createdMs } : origin };
   }
 
   async #add(addition: Addition): Promise<void> {
@@ -363,7 +380,8 @@ async function requireSource({ there: { source, name, signal } }: BucketWork): P
   ).next();
 }
 
-function versionsHere(
+/** Returns our versions of a key, newest first. */
+export function versionsHere(
   { context: { metadata, view }, caller }: BucketWork,
   { address, key }: ObjectLocation,
 ): Promise<VersionHead[]> {

@@ -25,8 +25,6 @@ export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_PARTS = 8;
 /** MinIO takes a listing of one entry for the lookup of a key. */
 const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
-/** Listings go wrong between pages, so a walk by folder ends its pages at other entries. */
-const FOLDER_PAGE_ENTRIES = 997;
 
 /** A version or a delete marker of the source. */
 export type SourceEntry = MarkedVersion;
@@ -113,7 +111,7 @@ export async function* listKeys(
   { byFolder = false, ...listing }: Omit<Listing, 'operation'> & { byFolder?: boolean },
   signal: AbortSignal,
 ): AsyncGenerator<SourceKey> {
-  const walk = byFolder && { delimiter: '/', limit: FOLDER_PAGE_ENTRIES };
+  const walk = byFolder && { delimiter: '/' };
   const all = { ...listing, ...walk, operation: 'ListObjectVersions' } as const;
   const versions = new Map<string, SourceEntry>();
   let key = '';

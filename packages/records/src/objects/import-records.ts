@@ -18,6 +18,8 @@ export interface ImportedOrigin {
   readonly sequence: number;
   /** For the id `null`: the sequence of the imported version that has this id now. */
   readonly replaces?: number | undefined;
+  /** See `VersionHead.existsSinceMs`. Since apply version 28. */
+  readonly existsSinceMs?: number;
 }
 
 /** Asks the import to look at a key again. Without problems, no listing may show the key. */

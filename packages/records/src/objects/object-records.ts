@@ -109,6 +109,8 @@ export interface VersionHead extends VersionAttributes {
   readonly rewindMs?: number;
   /** True for a version that an import has brought. */
   readonly isImported?: true;
+  /** Replaces `lastModifiedMs` in reads at a time, when the source of an import future-dated it. */
+  readonly existsSinceMs?: number;
   /** True for a delete marker under a size quota whose key had no object version at its creation. */
   readonly hidesNothing?: true;
   /** Set with `foreignEtag`: the ETag that follows from the bytes. */
@@ -174,6 +176,7 @@ const OTHER_FIELDS = {
   bodyId: true,
   rewindMs: true,
   isImported: true,
+  existsSinceMs: true,
   hidesNothing: true,
   computedEtag: true,
   initiatedMs: true,

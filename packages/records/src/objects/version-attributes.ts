@@ -175,9 +175,14 @@ function isReplicaOrigin(value: unknown): boolean {
 }
 
 function isImportedOrigin(value: unknown): boolean {
-  if (!hasOnly(value, ['versionId', 'lastModifiedMs', 'sequence', 'replaces'])) return false;
-  const { versionId, lastModifiedMs, sequence, replaces = 0 } = value;
-  return isVersionId(versionId) && isTime(lastModifiedMs) && [sequence, replaces].every(isCount);
+  if (!hasOnly(value, ['versionId', 'lastModifiedMs', 'sequence', 'replaces', 'existsSinceMs']))
+    return false;
+  const { versionId, lastModifiedMs, sequence, replaces = 0, existsSinceMs = 0 } = value;
+  return (
+    isVersionId(versionId) &&
+    [lastModifiedMs, existsSinceMs].every(isTime) &&
+    [sequence, replaces].every(isCount)
+  );
 }
 
 /** More destinations than rules are impossible. */

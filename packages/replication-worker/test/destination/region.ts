@@ -51,6 +51,7 @@ export const ACTIONS = {
     's3:GetBucketVersioning',
     's3:GetObjectVersion',
     's3:PutObject',
+    's3:GetObjectVersionTagging',
     's3:PutObjectTagging',
     's3:PutObjectVersionTagging',
     's3:DeleteObject',

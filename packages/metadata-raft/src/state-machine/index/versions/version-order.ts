@@ -65,8 +65,10 @@ export function timeOfSequence(sequence: number): number {
 }
 
 /** Returns when a version came into its bucket. A tenant chooses the other times of a replica. */
-export function createdMsOf(head: Pick<VersionHead, 'replica' | 'lastModifiedMs'>): number {
-  return head.replica?.receivedMs ?? head.lastModifiedMs;
+export function createdMsOf(
+  head: Pick<VersionHead, 'replica' | 'existsSinceMs' | 'lastModifiedMs'>,
+): number {
+  return head.replica?.receivedMs ?? head.existsSinceMs ?? head.lastModifiedMs;
 }
 
 /** Returns a sequence above that of every version whose order has this time or an earlier one. */
