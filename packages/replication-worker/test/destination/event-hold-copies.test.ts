@@ -14,6 +14,7 @@ import { openDestination } from '../../src/destination/open-destination';
 
 const { signal } = new AbortController();
 const EMPTY: VersionContent = { parts: null, read: () => ({ readInto: () => Promise.resolve() }) };
+const EMPTY_LISTING = '<ListVersionsResult><IsTruncated>false</IsTruncated></ListVersionsResult>';
 const HELD: Retention = {
   mode: 'COMPLIANCE',
   untilMs: 0,
@@ -39,7 +40,8 @@ const store = createServer((request, response) => {
         untilMs: Date.parse(String(headers['x-amz-object-lock-retain-until-date'])),
       };
     }
-    response.writeHead(status, { 'x-amz-version-id': '1' }).end(`<Code>${code}</Code>`);
+    const document = url.includes('versions') ? EMPTY_LISTING : `<Code>${code}</Code>`;
+    response.writeHead(status, { 'x-amz-version-id': '1' }).end(document);
   });
 });
 
