@@ -63,6 +63,7 @@ export {
   ownLineage,
   subjectOf,
   webIdentityId,
+  withAliases,
 } from './principals/lineage';
 export type { Revocations } from './principals/lineage';
 export {

@@ -12,7 +12,7 @@ import { managedPolicyDocument } from '../managed-policies';
 import { DENY_ALL } from '../policy/policy-cache';
 import type { Account, AccountDirectory } from './accounts';
 import type { Credential, CredentialStore } from './credentials';
-import { compactLineage, isRevoked, lineageOfKey, ownLineage } from './lineage';
+import { compactLineage, isRevoked, lineageOfKey, ownLineage, withAliases } from './lineage';
 import type { Revocations } from './lineage';
 import { entityIdOf, principalOfRole, principalOfUser, rootOfAccount } from './principal';
 import type { Principal } from './principal';
@@ -106,7 +106,8 @@ function unrevokedKey(
   if (revocations.get(id)?.revocations.some(({ keyIds }) => keyIds.includes(accessKeyId)) === true)
     return null;
   const record = snapshot.get('access-key', accessKeyId);
-  const lineage = [...(record ? lineageOfKey(record) : []), ...ownLineage(id, {}, revocations)];
+  const own = withAliases(ownLineage(id, {}, revocations), [principal.arn, accessKeyId]);
+  const lineage = [...(record ? lineageOfKey(record) : []), ...own];
   if (isRevoked(lineage, revocations)) return null;
   const secretHash = hash('sha256', secretKey, 'base64url').slice(0, SECRET_HASH_LENGTH);
   const origin = { lineage: compactLineage(lineage), sourceKey: { accessKeyId, secretHash } };

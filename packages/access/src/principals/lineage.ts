@@ -6,6 +6,9 @@ import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/record
 /** The revoked principals, by id. */
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
+/** Key rotation adds aliases without end, so only this many of the first and of the last stay. */
+const ALIASES_PER_END = 4;
+
 type Claims = Readonly<Record<string, string>>;
 
 /** True when a revocation covers any principal of the lineage. */
@@ -30,6 +33,11 @@ export function ownLineage(entityId: string, claims: Claims, revocations?: Revoc
   });
 }
 
+/** Adds aliases to a result of {@link ownLineage}. A subject does not get those of its role. */
+export function withAliases(own: Lineage, aliases: readonly string[]): Lineage {
+  return own.map((entry, at) => (at === 0 ? { ...entry, aliases } : entry));
+}
+
 /** The principals that created a stored key, as far as they are known. */
 export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage {
   return lineage ?? (webIdentity ? ownLineage(webIdentity.roleId, webIdentity.claims) : []);
@@ -42,11 +50,13 @@ export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage
 export function compactLineage(lineage: Lineage): Lineage {
   const byId = new Map<string, Lineage[number]>();
   for (const entry of lineage) {
-    const { id, generation, timeMs } = byId.get(entry.id) ?? entry;
+    const { id, generation, timeMs, aliases = [] } = byId.get(entry.id) ?? entry;
+    const all = [...new Set([...aliases, ...(entry.aliases ?? [])])];
     byId.set(id, {
       id,
       generation: Math.max(generation, entry.generation),
       timeMs: timeMs === null || entry.timeMs === null ? null : Math.max(timeMs, entry.timeMs),
+      aliases: all.filter((_, at) => at < ALIASES_PER_END || at >= all.length - ALIASES_PER_END),
     });
   }
   return [...byId.values()];

@@ -11,22 +11,29 @@ export interface Directory {
   readonly rootAccessKeyId: string | undefined;
 }
 
+const LISTED_IDS_MAX = 10;
 const UNIQUE_ID = /^(?:AIDA[A-Z0-9]{17}|AROA[A-Z0-9]{17}(?::[0-9a-f]{32})?)$/;
 
 /**
- * Resolves `root`, an ARN, an access key id or a unique id. The last also names a deleted
- * principal, whose keys for others may still exist.
+ * Resolves `root`, an ARN, an access key id or a unique id. A deleted key or principal is found
+ * through the keys and trust policies that derive from it.
  *
  * @param subject narrows a role to one OpenID Connect subject
- * @throws StoreError NOT_FOUND, INVALID_ARGUMENT
+ * @throws StoreError NOT_FOUND, INVALID_ARGUMENT, also for a name that several principals have had
  */
 export function findPrincipal(text: string, subject: string | undefined, directory: Directory) {
-  const id = idOf(text, directory);
-  if (id === null)
+  const ids = idsOf(text, directory);
+  const [id] = ids;
+  if (id === undefined)
     throw new StoreError('NOT_FOUND', {
       reason: 'there is no such principal',
       hint: 'name an access key id, the ARN or unique id of a user or role, or `root`',
     });
+  if (ids.length > 1)
+    throw invalidArgument(
+      `${ids.length} principals have had this name: ${ids.slice(0, LISTED_IDS_MAX).join(', ')}`,
+      'name the access key id, or each unique id; --dry-run lists what derives from it',
+    );
   const name = nameOf(id, directory);
   if (subject === undefined) return { id, name };
   if (!/^AROA\w+$/.test(id)) throw invalidArgument('only a role has subjects');
@@ -47,7 +54,20 @@ export function nameOf(id: string, { identities }: Directory): string {
   return /^\d{12}$/.test(id) ? rootArn(id) : (principalIds(identities).arnOf(id) ?? id);
 }
 
-function idOf(text: string, directory: Directory): string | null {
+/** The former holders of a name, then the current one: a thief can recreate a user as a decoy. */
+function idsOf(text: string, directory: Directory): string[] {
+  const { identities } = directory;
+  const current = currentIdOf(text, directory);
+  if (current !== null && !text.startsWith('arn:')) return [current];
+  const alias = current === null ? text : nameOf(current, directory);
+  const former = [...identities.list('access-key', ''), ...identities.list('role', '')]
+    .flatMap(({ lineage = [] }) => lineage)
+    .filter(({ aliases = [] }) => aliases.includes(alias))
+    .map(({ id }) => id);
+  return [...new Set(current === null ? former : [...former, current])];
+}
+
+function currentIdOf(text: string, directory: Directory): string | null {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   if (['root', rootAccessKeyId, rootArn(rootAccountId)].includes(text)) return rootAccountId;
   const key = identities.get('access-key', text);

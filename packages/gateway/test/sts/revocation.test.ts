@@ -195,3 +195,30 @@ it('revocations of invented principals leave space for that of the thief', async
   await admin('RevokePrincipal', { principal: stolen.accessKeyId });
   expect(await working({ stolen })).toEqual([]);
 });
+
+it('finds a stolen key that the thief has rotated away', async () => {
+  let keys = await newUser(ROOT, 'alice');
+  const principal = keys.accessKeyId;
+  for (let n = 0; n < 10; n += 1) {
+    const AccessKeyId = keys.accessKeyId;
+    keys = await newKey(keys, 'alice');
+    await iam(keys).deleteAccessKey({ UserName: 'alice', AccessKeyId });
+  }
+  await admin('RevokePrincipal', { principal });
+  expect(await working({ keys })).toEqual([]);
+});
+
+it('finds a deleted user, and does not mistake a new one of that name for it', async () => {
+  const UserName = 'alice';
+  const stolen = await newUser(ROOT, UserName);
+  const back = await newUser(await session(stolen), 'back');
+  const { Arn, UserId } = (await iam(back).getUser({ UserName })).User!;
+  await iam(back).deleteAccessKey({ UserName, AccessKeyId: stolen.accessKeyId });
+  await iam(back).detachUserPolicy({ UserName, PolicyArn });
+  await iam(back).deleteUser({ UserName });
+  expect((await admin('RevokePrincipal', { principal: Arn!, dryRun: true })).id).toBe(UserId);
+  await iam(back).createUser({ UserName });
+  await expect(admin('RevokePrincipal', { principal: Arn! })).rejects.toThrow(UserId);
+  await admin('RevokePrincipal', { principal: stolen.accessKeyId });
+  expect(await working({ back })).toEqual([]);
+});

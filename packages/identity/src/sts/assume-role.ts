@@ -18,6 +18,7 @@ import {
   roleArn,
   sessionArn,
   webIdentityNames,
+  withAliases,
 } from '@azimuth/access';
 import type { Conditions, Principal } from '@azimuth/access';
 import { assert } from '@azimuth/common';
@@ -250,7 +251,7 @@ async function startSession(
 /** A session derives from its caller, its role, and the author of the role's trust policy. */
 function originOf(call: StsCall, role: RoleRecord, claims: SessionRequest['claims']) {
   const [{ caller }, revocations] = [call, call.revocations()];
-  const own = ownLineage(role.roleId, claims, revocations);
+  const own = withAliases(ownLineage(role.roleId, claims, revocations), [roleArn(role)]);
   const lineage = [...(caller.lineage ?? []), ...(role.lineage ?? []), ...own];
   if (isRevoked(lineage, revocations))
     throw new QueryError('AccessDenied', 'An operator has revoked this access to the role.');

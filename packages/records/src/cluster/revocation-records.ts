@@ -21,6 +21,8 @@ export const lineageSchema = z
       generation: count,
       /** When the principal created the key or policy. Null for a session: any revocation ends it. */
       timeMs: count.nullable(),
+      /** The ARNs and access key ids that it used, which identify it after their deletion. */
+      aliases: z.array(z.string()).readonly().optional(),
     }),
   )
   .readonly();
