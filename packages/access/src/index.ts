@@ -61,6 +61,7 @@ export {
   isRevoked,
   lineageOfKey,
   ownLineage,
+  revokedKeyIds,
   subjectOf,
   webIdentityId,
   withAliases,

@@ -12,7 +12,14 @@ import { managedPolicyDocument } from '../managed-policies';
 import { DENY_ALL } from '../policy/policy-cache';
 import type { Account, AccountDirectory } from './accounts';
 import type { Credential, CredentialStore } from './credentials';
-import { compactLineage, isRevoked, lineageOfKey, ownLineage, withAliases } from './lineage';
+import {
+  compactLineage,
+  isRevoked,
+  lineageOfKey,
+  ownLineage,
+  revokedKeyIds,
+  withAliases,
+} from './lineage';
 import type { Revocations } from './lineage';
 import { entityIdOf, principalOfRole, principalOfUser, rootOfAccount } from './principal';
 import type { Principal } from './principal';
@@ -103,8 +110,7 @@ function unrevokedKey(
   if (credential === null) return null;
   const { principal, secretKey } = credential;
   const [id, revocations] = [entityIdOf(principal), options.revocations()];
-  if (revocations.get(id)?.revocations.some(({ keyIds }) => keyIds.includes(accessKeyId)) === true)
-    return null;
+  if (revokedKeyIds(revocations.get(id)).includes(accessKeyId)) return null;
   const record = snapshot.get('access-key', accessKeyId);
   const own = withAliases(ownLineage(id, {}, revocations), [principal.arn, accessKeyId]);
   const lineage = [...(record ? lineageOfKey(record) : []), ...own];

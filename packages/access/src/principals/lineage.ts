@@ -15,8 +15,13 @@ type Claims = Readonly<Record<string, string>>;
 export function isRevoked(lineage: Lineage, revocations: Revocations): boolean {
   return lineage.some(({ id, generation, timeMs }) => {
     const later = revocations.get(id)?.revocations.slice(generation) ?? [];
-    return later.some(({ sinceMs }) => (timeMs ?? Infinity) >= sinceMs);
+    return later.some(({ sinceMs, isUndone }) => !isUndone && (timeMs ?? Infinity) >= sinceMs);
   });
+}
+
+/** The principal's own access keys that its revocations have ended. */
+export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
+  return record?.revocations.flatMap(({ keyIds, isUndone }) => (isUndone ? [] : keyIds)) ?? [];
 }
 
 /**

@@ -1,5 +1,11 @@
 /** Ends and restores the access of principals. See docs/operations/revocation.md. */
-import { clusterRootPrincipal, isRevoked, lineageOfKey, roleArn } from '@azimuth/access';
+import {
+  clusterRootPrincipal,
+  isRevoked,
+  lineageOfKey,
+  revokedKeyIds,
+  roleArn,
+} from '@azimuth/access';
 import { Documents, IdentityTable } from '@azimuth/clients';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import { readIdentities } from '@azimuth/identity';
@@ -15,7 +21,7 @@ import type { Directory } from './find-principal';
 
 const PRINCIPAL = { principal: text, subject: text.min(1).max(255).optional() };
 const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag };
-const REINSTATE = { ...PRINCIPAL, undo: flag };
+const REINSTATE = { ...PRINCIPAL, undo: flag, since: text.optional() };
 
 export const ACCESS_OPERATIONS = {
   /** Suspends a principal, and ends its keys and all credentials that derive from it. */
@@ -54,7 +60,11 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
     // A second call corrects the first one.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
     const keyIds = [...new Set([...(replaced?.keyIds ?? []), ...ownKeyIds])];
-    return { name, isSuspended: true, revocations: [...earlier, { revokedMs, sinceMs, keyIds }] };
+    return {
+      name,
+      isSuspended: true,
+      revocations: [...earlier, { revokedMs, sinceMs, keyIds, isUndone: false }],
+    };
   };
   const documents = new Documents(call, REVOCATION);
   const record = input.dryRun
@@ -93,7 +103,7 @@ function ownKeyIdsOf(id: string, directory: Directory): string[] {
 function derivedFrom(id: string, record: RevocationRecord, directory: Directory) {
   const revocations = new Map([[id, record]]);
   const sinceMs = record.revocations.at(-1)?.sinceMs ?? 0;
-  const own = new Set(record.revocations.flatMap(({ keyIds }) => keyIds));
+  const own = new Set(revokedKeyIds(record));
   const keys = directory.identities
     .list('access-key', '')
     .filter(({ accessKeyId }) => !own.has(accessKeyId));
@@ -115,12 +125,34 @@ function derivedFrom(id: string, record: RevocationRecord, directory: Directory)
 
 async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
   const { id, name } = findPrincipal(input.principal, input.subject, await readDirectory(call));
+  const sinceMs = input.since === undefined ? null : requireTime(input.since);
+  if (sinceMs !== null && !input.undo) throw invalidArgument('--since needs --undo');
   await new Documents(call, REVOCATION).update(id, (before) => {
-    // An undo after a reinstatement would reuse a generation that credentials already have.
-    if (before?.isSuspended !== true)
+    if (before === null || !(before.isSuspended || input.undo))
       throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
-    const revocations = input.undo ? before.revocations.slice(0, -1) : before.revocations;
-    return revocations.length === 0 ? null : { ...before, isSuspended: false, revocations };
+    if (!input.undo) return { ...before, isSuspended: false };
+    // Otherwise one stolen operator key would revive the keys of all earlier thefts.
+    if (call.isRemote && (!before.isSuspended || sinceMs !== null))
+      throw invalidArgument(
+        'undoing a past revocation needs the cluster secret',
+        'run it on a server, with --data',
+      );
+    return undone(before, sinceMs);
   });
   return { id, name };
+}
+
+/** Undoes the last revocation, or all from `sinceMs` on. Null when no record is needed any more. */
+function undone(record: RevocationRecord, sinceMs: number | null): RevocationRecord | null {
+  const first =
+    sinceMs === null
+      ? record.revocations.length - 1
+      : record.revocations.findIndex(({ revokedMs }) => revokedMs >= sinceMs);
+  if (first < 0) throw invalidArgument('there is no revocation since that time');
+  // Before the first reinstatement, no credential has a later generation.
+  if (record.isSuspended && record.revocations.length === 1) return null;
+  const revocations = record.revocations.map((each, at) =>
+    at < first ? each : { ...each, isUndone: true },
+  );
+  return { ...record, isSuspended: false, revocations };
 }

@@ -24,9 +24,10 @@ export function accessCommand(context: CliContext): CliCommand {
     .summary('let a revoked principal use new credentials')
     .option(...SUBJECT)
     .option('--undo', 'the revocation was a mistake: make the old credentials valid again too')
+    .option('--since <time>', 'with --undo: all revocations since this time, not only the last')
     .calls('ReinstatePrincipal', {
       text: ({ name }, { undo }) =>
-        `reinstated ${name}; ${undo === true ? 'its last revocation is undone' : 'it needs new credentials, with a new access key id'}`,
+        `reinstated ${name}; ${undo === true ? 'the revocation is undone' : 'it needs new credentials, with a new access key id'}`,
     });
   command
     .command('list')
@@ -68,6 +69,8 @@ function renderRevocations(records: ResultOf<'ListRevocations'>): readonly strin
     ID: ({ id }) => id,
     STATE: ({ isSuspended }) => (isSuspended ? 'suspended' : 'reinstated'),
     REVOKED: ({ revocations }) =>
-      revocations.map(({ revokedMs }) => renderTime(revokedMs)).join(', '),
+      revocations
+        .map(({ revokedMs, isUndone }) => renderTime(revokedMs) + (isUndone ? ' (undone)' : ''))
+        .join(', '),
   });
 }

@@ -27,9 +27,9 @@ afterEach(() => gateway.close());
 const iam = (keys: Keys) => new IAM(gateway.settings(keys));
 const sts = (keys: Keys) => new STS(gateway.settings(keys));
 
-function admin<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+function admin<Name extends OperationName>(name: Name, input: InputOf<Name>, isRemote = true) {
   const cluster = { ...accessTo(gateway.metadata, systemClock), rootAccessKeyId: ROOT.accessKeyId };
-  return callOperation(cluster, name, input, { isRemote: true });
+  return callOperation(cluster, name, input, { isRemote });
 }
 
 function keysOf({ AccessKeyId, SecretAccessKey, SessionToken }: Partial<Credentials> = {}): Keys {
@@ -112,7 +112,7 @@ it('ends all that derives from a revoked principal, also after its reinstatement
   await assume(all.bob, backdoor);
 
   await expect(admin('ReinstatePrincipal', { principal, undo: true })).rejects.toThrow(
-    'not suspended',
+    'needs the cluster secret',
   );
   await admin('RevokePrincipal', { principal });
   expect(await working({ fresh, later })).toEqual([]);
@@ -221,4 +221,28 @@ it('finds a deleted user, and does not mistake a new one of that name for it', a
   await expect(admin('RevokePrincipal', { principal: Arn! })).rejects.toThrow(UserId);
   await admin('RevokePrincipal', { principal: stolen.accessKeyId });
   expect(await working({ back })).toEqual([]);
+});
+
+it('undoes revocations after the reinstatement, and keeps earlier and later ones', async () => {
+  const stolen = await newUser(ROOT, 'alice');
+  const principal = stolen.accessKeyId;
+  const revokeAndReinstate = async () => {
+    await admin('RevokePrincipal', { principal });
+    await admin('ReinstatePrincipal', { principal });
+  };
+  await revokeAndReinstate();
+  const own = await newKey(ROOT, 'alice');
+  const all = { stolen, own, app: await newUser(own, 'app') };
+  const since = new Date().toISOString();
+  await revokeAndReinstate();
+  await admin('ReinstatePrincipal', { principal, undo: true }, false);
+  await admin('ReinstatePrincipal', { principal, undo: true }, false);
+  expect(await working(all)).toEqual(['own', 'app']);
+
+  const later = await newUser(own, 'later');
+  await revokeAndReinstate();
+  await revokeAndReinstate();
+  expect(await working({ ...all, later })).toEqual([]);
+  await admin('ReinstatePrincipal', { principal, undo: true, since }, false);
+  expect(await working({ ...all, later })).toEqual(['own', 'app', 'later']);
 });

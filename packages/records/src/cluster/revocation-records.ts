@@ -40,6 +40,8 @@ export interface RevocationRecord {
     readonly sinceMs: number;
     /** The principal's own access keys at that time. */
     readonly keyIds: readonly string[];
+    /** An undone revocation ends nothing. It keeps its index, because generations count it. */
+    readonly isUndone: boolean;
   }[];
 }
 
