@@ -26,6 +26,8 @@ export interface ClusterAccess {
   readonly rootKey: Buffer | null;
   /** The access key of the root. Absent when the admin settings do not have it. */
   readonly rootAccessKeyId?: string | undefined;
+  /** True when `rootAccessKeyId` comes from settings that the local gateway did not start with. */
+  readonly isRootAccessKeyUnproven?: boolean | undefined;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
   /** The faults that only the data directory of this server shows, one sentence for each. */

@@ -153,7 +153,7 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
     ['ListBucketConsumers', { bucket }],
     ['ListInventories', {}],
     ['ListKeys', {}],
-    ['RevokePrincipal', { principal: 'root' }],
+    ['RevokePrincipal', { principal: 'AIDA'.padEnd(21, 'A') }],
     ['ListRevocations', {}],
     ['ListFailOpenPolicies', {}],
     ['ListMetadataNodes', {}],

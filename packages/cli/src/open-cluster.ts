@@ -39,6 +39,7 @@ type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'r
   readonly tls: TlsMaterial;
   readonly rootKey?: Buffer | undefined;
   readonly rootAccessKeyId?: string;
+  readonly isRootAccessKeyUnproven?: boolean;
 };
 
 function adminSettings(
@@ -73,10 +74,8 @@ export function openCluster(
   location: ClusterLocation,
   { clock, random, env }: CliContext,
 ): ClusterAccess {
-  const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = adminSettings(
-    location,
-    env,
-  );
+  const settings = adminSettings(location, env);
+  const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = settings;
   const { config, data } = location;
   const sources = { clock, random, logger: silentLogger };
   const metadata = createMetadataClient({ peers: metadataPeers, tls, clusterId, ...sources });
@@ -90,6 +89,7 @@ export function openCluster(
     metadataPeers,
     rootKey: rootKey ?? null,
     rootAccessKeyId,
+    isRootAccessKeyUnproven: settings.isRootAccessKeyUnproven,
     region: region ?? null,
     serverFaults: () => (config === undefined ? serverFaultsOf(data ?? DEFAULT_DATA) : []),
     isReservedPath: (path) => config === undefined && isReservedPath(data ?? DEFAULT_DATA, path),

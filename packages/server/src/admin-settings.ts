@@ -29,6 +29,7 @@ export function adminSettingsOf(sources: ConfigSources):
       readonly tls: TlsMaterial;
       readonly rootKey: Buffer;
       readonly rootAccessKeyId: string;
+      readonly isRootAccessKeyUnproven: boolean;
     })
   | null {
   const config = parseServerConfig(sources);
@@ -40,6 +41,8 @@ export function adminSettingsOf(sources: ConfigSources):
     tls: tlsOfRole(config.data, keys, 'admin'),
     rootKey: keys.rootKey,
     rootAccessKeyId: keys.accessKey,
+    isRootAccessKeyUnproven:
+      requireCertificates(config.data, keys).credentialsHash !== credentialsHash(keys),
   };
 }
 

@@ -67,6 +67,10 @@ describe('the certificates of a server', () => {
     await start({ accessKey: 'OWNACCESSKEY' });
     expect(provenCredentialsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' })).region).toBe('r');
     expect(() => provenCredentialsOf(sourcesOf())).toThrow('other root credentials');
+    expect(adminSettingsOf(sourcesOf())?.isRootAccessKeyUnproven).toBe(true);
+    expect(adminSettingsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' }))?.isRootAccessKeyUnproven).toBe(
+      false,
+    );
     await start({ roles: 'storage' });
     expect(() => provenCredentialsOf(sourcesOf())).toThrow('no gateway');
   });

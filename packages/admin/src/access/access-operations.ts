@@ -16,11 +16,11 @@ import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { requireTime } from '../past/past-inputs';
 import { listFailOpenPolicies } from './fail-open-policies';
-import { findPrincipal, holderIdOf, nameOf } from './find-principal';
+import { findPrincipal, holderIdOf, isRootId, nameOf } from './find-principal';
 import type { Directory } from './find-principal';
 
 const PRINCIPAL = { principal: text, subject: text.min(1).max(255).optional() };
-const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag };
+const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag, yes: flag };
 const REINSTATE = { ...PRINCIPAL, undo: flag, since: text.optional() };
 
 export const ACCESS_OPERATIONS = {
@@ -37,7 +37,9 @@ export function listRevocations(call: Call) {
   return [...new Documents(call, REVOCATION).all()].map(([id, record]) => ({ id, ...record }));
 }
 
-async function readDirectory({ metadata, view, rootAccessKeyId }: Call): Promise<Directory> {
+async function readDirectory(call: Call): Promise<Directory> {
+  const { metadata, view } = call;
+  const rootAccessKeyId = call.isRootAccessKeyUnproven === true ? undefined : call.rootAccessKeyId;
   const identities = IdentityTable.of(0, (await readIdentities(metadata)).identities);
   const rootAccountId = clusterRootPrincipal(view.map().settings.clusterId).accountId;
   return { identities, rootAccountId, rootAccessKeyId };
@@ -54,11 +56,22 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
   if (sinceMs > revokedMs) throw invalidArgument('the time is in the future');
   const directory = await readDirectory(call);
   const { id, name } = findPrincipal(input.principal, input.subject, directory);
+  if (isRootId(id) && input.since === undefined && !input.dryRun && !input.yes)
+    throw invalidArgument(
+      `this ends every key that ${name} has ever created, also for applications and operators`,
+      'list them with --dry-run; then pass --since with the time of the theft, or --yes',
+    );
   const ownKeyIds = ownKeyIdsOf(id, directory);
   const change = (before: RevocationRecord | null): RevocationRecord => {
     const earlier = [...(before?.revocations ?? [])];
     // A second call corrects the first one.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
+    // Unless its id is recorded, the stolen key would work again after the reinstatement.
+    if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
+      throw invalidArgument(
+        'these settings do not give the root credentials of a gateway',
+        'use --endpoint, or --data on a gateway with its AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY',
+      );
     const keyIds = [...new Set([...(replaced?.keyIds ?? []), ...ownKeyIds])];
     return {
       name,

@@ -49,9 +49,14 @@ export function holderIdOf(key: AccessKeyRecord, { identities }: Directory): str
   );
 }
 
+/** True for the id of an account's root. */
+export function isRootId(id: string): boolean {
+  return /^\d{12}$/.test(id);
+}
+
 /** The ARN of a principal, or its id when it has none. */
 export function nameOf(id: string, { identities }: Directory): string {
-  return /^\d{12}$/.test(id) ? rootArn(id) : (principalIds(identities).arnOf(id) ?? id);
+  return isRootId(id) ? rootArn(id) : (principalIds(identities).arnOf(id) ?? id);
 }
 
 /** The former holders of a name, then the current one: a thief can recreate a user as a decoy. */

@@ -23,7 +23,9 @@ export async function checkHealth(call: Call) {
     pausedJobs: jobsOf(call).flatMap((job) => (job.pausedUntilMs === null ? [] : job.name)),
     isDeletionHeld: isDeletionHeld(call.view),
     pendingWindows: pendingWindows(call).all().size,
-    suspendedPrincipals: listRevocations(call).filter((each) => each.isSuspended).length,
+    suspendedPrincipals: listRevocations(call)
+      .filter((each) => each.isSuspended)
+      .map(({ name }) => name),
     keyFaults: [...rootKeyFaults(call, call.clock.wallMs()), ...keyringFaults(call)],
     serverFaults: [...call.serverFaults(), ...trailFaults(call), ...overloads],
     replicationFaults: horizonFaults(call),

@@ -18,6 +18,7 @@ export function accessCommand(context: CliContext): CliCommand {
     .option('--since <time>', 'spare what it created for others before this time')
     .option(...SUBJECT)
     .option('--dry-run', 'list what would be revoked')
+    .option('--yes', 'confirm the revocation of a root without --since')
     .calls('RevokePrincipal', { text: describeRevocation });
   command
     .command('reinstate <principal>')

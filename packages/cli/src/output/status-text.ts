@@ -34,11 +34,7 @@ export function renderSummary(
           `${counted(status.pendingWindows, 'recovery window')} will be shortened; see \`azimuth recovery-window list\``,
         ]
       : []),
-    ...(status.suspendedPrincipals > 0
-      ? [
-          `${counted(status.suspendedPrincipals, 'principal')} suspended; see \`azimuth access list\``,
-        ]
-      : []),
+    ...suspensionNotice(status.suspendedPrincipals),
     ...status.pausedJobs.map((name) => `the job ${name} is paused; see \`azimuth jobs\``),
   ];
   if (isVerbose) return [...head, '', ...renderStatus(status, nowMs, lifecycle, backup)];
@@ -190,4 +186,14 @@ function renderFinding(finding: ClusterStatus['findings'][number]): string {
       ? `rebuilt ${what} as a precaution, because the node stopped twice soon after its start`
       : `found a damaged ${what} and rebuilt it ${REMEDIES[remedy]}`;
   return `${renderTime(foundMs)} ${nodeId}: ${text}`;
+}
+
+/** A gateway of release 1.0 reports no `arns`. */
+function suspensionNotice(arns: readonly string[] = []): string[] {
+  if (arns.length === 0) return [];
+  const roots = arns.filter((arn) => /^arn:aws:iam::\d+:root$/.test(arn));
+  const including = roots.length === 0 ? '' : `, including ${roots.join(', ')}`;
+  return [
+    `${counted(arns.length, 'principal')} suspended${including}; see \`azimuth access list\``,
+  ];
 }

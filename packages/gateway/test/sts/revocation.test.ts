@@ -137,7 +137,7 @@ it('revokes the root, spares the keys from before the theft, and can undo it', a
   const [app, early] = [await newUser(ROOT, 'app'), await session(ROOT)];
   const since = new Date().toISOString();
   const all = { root: ROOT, early, app, planted: await newKey(ROOT, 'app') };
-  await admin('RevokePrincipal', { principal: 'root' });
+  await admin('RevokePrincipal', { principal: 'root', yes: true });
   expect(await working(all)).toEqual([]);
   await admin('RevokePrincipal', { principal: 'root', since });
   expect(await working(all)).toEqual(['app']);
@@ -171,6 +171,8 @@ it('bounds a lineage without forgetting an ancestor, and lets a key rotate freel
 
 it.each([
   { principal: 'alice' },
+  { principal: 'root' },
+  { principal: ROOT.accessKeyId },
   { principal: 'root', since: '2999-01-01T00:00:00Z' },
   { principal: 'root', subject: 'alice' },
 ])('refuses %j, and changes nothing', async (input) => {
@@ -246,3 +248,14 @@ it('undoes revocations after the reinstatement, and keeps earlier and later ones
   await admin('ReinstatePrincipal', { principal, undo: true, since }, false);
   expect(await working({ ...all, later })).toEqual(['own', 'app', 'later']);
 });
+
+it.each([{}, { rootAccessKeyId: 'GUESSED', isRootAccessKeyUnproven: true }])(
+  'does not revoke the root without knowing its key: %j',
+  async (settings) => {
+    const cluster = { ...accessTo(gateway.metadata, systemClock), ...settings };
+    await expect(
+      callOperation(cluster, 'RevokePrincipal', { principal: 'root', yes: true }),
+    ).rejects.toThrow('root credentials');
+    expect(await working({ ROOT })).toEqual(['ROOT']);
+  },
+);
