@@ -19,7 +19,7 @@ const PolicyArn = 'arn:aws:iam::aws:policy/AdministratorAccess';
 let gateway: ClusterGateway;
 
 beforeEach(async () => {
-  gateway = await ClusterGateway.start();
+  gateway = await ClusterGateway.start({ consolePort: 0 });
   await gateway.metadata.root('RaiseApplyVersion', { applyVersion: 28 });
 });
 afterEach(() => gateway.close());
@@ -259,3 +259,18 @@ it.each([{}, { rootAccessKeyId: 'GUESSED', isRootAccessKeyUnproven: true }])(
     expect(await working({ ROOT })).toEqual(['ROOT']);
   },
 );
+
+it('ends a console sign-in, also after the reinstatement', async () => {
+  const { accessKeyId, secretAccessKey: secretKey } = await newUser(ROOT, 'alice');
+  const url = `http://127.0.0.1:${gateway.service.consolePort}/_console`;
+  const headers = { 'x-azimuth-browser': 'b'.repeat(32) };
+  const body = JSON.stringify({ accessKeyId, secretKey });
+  const signIn = () => fetch(`${url}/session`, { method: 'POST', headers, body });
+  const [cookie = ''] = (await signIn()).headers.get('set-cookie')!.split(';');
+  const list = () => fetch(`${url}/call?target=/`, { headers: { ...headers, cookie } });
+  expect((await list()).status).toBe(200);
+  for (const operation of ['RevokePrincipal', 'ReinstatePrincipal'] as const) {
+    await admin(operation, { principal: accessKeyId });
+    expect([(await list()).status, (await signIn()).status]).toEqual([401, 401]);
+  }
+});
