@@ -132,3 +132,20 @@ it('SeaweedFS: a second verification passes a fault at the end of one page', asy
   expect(await s.verify()).toEqual([expect.stringContaining('verify again')]);
   expect(await s.verify()).toEqual([]);
 });
+
+it('SeaweedFS: finds a folder of deleted keys that is dropped between two pages', async () => {
+  await enableVersioning();
+  for (const key of ['logs/old', 'z']) await put(key);
+  await s.there.deleteObject({ Bucket, Key: 'logs/old' });
+  let faultySize: string | undefined;
+  rewriteListings((xml, line) => {
+    if (line.includes('prefix=') || line.includes('marker=')) return xml;
+    const size = /delimiter=.*max-keys=(\d+)/.exec(line)?.[1];
+    if (size !== undefined && size !== (faultySize ??= size)) return xml;
+    const more = '<IsTruncated>true</IsTruncated><NextKeyMarker>m</NextKeyMarker>';
+    return `<ListVersionsResult>${more}</ListVersionsResult>`;
+  });
+  await s.start();
+  await s.call('FinishImport', { skipVerify: true });
+  expect(await versionsHere()).toMatchObject([{ Key: 'logs/old' }, { Key: 'z' }]);
+});

@@ -296,11 +296,14 @@ async function* reportTasks(
 /** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
 async function* bothSides(
   work: BucketWork,
-  { id, afterKey, depth }: Pass,
+  { id, afterKey, depth, crossCheck }: Pass,
 ): AsyncGenerator<KeyView & { readonly key: string }> {
   const { source, name, signal } = work.there;
+  // ListObjectsV2 shows no history, so only the walk by folder cross-checks that.
+  const checksHistory = crossCheck !== undefined && work.bucket.versioning !== 'unversioned';
+  const byFolder = depth !== 'listing' || checksHistory;
   const limit = required(FOLDER_PAGE_SIZES[id % FOLDER_PAGE_SIZES.length], 'page size');
-  const listing = { bucket: name, afterKey, ...(depth !== 'listing' && { byFolder: true, limit }) };
+  const listing = { bucket: name, afterKey, ...(byFolder && { byFolder, limit }) };
   const ours = keysHere(work.context, work.bucket.bucketId, afterKey, work.caller);
   let next = await ours.next();
   const upTo = async function* (theirs: SourceKey | null) {

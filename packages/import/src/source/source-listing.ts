@@ -25,6 +25,9 @@ export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_PARTS = 8;
 /** MinIO takes a listing of one entry for the lookup of a key. */
 const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
+const RELISTED_PAGE_ENTRIES = 769;
+/** How many subfolders of one folder a walk remembers. Beyond that, it may visit one twice. */
+const FOLDERS_MAX = 20_000;
 
 /** A version or a delete marker of the source. */
 export type SourceEntry = MarkedVersion;
@@ -158,17 +161,31 @@ async function* listEntries(
   const folder = delimiter === '/' ? folderOf(afterKey ?? '', prefix) : '';
   if (folder !== '') yield* listEntries(source, { ...listing, prefix: folder }, signal);
   const rest = { ...listing, afterKey: folder || afterKey };
+  const below = (key: string) =>
+    listEntries(source, { ...listing, prefix: key, afterKey: null }, signal);
   // A page may repeat the folder that its marker names.
-  let walked = new Set([folder]);
-  for await (const { entries, prefixes } of listPages(source, rest, signal)) {
-    const folders = prefixes.filter((key) => key.length > prefix.length && !walked.has(key));
-    walked = new Set(prefixes);
-    const items = [...entries, ...[...new Set(folders)].map((key) => ({ key }))];
+  const walked = new Set([folder]);
+  const newFoldersOf = ({ prefixes }: SourcePage): string[] => {
+    const folders = [...new Set(prefixes)].filter(
+      (key) => key.length > prefix.length && !walked.has(key),
+    );
+    for (const key of folders) if (walked.size < FOLDERS_MAX) walked.add(key);
+    return folders;
+  };
+  let pagesCount = 0;
+  for await (const page of listPages(source, rest, signal)) {
+    pagesCount += 1;
+    const items = [...page.entries, ...newFoldersOf(page).map((key) => ({ key }))];
     for (const item of items.sort((a, b) => compareKeys(a.key, b.key))) {
       if ('versionId' in item) yield item;
-      else yield* listEntries(source, { ...listing, prefix: item.key, afterKey: null }, signal);
+      else yield* below(item.key);
     }
   }
+  if (delimiter === undefined || pagesCount === 1 || walked.size >= FOLDERS_MAX) return;
+  // SeaweedFS drops a folder between two pages. If all its keys are deleted, ListObjectsV2 cannot
+  // show that either, so list again with other page boundaries.
+  for await (const page of listPages(source, { ...rest, limit: RELISTED_PAGE_ENTRIES }, signal))
+    for (const key of newFoldersOf(page)) yield* below(key);
 }
 
 /** The folder directly below `prefix` that has the key; empty when there is none. */
