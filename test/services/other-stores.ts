@@ -153,10 +153,11 @@ async function seaweedfs(store: OtherStore, prefix: string, ...more: string[]): 
   ];
   store.env = { AWS_ACCESS_KEY_ID: ACCESS_KEY, AWS_SECRET_ACCESS_KEY: SECRET_KEY };
   await store.serve(port, `${prefix}/bin/weed server ${options.join(' ')}`);
-  await soon(WAIT_MS, async () => {
-    const response = await fetch(`http://127.0.0.1:${port + 1}/dir/assign`);
-    expect(await response.text()).toContain('"fid"');
-  });
+  // It serves buckets before it can store objects.
+  const probe = { Bucket: 'probe', Key: 'k' };
+  await soon(WAIT_MS, () => store.s3.createBucket(probe));
+  await soon(WAIT_MS, () => store.s3.putObject({ ...probe, Body: Buffer.alloc(4_096) }));
+  await store.s3.deleteObject(probe);
 }
 
 async function garage(store: OtherStore): Promise<void> {

@@ -63,7 +63,7 @@ it.each([
     PermissionsBoundary,
     Tags: [{ Key: 'tier', Value: 'gold' }],
   });
-  const alice = new IAM(await aliceWith(denyIf(key, value)));
+  const alice = new IAM(await aliceWith({ ...denyIf(key, value), Action: 'iam:*' }));
   const grant = (name: string) =>
     alice.attachUserPolicy({ UserName: name, PolicyArn: PermissionsBoundary });
   await grant('alice');
