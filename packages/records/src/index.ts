@@ -1,3 +1,4 @@
+export { hasApplyVersion } from './cluster/apply-version';
 export { formerNamesOf } from './cluster/bucket-records';
 export type { BucketRecord, DeletedBucket, LeaseRecord } from './cluster/bucket-records';
 export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';

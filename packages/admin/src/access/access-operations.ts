@@ -9,7 +9,7 @@ import {
 import { Documents, IdentityTable } from '@azimuth/clients';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import { readIdentities } from '@azimuth/identity';
-import { LINEAGE_APPLY_VERSION, REVOCATION } from '@azimuth/records';
+import { hasApplyVersion, LINEAGE_APPLY_VERSION, REVOCATION } from '@azimuth/records';
 import type { RevocationRecord } from '@azimuth/records';
 
 import { flag, reads, text, writes } from '../operation';
@@ -46,7 +46,7 @@ async function readDirectory(call: Call): Promise<Directory> {
 }
 
 async function revoke(call: Call, input: Fields<typeof REVOKE>) {
-  if ((call.view.map().settings.applyVersion ?? 0) < LINEAGE_APPLY_VERSION)
+  if (!hasApplyVersion(call.view.map().settings, LINEAGE_APPLY_VERSION))
     throw new StoreError('PRECONDITION_FAILED', {
       reason: 'a server may still run an older release, which ignores revocations',
       hint: 'disable the key, and run `azimuth kms rotate-token-key`',

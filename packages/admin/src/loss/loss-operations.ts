@@ -10,6 +10,7 @@ import {
   isVacant,
 } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
+import { hasApplyVersion } from '@azimuth/records';
 
 import { PARALLEL_MAX } from '../cluster-access';
 import { flag, reads, writes } from '../operation';
@@ -39,7 +40,7 @@ export const LOSS_OPERATIONS = {
 async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
   const { metadata, storage, view, signal } = call;
   const map = view.map();
-  if ((map.settings.applyVersion ?? 0) < LOSS_APPLY_VERSION)
+  if (!hasApplyVersion(map.settings, LOSS_APPLY_VERSION))
     throw new StoreError('PRECONDITION_FAILED', {
       reason: 'a metadata node may still run an older release',
       hint: 'upgrade and start all of them, or remove the dead ones with `azimuth metadata remove`',

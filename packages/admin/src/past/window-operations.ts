@@ -5,6 +5,7 @@ import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azi
 import { isBucketName } from '@azimuth/messages';
 import {
   DEFAULT_WINDOW,
+  hasApplyVersion,
   indexGroupOfKey,
   PENDING_WINDOW,
   RECOVERY_WINDOW,
@@ -99,7 +100,7 @@ async function changeWindow(call: Call, change: WindowChange, setNow: () => Prom
       `this shortens the window from ${before} to ${after} days, and destroys what was removed earlier`,
       'pass --yes to do it',
     );
-  if (call.isRemote && (call.view.map().settings.applyVersion ?? 0) >= DELAY_APPLY_VERSION) {
+  if (call.isRemote && hasApplyVersion(call.view.map().settings, DELAY_APPLY_VERSION)) {
     const args = { scope, days: change.days };
     return { days: after, ...(await call.metadata.root('RequestRecoveryWindow', args)) };
   }

@@ -2,6 +2,7 @@
 import { replicationOf } from '@azimuth/bucket-rules';
 import { indexGroupsOf } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
+import { hasApplyVersion } from '@azimuth/records';
 import * as z from 'zod';
 
 import { bucketNamed, configureBucket } from '../buckets/bucket-records';
@@ -59,7 +60,7 @@ export const REPLICATION_OPERATIONS = {
   RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
   /** Lets a bucket accept future-dated replicas up to the end of `day` (UTC). */
   SetReplicaHorizon: writes({ bucket: text, day: horizonDay }, async (call, { bucket, day }) => {
-    if ((call.view.map().settings.applyVersion ?? 0) < HORIZON_APPLY_VERSION)
+    if (!hasApplyVersion(call.view.map().settings, HORIZON_APPLY_VERSION))
       throw invalidArgument(
         'some metadata nodes still run an older release',
         'finish the upgrade first',

@@ -1,7 +1,7 @@
 import { controlSenderOf, NO_BUCKET } from '@azimuth/access';
 import type { Authorizer } from '@azimuth/access';
 import type { ClusterView, IdentitySnapshot } from '@azimuth/clients';
-import { LINEAGE_APPLY_VERSION } from '@azimuth/records';
+import { hasApplyVersion, LINEAGE_APPLY_VERSION } from '@azimuth/records';
 
 import type { Children } from '../query/query-document';
 import { QueryError } from '../query/query-error';
@@ -41,7 +41,7 @@ async function serve(
   { caller, parameters, facts, signal }: QueryCall,
   { committer, authorizer, view, ...tools }: IamServiceOptions,
 ): Promise<Children | null> {
-  const storesLineage = (view.map().settings.applyVersion ?? 0) >= LINEAGE_APPLY_VERSION;
+  const storesLineage = hasApplyVersion(view.map().settings, LINEAGE_APPLY_VERSION);
   // Only the signature decides which account's identities are used. No parameter can change this.
   const callOn = (snapshot: IdentitySnapshot): IamCall => {
     const account = new AccountIdentities(snapshot, caller.accountId);

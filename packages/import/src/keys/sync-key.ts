@@ -9,7 +9,12 @@ import type { ByteSource } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { actorOf, locateObject, openContent, trackingFor } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
-import { decodeVersionRows, isFutureDated, PROBLEMS_PER_KEY_MAX } from '@azimuth/records';
+import {
+  decodeVersionRows,
+  hasApplyVersion,
+  isFutureDated,
+  PROBLEMS_PER_KEY_MAX,
+} from '@azimuth/records';
 import type {
   ImportedKey,
   KeyReport,
@@ -258,7 +263,7 @@ class Attempt {
     const isUndated =
       isFirst &&
       entry.lastModifiedMs > context.clock.wallMs() &&
-      (context.view.map().settings.applyVersion ?? 0) >= EXISTS_SINCE_APPLY_VERSION;
+      hasApplyVersion(context.view.map().settings, EXISTS_SINCE_APPLY_VERSION);
     return { entry, origin: isUndated ? { ...origin, existsSinceMs: bucket.createdMs } : origin };
   }
 

@@ -1,5 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
+import { hasApplyVersion } from '@azimuth/records';
 import type { ClockStatus } from '@azimuth/records';
 
 import { CLOCK_READINGS_SINCE } from '../state-machine/log-time';
@@ -58,7 +59,7 @@ export class ClusterClock {
 
   get #isUpgraded(): boolean {
     const settings = this.#options.root().commands.state.settings();
-    return (settings?.applyVersion ?? 0) >= CLOCK_READINGS_SINCE;
+    return hasApplyVersion(settings, CLOCK_READINGS_SINCE);
   }
 
   #tick(): void {

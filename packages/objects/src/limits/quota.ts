@@ -8,7 +8,7 @@ import {
 import { readUsage } from '@azimuth/clients';
 import { backoffMs, hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
-import { METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
+import { hasApplyVersion, METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
 import type { Amount, BucketRecord, MetadataBudget } from '@azimuth/records';
 
 import type { ObjectContext } from '../object-context';
@@ -36,9 +36,9 @@ export function budgetOf(
   const ofAccount = metadataLimitOf(accountQuotas.all().get(account));
   const limitBytes = Math.min(ofBucket, ofAccount);
   if (limitBytes === Infinity) return {};
-  const { applyVersion = 0, indexGroups } = view.map().settings;
-  if (applyVersion < METADATA_CHARGES_SINCE) return {};
-  const bytes = Math.max(GROUP_BUDGET_BYTES_MIN, Math.floor(limitBytes / indexGroups));
+  const { settings } = view.map();
+  if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE)) return {};
+  const bytes = Math.max(GROUP_BUDGET_BYTES_MIN, Math.floor(limitBytes / settings.indexGroups));
   return { budget: { account, scope: ofBucket < ofAccount ? bucketId : account, bytes } };
 }
 

@@ -1,3 +1,4 @@
+import { hasApplyVersion } from '@azimuth/records';
 import type { Tracking } from '@azimuth/records';
 
 import { sourceOf } from '../import-source';
@@ -26,8 +27,8 @@ export async function preserveUncopied(
   const source = sourceOf(bucket, context);
   if (source === undefined || bucket.versioning === 'enabled') return null;
   if (tracking?.hasWindow !== true) {
-    const { applyVersion = 0 } = context.view.map().settings;
-    return applyVersion < UNCOPIED_APPLY_VERSION ? null : { mayReplaceUncopied: true };
+    const { settings } = context.view.map();
+    return hasApplyVersion(settings, UNCOPIED_APPLY_VERSION) ? { mayReplaceUncopied: true } : null;
   }
   const query = { ...address, versionId: 'null', withBody: false };
   const found = await context.metadata.queryIndex(group, 'GetVersion', query, { signal });

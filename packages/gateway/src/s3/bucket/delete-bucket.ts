@@ -3,7 +3,7 @@ import { readUsage } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
-import { METADATA_CHARGES_SINCE, sumUsages } from '@azimuth/records';
+import { hasApplyVersion, METADATA_CHARGES_SINCE, sumUsages } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { inEachGroup, requireBucket } from '../bucket-access';
@@ -87,8 +87,9 @@ async function giveUp(
 
 /** True when the bucket has a recovery window that keeps nothing. Call it behind the fences. */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
-  const { applyVersion = 0 } = context.view.map().settings;
-  if (applyVersion < METADATA_CHARGES_SINCE || windowMsOf(bucket, context.view) === 0) return false;
+  const { settings } = context.view.map();
+  if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)
+    return false;
   return sumUsages(await readUsage(context, [bucket], 0)).kept.versions === 0;
 }
 

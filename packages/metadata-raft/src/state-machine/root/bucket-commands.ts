@@ -1,5 +1,6 @@
 import { windowMsOf } from '@azimuth/bucket-rules';
 import { lookUp, StoreError } from '@azimuth/common';
+import { hasApplyVersion } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { refused } from '../command-context';
@@ -100,7 +101,7 @@ export const BUCKET_COMMANDS = {
     const { firstName = deleted.name, laterNames = [] } = deleted;
     const isRenamedAgain =
       ![name, firstName].includes(deleted.name) &&
-      (state.settings()?.applyVersion ?? 0) >= LATER_NAMES_APPLY_VERSION;
+      hasApplyVersion(state.settings(), LATER_NAMES_APPLY_VERSION);
     const bucket = {
       ...withoutField(deleted, 'deletedMs', 'firstName', 'isEmpty', 'isStripped'),
       ...(isRenamedAgain && { laterNames: [...laterNames, deleted.name].slice(-LATER_NAMES_MAX) }),

@@ -6,7 +6,7 @@
  * D3 Nothing is reclaimed unless that lets a command succeed.
  */
 import type { Claim } from '@azimuth/common';
-import { METADATA_CHARGES_SINCE } from '@azimuth/records';
+import { hasApplyVersion, METADATA_CHARGES_SINCE } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
 import { bucketCharge, netCharge } from './root-room';
@@ -46,7 +46,7 @@ export function requireBucketRoom(
 ): void {
   let growth = netCharge(bucketCharge(after), before && bucketCharge(before));
   const plan: (readonly [bucketId: string, rest: Deleted | null])[] = [];
-  const mayReclaim = (state.settings()?.applyVersion ?? 0) >= METADATA_CHARGES_SINCE;
+  const mayReclaim = hasApplyVersion(state.settings(), METADATA_CHARGES_SINCE);
   const exceeded = () => state.room.exceededBy(growth, claim);
   for (const deleted of mayReclaim && exceeded() ? candidates(state, after.owner) : []) {
     const limit = exceeded();
