@@ -91,7 +91,19 @@ export { descriptorLimit, usableMachine } from './process/usable-machine';
 export type { Machine } from './process/usable-machine';
 export { CRASHES_MAX, CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts, isPortFree } from './process/free-ports';
-export { syncDirectory, writeDurably } from './files/durable-file';
+export { systemFiles } from './adapters/system-files';
+export { DIRECT_ALIGNMENT_BYTES, isSystemError, nullIfMissing } from './files/file-system';
+export type {
+  FileStats,
+  FileSystem,
+  FreeSpace,
+  MkdirOptions,
+  OpenFile,
+  OpenMode,
+  RmOptions,
+  WriteOptions,
+} from './files/file-system';
+export { writeDurably } from './files/durable-file';
 export { WatchLog } from './watch-log';
 export { withPatience, withTimeout } from './with-timeout';
 export { formatUuid } from './uuid';

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { counted, isPortFree, ReserveFile, StoreError } from '@azimuth/common';
+import { counted, isPortFree, ReserveFile, StoreError, systemFiles } from '@azimuth/common';
 
 import { openActiveDoor } from './active-door';
 import { clusterDocumentPath, readLastDocument, writeJsonAtomically } from './cluster-document';
@@ -85,7 +85,7 @@ export class DevCluster {
   constructor(options: DevClusterOptions) {
     this.#options = options;
     this.#directory = resolve(options.directory);
-    this.#reserve = new ReserveFile(join(this.#directory, 'reserve'));
+    this.#reserve = new ReserveFile(systemFiles, join(this.#directory, 'reserve'));
   }
 
   /** S3 endpoint of the region that takes writes. Null with one region. */

@@ -8,6 +8,7 @@ import {
   requireStrongCredentials,
   sealText,
   splitRootKey,
+  systemFiles,
   tryOpenText,
   writeDurably,
 } from '@azimuth/common';
@@ -129,7 +130,11 @@ function storedText(data: string): string | null {
 /** Each root key seals a copy, so that a rotation can go on or back. */
 function writeSecret({ data, rootKey }: ServerConfig, secret: string): void {
   const copies = rootKey && splitRootKey(rootKey).map((key) => sealText(key, FILE, secret));
-  writeDurably(secretPath(data), `${copies === undefined ? secret : SEALED + copies.join(':')}\n`);
+  writeDurably(
+    systemFiles,
+    secretPath(data),
+    `${copies === undefined ? secret : SEALED + copies.join(':')}\n`,
+  );
 }
 
 function tryOpen(sealed: string, rootKey: Buffer): string | null {

@@ -7,6 +7,7 @@ import {
   invalidArgument,
   silentLogger,
   systemClock,
+  systemFiles,
   systemRandom,
   writeDurably,
 } from '@azimuth/common';
@@ -90,10 +91,14 @@ async function loseServer(data: string, state: ServerState | null): Promise<stri
   const lines = [metadataDirectory(data), ...own.map(({ path }) => path)].flatMap(moved);
   if (state === null) {
     mkdirSync(data, { recursive: true, mode: 0o700 });
-    writeDurably(join(data, LOST_MARK), '');
+    writeDurably(systemFiles, join(data, LOST_MARK), '');
   } else {
     // The files that were set aside can be opened only with this one.
-    writeDurably(join(data, `server-${systemClock.wallMs()}.json`), JSON.stringify(state));
+    writeDurably(
+      systemFiles,
+      join(data, `server-${systemClock.wallMs()}.json`),
+      JSON.stringify(state),
+    );
     writeState(data, { ...withoutReplica(state, systemRandom), cluster: null, disks: [] });
   }
   return [...lines, 'start the server with --join; without it, it founds a new cluster'];

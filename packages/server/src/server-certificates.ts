@@ -2,7 +2,14 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { required, sealText, StoreError, tryOpenText, writeDurably } from '@azimuth/common';
+import {
+  required,
+  sealText,
+  StoreError,
+  systemFiles,
+  tryOpenText,
+  writeDurably,
+} from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { deriveAuthority, issueCertificate } from '@azimuth/rpc';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
@@ -73,7 +80,11 @@ export async function ensureCertificates(context: ServerContext): Promise<void> 
     }),
   );
   const certificates: Certificates = { issuedFor, issuedMs, pems, credentialsHash: hash };
-  writeDurably(join(config.data, FILE), sealText(keys.fileKey, FILE, JSON.stringify(certificates)));
+  writeDurably(
+    systemFiles,
+    join(config.data, FILE),
+    sealText(keys.fileKey, FILE, JSON.stringify(certificates)),
+  );
 }
 
 /** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with this secret */

@@ -11,6 +11,7 @@ import {
   required,
   requireFormat,
   splitRootKey,
+  systemFiles,
   writeDurably,
 } from '@azimuth/common';
 import type { MetadataPeer, Random } from '@azimuth/common';
@@ -125,6 +126,7 @@ export function readState(data: string): ServerState | null {
 
 export function writeState(data: string, state: ServerState): void {
   writeDurably(
+    systemFiles,
     join(data, STATE_FILE_NAME),
     `${JSON.stringify({ format: FORMAT, ...state }, null, 2)}\n`,
   );

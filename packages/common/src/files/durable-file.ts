@@ -1,21 +1,12 @@
-import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** Replaces a private file. After a power cut it has the old content or the new one. */
-export function writeDurably(path: string, content: string): void {
-  writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
-  renameSync(`${path}.new`, path);
-  syncDirectory(dirname(path));
-  // The directory may be new too.
-  syncDirectory(join(dirname(path), '..'));
-}
+import type { FileSystem } from './file-system';
 
-/** Makes the names in a directory durable. Blocks the thread, so it is not for the data path. */
-export function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+/** Replaces a private file. After a power cut it has the old content or the new one. */
+export function writeDurably(files: FileSystem, path: string, content: string): void {
+  files.writeFileSync(`${path}.new`, content, { mode: 0o600, flush: true });
+  files.renameSync(`${path}.new`, path);
+  files.fsyncSync(dirname(path));
+  // The directory may be new too.
+  files.fsyncSync(join(dirname(path), '..'));
 }

@@ -1,64 +1,38 @@
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import type { FileSystem } from './file-system';
+import { isSystemError } from './file-system';
 
-import { systemRandom } from '../random';
-
-/** Size of one write: small, so that it does not block other work for long. */
-const CHUNK_BYTES = 1024 * 1024;
-
-/**
- * A file that reserves room on a volume, so that this process still has room when the volume is
- * full. The file has real blocks, because a file with holes would reserve nothing, and random
- * bytes, because a file system cannot compress them.
- */
+/** A file that reserves space on a volume, which its owner can release when the volume is full. */
 export class ReserveFile {
+  readonly #files: FileSystem;
   readonly #path: string;
-  #chunk: Buffer | null = null;
 
-  constructor(path: string) {
+  constructor(files: FileSystem, path: string) {
+    this.#files = files;
     this.#path = path;
   }
 
   get heldBytes(): number {
-    return statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0;
+    try {
+      return this.#files.statSync(this.#path).sizeBytes;
+    } catch (error) {
+      if (isSystemError(error, 'ENOENT') || isSystemError(error, 'ENOTDIR')) return 0;
+      throw error;
+    }
   }
 
   /** Adds up to `limitBytes` until the file has `sizeBytes`. Returns the size that it has then. */
   fill(sizeBytes: number, limitBytes = Infinity): number {
-    return this.#withFile((file) => {
-      const heldBytes = fstatSync(file).size;
-      const endBytes = Math.min(sizeBytes, heldBytes + limitBytes);
-      if (heldBytes > sizeBytes) ftruncateSync(file, sizeBytes);
-      // The chunk may repeat: file systems look for repetition only within a block.
-      this.#chunk ??= systemRandom.bytes(CHUNK_BYTES);
-      for (let at = heldBytes; at < endBytes;) {
-        at += writeSync(file, this.#chunk, 0, Math.min(CHUNK_BYTES, endBytes - at), at);
-      }
-    });
+    return this.#resize(Math.min(sizeBytes, this.heldBytes + limitBytes));
   }
 
   /** Gives up to `sizeBytes` back to the volume. Returns the size that the file still has. */
   release(sizeBytes = Infinity): number {
-    return this.#withFile((file) => {
-      ftruncateSync(file, Math.max(0, fstatSync(file).size - sizeBytes));
-    });
+    return this.#resize(Math.max(0, this.heldBytes - sizeBytes));
   }
 
-  #withFile(use: (file: number) => void): number {
+  #resize(sizeBytes: number): number {
     try {
-      const file = openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
-      try {
-        use(file);
-      } finally {
-        closeSync(file);
-      }
+      this.#files.allocateSync(this.#path, sizeBytes);
     } catch {
       // The volume is full or not available: keep the size that we have.
     }

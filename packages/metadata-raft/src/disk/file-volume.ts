@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import type { FaultSource } from '@azimuth/common';
-import { ReserveFile } from '@azimuth/common';
+import { ReserveFile, systemFiles } from '@azimuth/common';
 
 import type { Volume } from './volume-reserve';
 
@@ -12,7 +12,7 @@ const RESERVE_NAME = 'reserve';
 /** The {@link Volume} of a directory. Creates the directory when it does not exist. */
 export function openFileVolume(directory: string, faults: FaultSource | null): Volume {
   mkdirSync(directory, { recursive: true });
-  const file = new ReserveFile(join(directory, RESERVE_NAME));
+  const file = new ReserveFile(systemFiles, join(directory, RESERVE_NAME));
   return {
     async space() {
       const { blocks, bavail, bsize } = await statfs(directory);

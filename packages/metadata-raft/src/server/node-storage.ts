@@ -9,6 +9,7 @@ import {
   makeSetAside,
   ReserveFile,
   StoreError,
+  systemFiles,
   systemRandom,
   usableMachine,
   writeDurably,
@@ -146,7 +147,7 @@ export function readGroupCount(dataDirectory: string): number {
 }
 
 export function writeGroupCount(dataDirectory: string, indexGroups: number): void {
-  writeDurably(join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
+  writeDurably(systemFiles, join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
 }
 
 /**
@@ -158,7 +159,7 @@ export function keepCopyOfReplica({
   clock,
   logger,
 }: Pick<NodeStorageOptions, 'dataDirectory' | 'clock' | 'logger'>): void {
-  const folder = makeSetAside(dataDirectory, clock.wallMs());
+  const folder = makeSetAside(systemFiles, dataDirectory, clock.wallMs());
   const files = ['log', 'snapshots']
     .map((name) => join(dataDirectory, name))
     .filter((path) => existsSync(path))
@@ -259,7 +260,7 @@ export function writeBufferOf(
   const sharedBytes = Math.min(INDEX_WRITE_BUFFER_BYTES, WRITE_BUFFER_SHARE * reserve.reserveBytes);
   const minBytes = Math.max(WRITE_BUFFER_BYTES_MIN, sharedBytes / indexGroups);
   const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
-  const file = new ReserveFile(join(directory, 'reserve'));
+  const file = new ReserveFile(systemFiles, join(directory, 'reserve'));
   const mayGrowTo = (bytes: number): boolean => {
     const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));
     return (

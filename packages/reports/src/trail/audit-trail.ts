@@ -5,7 +5,14 @@ import { gzip } from 'node:zlib';
 
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
-import { formatUuid, invalidArgument, SharedRoom, StoreError, writeDurably } from '@azimuth/common';
+import {
+  formatUuid,
+  invalidArgument,
+  SharedRoom,
+  StoreError,
+  systemFiles,
+  writeDurably,
+} from '@azimuth/common';
 
 import { deliverToChosen, reasonOf } from '../report-context';
 import type { ChosenBucket, ReportContext } from '../report-context';
@@ -210,7 +217,7 @@ export class AuditTrail {
       if (this.#reports.isReservedPath?.(destination.directory) === true)
         throw invalidArgument(`${destination.directory} is reserved for the data of this server`);
       await mkdir(join(destination.directory, day), { recursive: true, mode: 0o700 });
-      writeDurably(join(destination.directory, day, `${id}.json`), text);
+      writeDurably(systemFiles, join(destination.directory, day, `${id}.json`), text);
     } else {
       const target = context.targets.records.all().get(destination.target);
       if (target === undefined) throw new StoreError('NOT_FOUND', destination);

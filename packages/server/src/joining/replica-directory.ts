@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { makeSetAside, parseConfig, SET_ASIDE, syncDirectory, writeDurably } from '@azimuth/common';
+import { makeSetAside, parseConfig, SET_ASIDE, systemFiles, writeDurably } from '@azimuth/common';
 import * as z from 'zod';
 
 const OWNER_FILE = 'owner.json';
@@ -49,7 +49,7 @@ export function claimDirectory(data: string, owner: ReplicaOwner, nowMs: number)
 }
 
 export function writeReplicaOwner(data: string, owner: ReplicaOwner): void {
-  writeDurably(join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
+  writeDurably(systemFiles, join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
 }
 
 /** True when the directory has a replica that the recovery with this epoch has given up. */
@@ -62,10 +62,10 @@ export function setAside(directory: string, nowMs: number): string | null {
   // A replica ends with its log, so that a crash cannot leave a log without its values.
   const names = contentsOf(directory).sort((a, b) => Number(b === 'log') - Number(a === 'log'));
   if (names.length === 0) return null;
-  const folder = interruptedFolder(directory, names) ?? makeSetAside(directory, nowMs);
+  const folder = interruptedFolder(directory, names) ?? makeSetAside(systemFiles, directory, nowMs);
   for (const name of names) {
     renameSync(join(directory, name), join(folder, name));
-    for (const each of [folder, directory]) syncDirectory(each);
+    for (const each of [folder, directory]) systemFiles.fsyncSync(each);
   }
   return folder;
 }

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 
-import { counted, dictionaryOf, StoreError, writeDurably } from '@azimuth/common';
+import { counted, dictionaryOf, StoreError, systemFiles, writeDurably } from '@azimuth/common';
 import { baselineSchema, SEVERITIES } from '@azimuth/reports';
 import type { AuditedBucket, Baseline } from '@azimuth/reports';
 import { InvalidArgumentError } from 'commander';
@@ -115,7 +115,7 @@ async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly an
   });
   if (result.problems > 0 || file === undefined) return;
   const ends = Object.fromEntries(result.anchors.map(({ group, ...end }) => [group, end]));
-  writeDurably(file, `${JSON.stringify(ends)}\n`);
+  writeDurably(systemFiles, file, `${JSON.stringify(ends)}\n`);
 }
 
 function readAnchors(file: string) {

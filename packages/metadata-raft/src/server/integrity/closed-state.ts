@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { syncDirectory } from '@azimuth/common';
+import { systemFiles } from '@azimuth/common';
 
 /**
  * The file `state.closed` exists when all state machines were closed and are durable. While in use
@@ -16,7 +16,7 @@ function markPath(dataDirectory: string): string {
 /** Creates the mark. Call this only when everything is durable. */
 export function markStateClosed(dataDirectory: string): void {
   closeSync(openSync(markPath(dataDirectory), 'w'));
-  syncDirectory(dataDirectory);
+  systemFiles.fsyncSync(dataDirectory);
 }
 
 /**
@@ -26,6 +26,6 @@ export function markStateClosed(dataDirectory: string): void {
 export function takeStateClosed(dataDirectory: string): boolean {
   if (!existsSync(markPath(dataDirectory))) return false;
   rmSync(markPath(dataDirectory));
-  syncDirectory(dataDirectory);
+  systemFiles.fsyncSync(dataDirectory);
   return true;
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { SettingsPrecedence } from '@azimuth/clients';
-import { isResourceExhaustion, writeDurably } from '@azimuth/common';
+import { isResourceExhaustion, systemFiles, writeDurably } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import type { RaftPeer } from '../../transport/rpc-transport';
@@ -66,6 +66,7 @@ export class PeerBook {
     this.#peers = peers;
     this.#index = index;
     writeDurably(
+      systemFiles,
       join(this.#directory, PEERS_FILE_NAME),
       JSON.stringify({ index, peers } satisfies Kept),
     );

@@ -11,8 +11,8 @@ import {
   openLevel,
   readLevelPage,
   StoreError,
-  syncDirectory,
   syncLevel,
+  systemFiles,
   WriteBuffer,
 } from '@azimuth/common';
 import type { WriteBufferLimits } from '@azimuth/common';
@@ -240,7 +240,7 @@ export function markStoreDamaged(directory: string): void {
   const descriptor = openSync(join(directory, DAMAGED_MARK_NAME), 'w');
   fsyncSync(descriptor);
   closeSync(descriptor);
-  syncDirectory(directory);
+  systemFiles.fsyncSync(directory);
 }
 
 /**
@@ -279,9 +279,9 @@ async function openDatabase(
   };
   try {
     await openLevel(database, options);
-    syncDirectory(storeDirectory);
-    syncDirectory(directory);
-    syncDirectory(dirname(directory));
+    systemFiles.fsyncSync(storeDirectory);
+    systemFiles.fsyncSync(directory);
+    systemFiles.fsyncSync(dirname(directory));
   } catch (error) {
     // Its lock would keep the next attempt out.
     await database.close();
@@ -294,5 +294,5 @@ async function removeStore(directory: string): Promise<void> {
   await rm(join(directory, 'store'), { recursive: true, force: true });
   // Removed last, so that after a crash in between the store still has the mark.
   await rm(join(directory, DAMAGED_MARK_NAME), { force: true });
-  syncDirectory(directory);
+  systemFiles.fsyncSync(directory);
 }
