@@ -2,7 +2,7 @@ import { callOperation } from '@azimuth/admin';
 import type { InputOf, OperationName } from '@azimuth/admin';
 import { lifecycleStamp, trackingOf } from '@azimuth/bucket-rules';
 import { findScan, resolveBlobs } from '@azimuth/clients';
-import { seededRandom, Throttle } from '@azimuth/common';
+import { seededRandom, systemClock, Throttle } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
   encryptedSize,
@@ -32,6 +32,7 @@ export class RewindStory {
   beforeCommand: (name: string) => Promise<unknown> = () => Promise.resolve();
   readonly random: Random;
   readonly #clock: Clock = {
+    ...systemClock,
     wallMs: () => this.nowMs,
     monotonicMs: () => this.nowMs,
     schedule: () => () => undefined,

@@ -1,5 +1,5 @@
 import type { Backlog, RecoveryPoint } from '@azimuth/admin';
-import { StoreError } from '@azimuth/common';
+import { StoreError, systemClock } from '@azimuth/common';
 import type { RegionState } from '@azimuth/placement';
 
 import { failOver, switchOver } from '../../admin/src/regions/region-switch';
@@ -61,6 +61,7 @@ class FakeRegion implements RegionAccess {
 function tools() {
   let nowMs = 0;
   const clock = {
+    ...systemClock,
     wallMs: () => NOW_MS,
     monotonicMs: () => nowMs,
     schedule: () => () => undefined,

@@ -5,6 +5,8 @@ import {
   startAdminServer,
 } from '@azimuth/common';
 import type { AdminEndpoints, Listen, NodeConfig, Siblings } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
+import type { Host } from '@azimuth/host';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import type { Registry } from 'prom-client';
@@ -18,6 +20,7 @@ export interface NodeEndpoints extends AdminEndpoints {
 
 /** The process around a node. A node has a process of its own, or shares one with other nodes. */
 export interface NodeHost {
+  readonly host: Host;
   readonly local: LocalNodes;
   /** The identity that the host gives to the node, instead of files. */
   readonly tls?: TlsMaterial | undefined;
@@ -43,6 +46,7 @@ export interface NodeHost {
 /** The host of a node that has a process of its own. */
 export function ownProcess(): NodeHost {
   return {
+    host: systemHost,
     local: new LocalNodes(),
     serveAdmin(endpoints, config) {
       collectProcessMetrics(endpoints.registry);

@@ -1,24 +1,14 @@
-import {
-  createLogger,
-  listenAlone,
-  NO_SIBLINGS,
-  openFaults,
-  startService,
-  steppedClock,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { listenAlone, NO_SIBLINGS, openFaults, startService, steppedClock } from '@azimuth/common';
 import type {
-  Clock,
   FaultSource,
   Listen,
   Logger,
   NodeConfig,
   OnClose,
-  Random,
   Service,
   Siblings,
 } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { Registry } from 'prom-client';
 
@@ -31,7 +21,7 @@ import { createStorageClient } from './storage/http-storage-client';
 import { createClusterView } from './view/watched-cluster-view';
 
 /** What the node of every role gets from its process. */
-export interface NodeRuntime {
+export interface NodeRuntime extends Host {
   readonly nodeHost: NodeHost;
   readonly tls: TlsMaterial;
   readonly local: LocalAccess;
@@ -40,8 +30,6 @@ export interface NodeRuntime {
   readonly listen: Listen;
   /** Fault injection; null outside development clusters. */
   readonly faults: FaultSource | null;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly logger: Logger;
   readonly registry: Registry;
   readonly onClose: OnClose;
@@ -59,22 +47,24 @@ export function runNode<Config extends NodeConfig, Started extends object>(
   start: (config: Config, runtime: NodeRuntime) => Promise<Started>,
 ): Promise<Started & Service> {
   return startService((onClose) => {
+    const { host } = nodeHost;
     const { nodeId, zone } = config;
     const { siblings = NO_SIBLINGS, listen = listenAlone } = nodeHost.worker ?? {};
     const tls = tlsOfNode(config, nodeHost);
     const local = nodeHost.local.accessFor(role, config);
-    const logger = createLogger(config.logLevel, {
+    const logger = host.process.createLogger(config.logLevel, {
       role,
       nodeId,
       zone,
       worker: nodeHost.worker?.siblings.index,
     });
-    const faults = openFaults(config, { clock: systemClock, logger });
+    const faults = openFaults(config, { ...host, logger });
     onClose(() => faults?.close());
-    const common = { clock: steppedClock(systemClock, faults), random: systemRandom, logger };
     const registry = new Registry();
     return start(config, {
-      ...common,
+      ...host,
+      clock: steppedClock(host.clock, faults),
+      logger,
       siblings,
       listen,
       nodeHost,

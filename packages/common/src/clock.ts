@@ -1,7 +1,7 @@
 import { offAbort, onAbort } from './on-abort';
 
 /**
- * An injected clock. Use `monotonicMs` for timers and time-outs, and `wallMs` only for times that
+ * The time and the event loop of a process. Use `monotonicMs` for timers and time-outs, and `wallMs` only for times that
  * people see. A timer can end up to a millisecond before `monotonicMs` shows its time, so code that
  * it wakes must not ask the clock whether the time is over and then wait for nothing.
  */
@@ -14,34 +14,39 @@ export interface Clock {
   schedule(delayMs: number, callback: () => void): () => void;
   /** Resolves after `delayMs`, or rejects at once when `signal` aborts. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
+  /** Runs `callback` after the I/O events that are pending now, like `setImmediate`. */
+  defer(callback: () => void): void;
+  /**
+   * Runs a computation that completes outside the event loop, such as compression in the thread
+   * pool. Virtual time stands still meanwhile, so `work` must not wait for a timer or for I/O.
+   */
+  offload<Result>(work: () => Promise<Result>): Promise<Result>;
+  /** How long the event loop has waited for events since an arbitrary start, in milliseconds. */
+  idleMs(): number;
 }
 
-export const systemClock: Clock = {
-  wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
-  schedule(delayMs, callback) {
-    // A deadline may have passed already, and newer versions of Node warn of a negative delay.
-    const timer = setTimeout(callback, Math.max(0, delayMs));
-    return () => clearTimeout(timer);
-  },
-  sleep(delayMs, signal) {
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted === true) {
-        reject(signal.reason as Error);
-        return;
-      }
-      const giveUp = (): void => {
-        cancel();
-        reject(signal?.reason as Error);
-      };
-      const cancel = systemClock.schedule(delayMs, () => {
-        offAbort(signal, giveUp);
-        resolve();
-      });
-      onAbort(signal, giveUp);
+/** Implements {@link Clock.sleep} with the timers of `clock`. */
+export function sleepOn(
+  clock: Pick<Clock, 'schedule'>,
+  delayMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted === true) {
+      reject(signal.reason as Error);
+      return;
+    }
+    const giveUp = (): void => {
+      cancel();
+      reject(signal?.reason as Error);
+    };
+    const cancel = clock.schedule(delayMs, () => {
+      offAbort(signal, giveUp);
+      resolve();
     });
-  },
-};
+    onAbort(signal, giveUp);
+  });
+}
 
 /**
  * Schedules a timeout that can be extended. Whenever it is due, `extensionMs` returns how much
@@ -61,11 +66,6 @@ export function scheduleTimeout(
   let cancel = clock.schedule(delayMs, check);
   return () => cancel();
 }
-
-/** A monotonic clock on which all processes of a machine agree, unlike that of `systemClock`. */
-export const machineClock: Pick<Clock, 'monotonicMs'> = {
-  monotonicMs: () => Number(process.hrtime.bigint()) / 1e6,
-};
 
 /** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
 export const BEAT_MS = 1_000;

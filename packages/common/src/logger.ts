@@ -1,5 +1,3 @@
-import pino from 'pino';
-
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
@@ -15,29 +13,6 @@ export interface Logger {
 }
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
-
-/** Size of the buffer for lines that cannot be written now. Later lines are lost. */
-const UNWRITTEN_BYTES_MAX = 256 * 1024;
-
-/**
- * A logger that writes one JSON object a line to standard output, unbuffered. When the disk is
- * full, log lines are lost, but the process continues.
- */
-export function createLogger(level: LogLevel, fields: LogFields): Logger {
-  // Synchronous, because an asynchronous destination retries the rest at exit until there is room.
-  const output = pino.destination({ dest: 1, sync: true, maxLength: UNWRITTEN_BYTES_MAX });
-  output.on('error', () => undefined);
-  return pino(
-    {
-      level,
-      base: fields,
-      formatters: { level: (label) => ({ level: label }) },
-      timestamp: pino.stdTimeFunctions.isoTime,
-      serializers: { error: pino.stdSerializers.err },
-    },
-    output,
-  );
-}
 
 export const silentLogger: Logger = {
   debug: () => undefined,

@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
+import { systemRandom } from './adapters/system-random';
 import { assert, required } from './assert';
-import { systemRandom } from './random';
 import { StoreError } from './store-error';
 
 /** Version (1 byte), then the output of `sealBytes`, in base64url. */

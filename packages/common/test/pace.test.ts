@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 
+import { systemClock } from '../src/adapters/system-clock';
 import { Pace, PaceCore } from '../src/index';
 import type { Clock } from '../src/index';
 
@@ -76,6 +77,7 @@ describe('pace', () => {
   it('refuses at once, without a token, what would wait too long', async () => {
     let nowMs = 0;
     const clock: Clock = {
+      ...systemClock,
       wallMs: () => nowMs,
       monotonicMs: () => nowMs,
       schedule: () => () => undefined,

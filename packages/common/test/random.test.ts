@@ -1,4 +1,5 @@
-import { RANDOM_LIMIT_MAX, seededRandom, systemRandom } from '../src/random';
+import { systemRandom } from '../src/adapters/system-random';
+import { RANDOM_LIMIT_MAX, seededRandom } from '../src/random';
 
 describe('the random of the operating system', () => {
   it('gives bytes of every size, and none of them twice', () => {

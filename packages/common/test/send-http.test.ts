@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { systemClock } from '../src/clock';
+import { systemClock } from '../src/adapters/system-clock';
 import { sendHttp } from '../src/http/send-http';
 
 /** Streamed bodies and idle timeouts have their stories in the tests of s3-client. */

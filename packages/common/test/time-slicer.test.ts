@@ -1,9 +1,11 @@
+import { systemClock } from '../src/adapters/system-clock';
 import type { Clock } from '../src/clock';
 import { TimeSlicer } from '../src/limits/time-slicer';
 
 it('never holds the thread for more than a slice and a step, also with two jobs of an account', async () => {
   let [nowMs, heldMs, longestMs, restedMs] = [0, 0, 0, 0];
   const clock: Clock = {
+    ...systemClock,
     wallMs: () => nowMs,
     monotonicMs: () => nowMs,
     schedule: () => () => undefined,

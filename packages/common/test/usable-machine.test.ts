@@ -1,4 +1,4 @@
-import { cgroupLimits } from '../src/process/usable-machine';
+import { cgroupLimits } from '../src/adapters/usable-machine';
 
 const GIB = 2 ** 30;
 

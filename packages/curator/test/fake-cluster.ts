@@ -12,6 +12,7 @@ import {
   seededRandom,
   silentLogger,
   StoreError,
+  systemClock,
   Throttle,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
@@ -268,6 +269,7 @@ export class FakeCluster {
 
   #clock(): Clock {
     return {
+      ...systemClock,
       wallMs: () => this.nowMs,
       monotonicMs: () => this.nowMs,
       schedule: () => () => undefined,

@@ -2,7 +2,14 @@ import { requestedCopies } from '@azimuth/bucket-rules';
 import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
 import { horizonReason } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { FairSemaphore, noQuorum, seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import {
+  FairSemaphore,
+  noQuorum,
+  seededRandom,
+  silentLogger,
+  StoreError,
+  systemClock,
+} from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { WorkerGroup } from '@azimuth/jobs';
 import { indexGroupOfKey, plainAttributes } from '@azimuth/records';
@@ -211,6 +218,7 @@ function workerClockOf(region: Region): Clock {
   const { clock } = region;
   const early = (delayMs: number): number => Math.max(1, Math.trunc(delayMs));
   return {
+    ...systemClock,
     wallMs: () => clock.wallMs() + region.workerSkewMs,
     monotonicMs: () => clock.monotonicMs(),
     schedule: (delayMs, callback) => clock.schedule(early(delayMs), callback),

@@ -1,7 +1,8 @@
 import { LocalNodes } from '@azimuth/clients';
 import type { NodeEndpoints, NodeHost } from '@azimuth/clients';
-import { collectProcessMetrics, listenHostOf, startAdminServer } from '@azimuth/common';
+import { listenHostOf, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, Service } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
 import { ROLES } from './roles';
@@ -23,9 +24,11 @@ export class NodeSet {
   isBusy = false;
   readonly #nodes = new Map<string, HostedNode>();
   readonly #processMetrics = new Registry();
+  readonly #host: Host;
 
-  constructor() {
-    collectProcessMetrics(this.#processMetrics);
+  constructor(host: Host) {
+    this.#host = host;
+    host.process.collectMetrics(this.#processMetrics);
   }
 
   get names(): readonly string[] {
@@ -42,6 +45,7 @@ export class NodeSet {
     const node: HostedNode = { role, service: null, endpoints: null };
     this.#nodes.set(name, node);
     node.service = await run({
+      host: this.#host,
       local: this.local,
       ...identities,
       isBusy: () => this.isBusy,

@@ -1,16 +1,14 @@
 import { mkdirSync } from 'node:fs';
 
 import {
-  createLogger,
   formatAddress,
   isPortFree,
   startAdminServer,
   startService,
   StoreError,
-  systemClock,
-  systemRandom,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 
 import { adoptRootKey } from './adopt-root-key';
 import { checkProcessor } from './check-processor';
@@ -56,6 +54,7 @@ export interface RunningServer extends Service {
  */
 export async function runServer(
   sources: ConfigSources,
+  host: Host,
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
   const config = parseServerConfig(sources);
@@ -73,7 +72,7 @@ export async function runServer(
   if (disks.unread.size > 0 && readState(config.data)?.cluster == null) requireRead(disks);
   requireDataDirectory(config.data, disks.found);
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
-  const context = { ...openContext(sources, config), launch, disks };
+  const context = { ...openContext(sources, config, host), launch, disks };
   const { keys, state, nodes, logger } = context;
   checkProcessor(logger);
   if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
@@ -114,8 +113,9 @@ export async function runServer(
 function openContext(
   sources: ConfigSources,
   config: ServerConfig,
+  host: Host,
 ): Omit<ServerContext, 'launch' | 'disks'> {
-  const random = systemRandom;
+  const { random } = host;
   refuseExposedSecret(config);
   mkdirSync(config.data, { recursive: true, mode: 0o700 });
   if (config.join.length === 0 && readState(config.data)?.cluster == null)
@@ -123,8 +123,8 @@ function openContext(
   const keys = requireKeys(config);
   const state = new StateFile(config, keys.rootKey, random);
   const { name: nodeId, zone } = state.current;
-  const logger = createLogger(config.logLevel, { role: 'server', nodeId, zone });
-  return { sources, config, keys, state, nodes: new NodeSet(), clock: systemClock, random, logger };
+  const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
+  return { ...host, sources, config, keys, state, nodes: new NodeSet(host), logger };
 }
 
 /** Checks all ports before anything is written, also those that the server needs only later. */

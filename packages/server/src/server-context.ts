@@ -1,4 +1,5 @@
-import type { Clock, ConfigSources, Logger, MetadataPeer, Random } from '@azimuth/common';
+import type { ConfigSources, Logger, MetadataPeer } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 
 import type { ClusterKeys } from './cluster-secret';
 import type { NodeSet } from './node-set';
@@ -9,7 +10,7 @@ import type { StateFile } from './server-state';
 import type { Launch } from './workers/worker-process';
 
 /** What the parts of a running server share. */
-export interface ServerContext {
+export interface ServerContext extends Host {
   readonly sources: ConfigSources;
   readonly config: ServerConfig;
   readonly keys: ClusterKeys;
@@ -19,8 +20,6 @@ export interface ServerContext {
   readonly disks: ServerDisks;
   /** Null for a server in one process. */
   readonly launch: Launch | null;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly logger: Logger;
 }
 

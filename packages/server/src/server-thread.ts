@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { findFreePorts, required, StoreError, systemClock, systemRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { runServer } from './run-server';
 import { PORT_OFFSETS } from './server-config';
@@ -25,7 +26,7 @@ async function serve(settings: Readonly<Record<string, unknown>>): Promise<void>
   const search = { host: HOST, reserved: new Set<number>(), random: systemRandom };
   const port =
     settings['port'] ?? (await findFreePorts(Object.keys(PORT_OFFSETS).length, search))[0];
-  const server = await runServer({ flags: { ...DEFAULTS, ...settings, port } });
+  const server = await runServer({ flags: { ...DEFAULTS, ...settings, port } }, systemHost);
   for (let waitedMs = 0; server.whyNotReady() !== null; waitedMs += READY_POLL_MS) {
     if (waitedMs > READY_TIMEOUT_MS)
       throw new StoreError('TIMEOUT', { waitsFor: server.whyNotReady() ?? '' });

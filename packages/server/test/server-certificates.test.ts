@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/admin-settings';
 import { requireKeys } from '../src/cluster-secret';
@@ -14,7 +15,7 @@ import { useDataDirectory } from './data-directory';
 
 const SECRET = 's'.repeat(32);
 const DAY_MS = 86_400_000;
-const nodes = new NodeSet();
+const nodes = new NodeSet(systemHost);
 const data = useDataDirectory();
 const sourcesOf = (flags: object = {}) => ({
   flags: { data: data(), clusterSecret: SECRET, ...flags },
@@ -32,7 +33,7 @@ async function start(flags: object = {}, laterMs = 0): Promise<string> {
   });
   const clock = { ...systemClock, wallMs: () => Date.UTC(2026, 0) + laterMs };
   const disks = { found: [], unread: new Map() };
-  const parts = { nodes, launch: null, clock, random, logger: silentLogger };
+  const parts = { ...systemHost, nodes, launch: null, clock, random, logger: silentLogger };
   await ensureCertificates({ ...parts, disks, sources, config, keys, state });
   return readFileSync(join(data(), 'certificates.sealed'), 'utf8');
 }

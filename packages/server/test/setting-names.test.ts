@@ -2,6 +2,8 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemHost } from '@azimuth/host';
+
 import { runServer } from '../src/run-server';
 import { checkSettingNames } from '../src/setting-names';
 
@@ -32,6 +34,8 @@ it('returns the variables of ours that no role knows', async () => {
 it('refuses a bad bucket name before it founds a cluster', async () => {
   const data = join(directory, 'data');
   const sources = { flags: { data }, env: { AZIMUTH_BUCKETS: 'photos,Reports' } };
-  await expect(runServer(sources)).rejects.toThrow('buckets.1: not a valid bucket name');
+  await expect(runServer(sources, systemHost)).rejects.toThrow(
+    'buckets.1: not a valid bucket name',
+  );
   expect(existsSync(data)).toBe(false);
 });

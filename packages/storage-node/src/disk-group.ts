@@ -1,12 +1,5 @@
 import type { NodeRuntime } from '@azimuth/clients';
-import {
-  hasCode,
-  listenHostOf,
-  machineClock,
-  startService,
-  StoreError,
-  withPatience,
-} from '@azimuth/common';
+import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import type { Registry } from 'prom-client';
 
@@ -79,7 +72,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     onClose(() => repair.close());
     const { uploads, ...bulk } = await startShardServer({
       ...parts,
-      sessions: new BulkSessions(secret, machineClock, random),
+      sessions: new BulkSessions(secret, wiring.process.machineClock, random),
       mode: settings.bulkMode,
       port: settings.bulkPort,
       repairPace: repair.pace,

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 
 import type { MetadataClient } from '@azimuth/clients';
-import { listenHostOf, machineClock, startService } from '@azimuth/common';
+import { listenHostOf, startService } from '@azimuth/common';
 import { startRpcServer } from '@azimuth/rpc';
 
 import type { DiskGroup, DiskWiring } from './disk-group';
@@ -50,7 +50,7 @@ export function startStorageNode<Group extends DiskGroup>(
     onClose(() => group.close());
     const control = storageRegistration({
       calls: group.calls,
-      sessions: new BulkSessions(secret, machineClock, random),
+      sessions: new BulkSessions(secret, wiring.process.machineClock, random),
       incarnation,
       seen: nodeHost.local.seen,
     });

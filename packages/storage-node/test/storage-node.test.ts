@@ -14,14 +14,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
-import {
-  listenAlone,
-  NO_SIBLINGS,
-  seededRandom,
-  silentLogger,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { listenAlone, NO_SIBLINGS, seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { StorageStub } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
@@ -80,7 +74,7 @@ async function start(changes: Partial<StorageConfig> = {}) {
     ...changes,
   });
   const tls = certificates.get('storage') as TlsMaterial;
-  const shared = { clock: systemClock, random: systemRandom, logger: silentLogger };
+  const shared = { ...systemHost, logger: silentLogger };
   return startStorageNode(
     settings,
     {

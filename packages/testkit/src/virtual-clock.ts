@@ -1,4 +1,4 @@
-import { offAbort, onAbort } from '@azimuth/common';
+import { sleepOn } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 interface ScheduledEvent {
@@ -39,21 +39,19 @@ export class VirtualClock implements Clock {
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted === true) {
-        reject(signal.reason as Error);
-        return;
-      }
-      const cancel = this.schedule(delayMs, () => {
-        offAbort(signal, giveUp);
-        resolve();
-      });
-      const giveUp = (): void => {
-        cancel();
-        reject(signal?.reason as Error);
-      };
-      onAbort(signal, giveUp);
-    });
+    return sleepOn(this, delayMs, signal);
+  }
+
+  defer(callback: () => void): void {
+    setImmediate(callback);
+  }
+
+  offload<Result>(work: () => Promise<Result>): Promise<Result> {
+    return work();
+  }
+
+  idleMs(): number {
+    return this.#nowMs;
   }
 
   /**

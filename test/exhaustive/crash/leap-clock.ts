@@ -6,6 +6,9 @@ import { VirtualClock } from '@azimuth/testkit';
  * suspended.
  */
 export class LeapClock implements Clock {
+  readonly defer: Clock['defer'] = (callback) => void setImmediate(callback);
+  readonly offload: Clock['offload'] = (work) => work();
+  readonly idleMs = (): number => this.monotonicMs();
   readonly #clock = new VirtualClock();
   #leaptMs = 0;
 

@@ -1,4 +1,4 @@
-import { silentLogger, StoreError } from '@azimuth/common';
+import { silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { LogDisk } from '@azimuth/metadata-raft';
 import type { Command } from '@azimuth/records';
@@ -409,6 +409,7 @@ export class SimNode {
       return () => cancel();
     };
     return {
+      ...systemClock,
       wallMs: () => clock.wallMs() + skewMs,
       monotonicMs: () => clock.monotonicMs(),
       schedule,

@@ -1,5 +1,6 @@
 import { createLogger, hasCode, parseConfig, StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
 import type { StoreControl } from '@azimuth/kubernetes';
 import { runServer } from '@azimuth/server';
@@ -82,7 +83,7 @@ function startController(context: CliContext): Service {
   };
   // A server without roles joins the cluster, and gives this pod an admin identity and its probes.
   // The controller does not wait for it, because it must also replace servers that cannot start.
-  void runServer({ env, flags: { roles: [] } });
+  void runServer({ env, flags: { roles: [] } }, systemHost);
   const stopped = new AbortController();
   const running = runController(parts, stopped.signal);
   return {

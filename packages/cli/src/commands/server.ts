@@ -1,6 +1,7 @@
 import { requireRootKey } from '@azimuth/admin';
 import { formatRootKey, readSettings } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import {
   clusterSecretOf,
   declareLost,
@@ -115,7 +116,7 @@ function workerCommand(): Command {
 async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {
   const { file } = sources;
   if (file !== undefined && 'nodes' in readSettings(file)) return runListedNodes(file, sources.env);
-  const server = await runServer(sources, [main, 'server', 'worker']);
+  const server = await runServer(sources, systemHost, [main, 'server', 'worker']);
   // Standard output is the log. Secrets go only to a terminal.
   const credentials = process.stderr.isTTY
     ? exportLine(server)

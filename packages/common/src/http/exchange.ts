@@ -1,7 +1,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 
+import { systemClock } from '../adapters/system-clock';
 import type { ByteSink, ByteSource } from '../byte-source';
-import { systemClock } from '../clock';
 import type { Clock } from '../clock';
 import { offAbort, onAbort } from '../on-abort';
 import { StoreError } from '../store-error';

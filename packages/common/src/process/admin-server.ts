@@ -3,7 +3,7 @@ import type { RequestListener, Server } from 'node:http';
 
 import type { Registry } from 'prom-client';
 
-import { systemClock } from '../clock';
+import { systemClock } from '../adapters/system-clock';
 import { lookUp } from '../dictionary';
 import { dropHttpConnection } from '../http/drop-http-connection';
 import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections';

@@ -1,4 +1,4 @@
-import { descriptorLimit } from './usable-machine';
+import { descriptorLimit } from '../adapters/usable-machine';
 
 /** The most that each use may take of the descriptors of a process. Transfers get what is left. */
 const SHARES = {

@@ -49,18 +49,21 @@ export class ErrorBoundary {
 
   /** Returns a clock that reports what the callbacks of its timers throw. */
   guardTimers(clock: Clock): Clock {
+    const guarded = (callback: () => void) => (): void => {
+      try {
+        callback();
+      } catch (error) {
+        this.report('background', error);
+      }
+    };
     return {
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
-      schedule: (delayMs, callback) =>
-        clock.schedule(delayMs, () => {
-          try {
-            callback();
-          } catch (error) {
-            this.report('background', error);
-          }
-        }),
+      schedule: (delayMs, callback) => clock.schedule(delayMs, guarded(callback)),
+      defer: (callback) => clock.defer(guarded(callback)),
+      offload: (work) => clock.offload(work),
+      idleMs: () => clock.idleMs(),
     };
   }
 }

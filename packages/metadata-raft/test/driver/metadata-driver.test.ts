@@ -1,4 +1,4 @@
-import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
+import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
@@ -180,6 +180,7 @@ describe('metadata driver', () => {
   it('pitfall 30: a wall clock that jumps by an hour fires no timer', async () => {
     let jumps = 0;
     const jumping: Clock = {
+      ...systemClock,
       monotonicMs: () => clock.monotonicMs(),
       schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),

@@ -1,4 +1,4 @@
-import { seededRandom, silentLogger } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
@@ -38,6 +38,7 @@ async function quietCluster() {
         close: () => Promise.resolve(),
       },
       clock: {
+        ...systemClock,
         wallMs: () => clock.wallMs(),
         monotonicMs: () => clock.monotonicMs(),
         sleep: (delayMs) => clock.sleep(delayMs),

@@ -1,5 +1,6 @@
 import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import * as z from 'zod';
 
 import { checkProcessor } from '../check-processor';
@@ -25,7 +26,7 @@ export async function runListedNodes(
 ): Promise<Service> {
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
   checkProcessor();
-  const nodes = new NodeSet();
+  const nodes = new NodeSet(systemHost);
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
   for (const role of ROLES) {
     for (const { config } of listed.filter((node) => node.role === role)) {

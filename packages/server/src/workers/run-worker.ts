@@ -3,6 +3,7 @@ import type { Server } from 'node:net';
 
 import { getOrAdd, invalidArgument, required, StoreError } from '@azimuth/common';
 import type { Listen, Siblings } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { DiskGroup } from '@azimuth/storage-node';
 
 import { hostIdentitiesOf } from '../admin-settings';
@@ -37,7 +38,7 @@ export function runWorker(): void {
 /** One node, or some disks of a storage node. */
 class HostedWorker {
   readonly #main: Channel<MainCalls>;
-  readonly #nodes = new NodeSet();
+  readonly #nodes = new NodeSet(systemHost);
   /** In the order of their ports; null when closed. */
   readonly #servers: (Server | null)[] = [];
   readonly #listeners = new Map<string, ((message: never) => unknown)[]>();

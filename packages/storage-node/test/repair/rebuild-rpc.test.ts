@@ -13,6 +13,7 @@ import {
 } from '@azimuth/common';
 import type { BulkMode } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
+import { systemHost } from '@azimuth/host';
 import { StorageStub } from '@azimuth/proto';
 import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
@@ -89,7 +90,7 @@ async function start(bulkMode: BulkMode): Promise<void> {
     nodes.push(
       await startStorageNode(
         settings,
-        { ...wiring, siblings: NO_SIBLINGS, listen: listenAlone },
+        { ...systemHost, ...wiring, siblings: NO_SIBLINGS, listen: listenAlone },
         openDiskGroup,
       ),
     );

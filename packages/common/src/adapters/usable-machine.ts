@@ -2,10 +2,7 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { posix } from 'node:path';
 
-export interface Machine {
-  readonly cores: number;
-  readonly memoryBytes: number;
-}
+import type { Machine } from '../process/process';
 
 /** What this process may use. Node 20 does not count the CPU limit of a container. */
 export function usableMachine(): Machine {

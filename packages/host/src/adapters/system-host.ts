@@ -1,0 +1,11 @@
+import { systemClock, systemFiles, systemProcess, systemRandom } from '@azimuth/common';
+
+import type { Host } from '../host';
+
+/** The real machine, through Node.js. */
+export const systemHost: Host = {
+  clock: systemClock,
+  random: systemRandom,
+  process: systemProcess,
+  files: systemFiles,
+};

@@ -1,0 +1,12 @@
+import type { Clock, FileSystem, Process, Random } from '@azimuth/common';
+
+/**
+ * Everything that a server takes from its machine. Server code has no other source of I/O, time or
+ * entropy, so the simulator can run it unchanged. See docs/decisions/0045-one-host.md.
+ */
+export interface Host {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly process: Process;
+  readonly files: FileSystem;
+}

@@ -1,0 +1,2 @@
+export { systemHost } from './adapters/system-host';
+export type { Host } from './host';

@@ -1,0 +1,68 @@
+import type { Clock, Random } from '@azimuth/common';
+
+import type { Deployment, Topology } from './deployment';
+import type { Disruptions } from './disruptions';
+
+/** What a run checks. See docs/simulation.md. */
+export type Property = 'safety' | 'availability' | 'liveness' | 'honesty';
+
+/** What the actions and checkers of one seed share. */
+export interface Run<Target extends Deployment = Deployment> {
+  readonly deployment: Target;
+  readonly topology: Topology;
+  /** The clock of the clients. All times of a run are its `monotonicMs`. */
+  readonly clock: Clock;
+  readonly disruptions: Disruptions;
+  /** Aborts when the schedule is over: faults heal, and sessions send no new requests. */
+  readonly ending: AbortSignal;
+  /** True when the final checks may wait for hours, as garbage collection needs. */
+  readonly canWaitHours: boolean;
+  /** Adds a line to the timeline. It must not contain anything that differs between replays. */
+  note(actor: string, text: string): void;
+  /** Counts that a rare path was reached. */
+  cover(counter: string): void;
+  /** Fails the run. `rule` is a constant phrase: shrinking keeps schedules that break the same. */
+  violate(property: Property, rule: string, detail: string): void;
+  /** Returns the one instance of a class for this run, such as the model. */
+  shared<State>(type: new (run: Run) => State): State;
+}
+
+/** Something that a client, an operator or the environment does. Steps run concurrently. */
+export interface Action<Target extends Deployment = Deployment> {
+  readonly name: string;
+  /** Its usual frequency among the actions of its participant. Each seed varies it. */
+  readonly weight: number;
+  /** The mutating admin operations that it calls. */
+  readonly operations?: readonly string[];
+  /** False leaves the action out of the seeds with this topology. */
+  fits?(topology: Topology): boolean;
+  /**
+   * Takes all its choices from `random` and the current state, and does nothing when it is not
+   * possible now: any earlier step may have been removed by shrinking. A rejection fails the run.
+   */
+  run(run: Run<Target>, random: Random): Promise<void>;
+}
+
+/** The clients, the operator or the faults. Each phase ends for all before the next begins. */
+export interface Participant<Target extends Deployment = Deployment> {
+  readonly actions: readonly Action<Target>[];
+  /** The usual time between two of its steps while the schedule is busy. */
+  readonly meanGapMs: number;
+  /** Before the first step, when all servers are ready. */
+  setUp?(run: Run<Target>, random: Random): Promise<void>;
+  /** After the last step has ended: brings the cluster back to health. */
+  recover?(run: Run<Target>): Promise<void>;
+  /** Checks the final state, and then deletes what it has stored. */
+  verify?(run: Run<Target>): Promise<void>;
+  /** Checks that nothing is left over. */
+  audit?(run: Run<Target>): Promise<void>;
+}
+
+/** One entry of a schedule. */
+export interface Step {
+  /** Since the end of the setup. */
+  readonly atMs: number;
+  readonly action: string;
+  /** Seeds the choices of the action. */
+  readonly seed: number;
+}

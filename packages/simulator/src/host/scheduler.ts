@@ -1,0 +1,205 @@
+import { sleepOn } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import { EventQueue } from './event-queue';
+import type { Timed } from './event-queue';
+
+/** The true wall time at the start of every simulation: 2030-01-01T00:00:00Z. */
+export const EPOCH_MS = 1_893_456_000_000;
+/** One turn of an event loop. It is not zero, so that time passes for code that polls. */
+const TURN_MS = 1 / 64;
+/** Node runs a timer after 1 ms if its delay is not between 1 and this. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+/**
+ * Node drains `nextTick` and promise callbacks between two immediates. So a batch of immediates
+ * runs each event to completion, at the cost of one turn of the real event loop.
+ */
+const EVENTS_PER_TURN = 256;
+const FNV_PRIME = 0x01000193;
+
+interface Event extends Timed {
+  /** Null after the event was cancelled. */
+  callback: (() => void) | null;
+  readonly process: SimulatedProcess | null;
+  readonly isTimer: boolean;
+}
+
+/**
+ * The event loop of all simulated processes. It runs one event at a time, and jumps over the time
+ * between events, so a run depends only on its inputs.
+ */
+export class Scheduler {
+  /** True virtual time since the start. */
+  nowMs = 0;
+  eventCount = 0;
+  /** A hash over the time and the process of every event so far. */
+  traceHash = 0;
+  /** The process whose event ran last; null for an event of the environment. */
+  current: SimulatedProcess | null = null;
+  readonly #queue = new EventQueue<Event>();
+  #sequence = 0;
+  #lastPid = 0;
+  #offloaded: Promise<unknown> | null = null;
+
+  /** Starts a process. @param wallOffsetMs returns the error of its machine's wall clock */
+  spawn(name: string, wallOffsetMs: () => number = () => 0): SimulatedProcess {
+    return new SimulatedProcess(this, name, (this.#lastPid += 1), wallOffsetMs);
+  }
+
+  /**
+   * Schedules an event, and returns the function that cancels it. Events of the same time run in
+   * the order of these calls.
+   *
+   * @param process null for the kernel or the wire, which no stall or crash affects
+   */
+  at(
+    atMs: number,
+    callback: () => void,
+    process: SimulatedProcess | null = null,
+    isTimer = false,
+  ): () => void {
+    const sequence = (this.#sequence += 1);
+    const event: Event = { atMs: Math.max(atMs, this.nowMs), sequence, callback, process, isTimer };
+    this.#queue.push(event);
+    return () => {
+      event.callback = null;
+    };
+  }
+
+  /** Runs no further event until real asynchronous work has settled. Call it from an event. */
+  pauseFor(work: Promise<unknown>): void {
+    this.#offloaded = work;
+  }
+
+  /**
+   * Runs events until `goal` settles, and settles like it.
+   *
+   * @throws the error of an event; Error when no event is left, which is a deadlock
+   */
+  async run<Result>(goal: Promise<Result>): Promise<Result> {
+    const state = { isSettled: false };
+    const settle = (): void => void (state.isSettled = true);
+    goal.then(settle, settle);
+    while (!state.isSettled) {
+      await new Promise<void>((resolve, reject: (error: Error) => void) => {
+        const step = (): void => {
+          if (state.isSettled || this.#offloaded !== null) return;
+          try {
+            this.#step();
+          } catch (error) {
+            settle();
+            reject(error as Error);
+          }
+        };
+        for (let count = 0; count < EVENTS_PER_TURN; count += 1) setImmediate(step);
+        setImmediate(resolve);
+      });
+      await this.#offloaded;
+      this.#offloaded = null;
+    }
+    return goal;
+  }
+
+  #step(): void {
+    for (;;) {
+      const event = this.#queue.pop();
+      if (event === undefined) throw new Error('deadlock: no event is left');
+      const { callback, process, atMs } = event;
+      if (callback === null || process?.accepts(event) === false) continue;
+      this.nowMs = atMs;
+      this.current = process;
+      this.eventCount += 1;
+      this.traceHash = Math.imul(this.traceHash ^ (atMs * 1024), FNV_PRIME) ^ (process?.pid ?? 0);
+      callback();
+      return;
+    }
+  }
+}
+
+/** An operating system process: a set of events that can be stalled or dropped together. */
+export class SimulatedProcess {
+  readonly scheduler: Scheduler;
+  readonly name: string;
+  readonly pid: number;
+  readonly clock: Clock;
+  /** While true, opening a file or a socket fails with EMFILE. */
+  isOutOfDescriptors = false;
+  #isAlive = true;
+  /** The events that became due during a stall; null while the process runs. */
+  #overdue: Event[] | null = null;
+  readonly #exitListeners = new Set<() => void>();
+
+  /** Use {@link Scheduler.spawn}. */
+  constructor(scheduler: Scheduler, name: string, pid: number, wallOffsetMs: () => number) {
+    this.scheduler = scheduler;
+    this.name = name;
+    this.pid = pid;
+    const startMs = Math.floor(scheduler.nowMs);
+    const monotonicMs = (): number => scheduler.nowMs - startMs;
+    this.clock = {
+      wallMs: () => Math.floor(EPOCH_MS + scheduler.nowMs + wallOffsetMs()),
+      monotonicMs,
+      // Computation takes no virtual time.
+      idleMs: monotonicMs,
+      schedule: (delayMs, callback) => {
+        const afterMs = delayMs >= 1 && delayMs <= TIMER_MS_MAX ? delayMs : 1;
+        return scheduler.at(scheduler.nowMs + afterMs, callback, this, true);
+      },
+      sleep: (delayMs, signal) => sleepOn(this.clock, delayMs, signal),
+      defer: (callback) => void this.post(TURN_MS, callback),
+      offload: (work) =>
+        new Promise((resolve, reject) => {
+          this.post(TURN_MS, () => scheduler.pauseFor(work().then(resolve, reject)));
+        }),
+    };
+  }
+
+  get isAlive(): boolean {
+    return this.#isAlive;
+  }
+
+  get isStalled(): boolean {
+    return this.#overdue !== null;
+  }
+
+  /** Delivers an I/O completion after `delayMs`. Returns the function that cancels it. */
+  post(delayMs: number, callback: () => void): () => void {
+    return this.scheduler.at(this.scheduler.nowMs + delayMs, callback, this);
+  }
+
+  /** Registers what the kernel cleans up at the exit. Returns the function that removes it. */
+  onExit(listener: () => void): () => void {
+    this.#exitListeners.add(listener);
+    return () => this.#exitListeners.delete(listener);
+  }
+
+  /** SIGKILL: no event of the process runs again. */
+  kill(): void {
+    this.#isAlive = false;
+    this.#overdue = null;
+    for (const listener of this.#exitListeners) {
+      this.#exitListeners.delete(listener);
+      listener();
+    }
+  }
+
+  /** SIGSTOP: events wait until `resume`. */
+  stall(): void {
+    if (this.#isAlive) this.#overdue ??= [];
+  }
+
+  /** SIGCONT. As in libuv, the expired timers run before the pending I/O. */
+  resume(): void {
+    const overdue = this.#overdue ?? [];
+    this.#overdue = null;
+    for (const event of overdue.sort((a, b) => Number(b.isTimer) - Number(a.isTimer))) {
+      this.post(0, () => event.callback?.());
+    }
+  }
+
+  /** For the scheduler: true when a due event may run now. A stalled process keeps it for later. */
+  accepts(event: Event): boolean {
+    this.#overdue?.push(event);
+    return this.#isAlive && this.#overdue === null;
+  }
+}

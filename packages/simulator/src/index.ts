@@ -1,0 +1,1 @@
+export { Scheduler, SimulatedProcess } from './host/scheduler';
