@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 
 /** A TCP endpoint. `host` is a DNS name or an IP address, without brackets. */
-interface HostPort {
+export interface HostPort {
   readonly host: string;
   readonly port: number;
 }

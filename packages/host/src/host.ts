@@ -1,4 +1,4 @@
-import type { Clock, FileSystem, Process, Random } from '@azimuth/common';
+import type { Clock, FileSystem, Network, Process, Random } from '@azimuth/common';
 
 /**
  * Everything that a server takes from its machine. Server code has no other source of I/O, time or
@@ -9,4 +9,5 @@ export interface Host {
   readonly random: Random;
   readonly process: Process;
   readonly files: FileSystem;
+  readonly network: Network;
 }

@@ -7,7 +7,7 @@ import { systemClock } from '../adapters/system-clock';
 import { lookUp } from '../dictionary';
 import { dropHttpConnection } from '../http/drop-http-connection';
 import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections';
-import { listenOn, portOf } from './listen';
+import { listenOn, portOf } from '../adapters/system-network';
 
 /** What a process answers on its admin port. */
 export interface AdminEndpoints {

@@ -3,7 +3,7 @@ import type { Server } from 'node:net';
 
 import type { Random } from '../random';
 import { StoreError } from '../store-error';
-import { listenOn } from './listen';
+import { listenOn } from '../adapters/system-network';
 
 /**
  * Below the ephemeral port range of Linux, so that outgoing connections cannot take these ports.

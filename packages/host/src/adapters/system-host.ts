@@ -1,4 +1,10 @@
-import { systemClock, systemFiles, systemProcess, systemRandom } from '@azimuth/common';
+import {
+  systemClock,
+  systemFiles,
+  systemNetwork,
+  systemProcess,
+  systemRandom,
+} from '@azimuth/common';
 
 import type { Host } from '../host';
 
@@ -8,4 +14,5 @@ export const systemHost: Host = {
   random: systemRandom,
   process: systemProcess,
   files: systemFiles,
+  network: systemNetwork,
 };

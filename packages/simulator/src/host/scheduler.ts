@@ -124,6 +124,8 @@ export class SimulatedProcess {
   readonly clock: Clock;
   /** While true, opening a file or a socket fails with EMFILE. */
   isOutOfDescriptors = false;
+  /** Called when a stall begins. The TCP stack of the process sets it. */
+  onStall: (() => void) | undefined;
   #isAlive = true;
   /** The events that became due during a stall; null while the process runs. */
   #overdue: Event[] | null = null;
@@ -186,6 +188,7 @@ export class SimulatedProcess {
   /** SIGSTOP: events wait until `resume`. */
   stall(): void {
     if (this.#isAlive) this.#overdue ??= [];
+    this.onStall?.();
   }
 
   /** SIGCONT. As in libuv, the expired timers run before the pending I/O. */
