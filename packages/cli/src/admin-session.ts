@@ -4,7 +4,6 @@ import { invalidArgument, required } from '@azimuth/common';
 
 import { readAwsSettings } from './aws-settings';
 import type { CliContext } from './cli-context';
-import { exitAfterOutput } from './exit';
 import { openCluster } from './open-cluster';
 import type { ClusterLocation } from './open-cluster';
 import { ProgressBar } from './output/progress-bar';
@@ -28,7 +27,7 @@ export interface Output<Name extends OperationName> {
 
 /** Calls admin operations, and prints what they return. It connects at the first call. */
 export class AdminSession {
-  readonly #context: CliContext;
+  readonly context: CliContext;
   readonly #locations: readonly ClusterLocation[];
   readonly #isJson: boolean;
   readonly #bar: ProgressBar;
@@ -37,7 +36,7 @@ export class AdminSession {
 
   /** @param locations the region that the operations are for, and then the other regions */
   constructor(context: CliContext, locations: readonly ClusterLocation[], isJson = false) {
-    this.#context = context;
+    this.context = context;
     this.#locations = locations;
     this.#isJson = isJson;
     this.#bar = new ProgressBar(context.terminal);
@@ -51,7 +50,7 @@ export class AdminSession {
         'run it there, with --data',
       );
     if (this.#regions.length === 0)
-      this.#regions = this.#locations.map((location) => openCluster(location, this.#context));
+      this.#regions = this.#locations.map((location) => openCluster(location, this.context));
     return required(this.#regions[0], 'region');
   }
 
@@ -85,7 +84,7 @@ export class AdminSession {
     ).finally(() => this.#bar.clear());
     if (text !== undefined)
       await this.show(json(result, input), () => text(result, input), mustArrive);
-    if (exitCode !== undefined) process.exitCode = exitCode(result);
+    if (exitCode !== undefined) this.context.setExitCode(exitCode(result));
     return result;
   }
 
@@ -95,19 +94,19 @@ export class AdminSession {
     if (lines.length === 0) return;
     this.#bar.clear();
     const output = lines.join('\n');
-    if (mustArrive) await this.#context.write(`${output}\n`);
-    else this.#context.print(output);
+    if (mustArrive) await this.context.write(`${output}\n`);
+    else this.context.print(output);
   }
 
   /** Null when the command has the admin identity itself. */
   async #remote(): Promise<AdminClient | null> {
     const { remote } = this.#locations[0] ?? {};
     if (remote === undefined || this.#client !== undefined) return this.#client ?? null;
-    const { ca, ...endpoint } = await readAwsSettings(remote, this.#context.env);
+    const { ca, ...endpoint } = await readAwsSettings(remote, this.context.env);
     // Every cluster accepts this region for the admin API.
     return (this.#client = new AdminClient(
       { ...endpoint, region: 'us-east-1' },
-      this.#context.clock,
+      this.context.clock,
       ca,
     ));
   }
@@ -124,11 +123,5 @@ export class AdminSession {
     } finally {
       await this.close();
     }
-  }
-
-  /** As `use`, and then ends the process. */
-  async useAndExit(work: (admin: this) => Promise<unknown>): Promise<never> {
-    await this.use(work);
-    return exitAfterOutput();
   }
 }

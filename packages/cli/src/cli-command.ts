@@ -1,5 +1,3 @@
-import { existsSync } from 'node:fs';
-
 import type { InputOf, OperationName } from '@azimuth/admin';
 import { invalidArgument, lookUp } from '@azimuth/common';
 import { Command, Option } from 'commander';
@@ -59,6 +57,15 @@ export class CliCommand extends Command {
     return this.addOption(new Option(flags, description).choices(words).default(usual));
   }
 
+  /** Adds an option that a variable can set too. `Option.env` would read `process.env`. */
+  optionOrVariable(option: Option, variable: string): this {
+    const value = this.context.env[variable];
+    option.description += ` (env: ${variable})`;
+    this.addOption(option);
+    if (value !== undefined) this.setOptionValueWithSource(option.attributeName(), value, 'env');
+    return this;
+  }
+
   /** Gives the operations of this command access to all regions. */
   forAllRegions(): this {
     this.#isForAllRegions = true;
@@ -86,13 +93,13 @@ export class CliCommand extends Command {
     if (!this.#has('data')) this.#addLocation();
     if (!this.#has('json')) this.json();
     if (!this.#isForAllRegions) this.remoteOptions();
-    return this.action(() => {
+    return this.action(async () => {
       const flags = this.optsWithGlobals<{ data: string; json?: boolean }>();
       const locations = this.#isForAllRegions
         ? regionLocations(flags)
         : [{ ...flags, remote: this.remote() }];
       const admin = new AdminSession(this.context, locations, flags.json);
-      return admin.useAndExit(() => work(admin, this.values() as never));
+      await admin.use(() => work(admin, this.values() as never));
     });
   }
 
@@ -124,7 +131,7 @@ export class CliCommand extends Command {
     if (isLocal || env['AZIMUTH_DATA'] !== undefined) return undefined;
     if (env['AZIMUTH_ENDPOINT'] !== undefined) return { endpoint: env['AZIMUTH_ENDPOINT'] };
     const isAwsSet = (awsEndpointOf(env) ?? env['AWS_PROFILE']) !== undefined;
-    return isAwsSet && !existsSync(DEFAULT_DATA) ? {} : undefined;
+    return isAwsSet && !this.context.files.existsSync(DEFAULT_DATA) ? {} : undefined;
   }
 
   /** The arguments and the own options, by their names. */
@@ -142,11 +149,9 @@ export class CliCommand extends Command {
   }
 
   #addLocation(): void {
-    this.addOption(
-      new Option('--data <dir>', 'directory of a server or a development cluster')
-        .env('AZIMUTH_DATA')
-        .default(DEFAULT_DATA),
-    ).option('--region <name>', 'region of the development cluster (default: the first)');
+    const data = new Option('--data <dir>', 'directory of a server or a development cluster');
+    this.optionOrVariable(data.default(DEFAULT_DATA), 'AZIMUTH_DATA');
+    this.option('--region <name>', 'region of the development cluster (default: the first)');
     // The command of a role has `--config` already, also for its subcommands.
     for (let above = this.parent; above !== null; above = above.parent)
       if (above.options.some(({ long }) => long === '--config')) return;

@@ -1,9 +1,7 @@
-import type { Clock, Random } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 
 /** The parts of the process environment that commands use. */
-export interface CliContext {
-  readonly clock: Clock;
-  readonly random: Random;
+export interface CliContext extends Host {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Path of this program, as Node.js runs it. */
   readonly main: string;
@@ -15,4 +13,6 @@ export interface CliContext {
   readonly write: (text: string) => Promise<void>;
   /** Writes to standard error, and escapes nothing. Absent when that is no terminal. */
   readonly terminal?: ((text: string) => void) | undefined;
+  /** Sets the exit code of a command that ends without an error. Default: 0. */
+  readonly setExitCode: (code: number) => void;
 }

@@ -16,6 +16,11 @@ export async function exitAfterOutput(code = process.exitCode): Promise<never> {
   process.exit(code);
 }
 
+/** Never resolves. A command that runs a service returns it, because its end exits the process. */
+export function untilExit(): Promise<never> {
+  return new Promise(() => undefined);
+}
+
 /**
  * Has this process killed when its exit takes longer than `waitMs`. Node waits for its I/O threads
  * then, and a disk that hangs never gives one back. No timer runs any more, so a child watches.

@@ -1,2 +1,1 @@
-export { createProgram } from './program';
-export type { CliContext } from './cli-context';
+export { runCommand } from './run-command';

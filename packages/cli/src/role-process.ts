@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
-import { limitExit } from './exit';
+import { limitExit, untilExit } from './exit';
 import { renderError } from './output/error-text';
 import { visibleText } from './output/visible-text';
 import { describeError, logProcessEvents } from './process-events';
@@ -64,6 +64,7 @@ export async function runRoleProcess(
       process.stderr.write(`${visibleText(renderError(error).join('\n'))}\n`);
     crash('start failed', error);
   }
+  return untilExit();
 }
 
 function crash(what: string, error: unknown): never {

@@ -1,7 +1,8 @@
-import { seededRandom, systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { Command } from 'commander';
 
 import { createProgram } from '../src/program';
+import { runCommand } from '../src/run-command';
 
 /** The names of the commands that do something themselves, and have no `--json`. */
 function withoutJson(command: Command, path: readonly string[] = []): string[] {
@@ -16,8 +17,8 @@ function withoutJson(command: Command, path: readonly string[] = []): string[] {
 
 function makeProgram(env: Record<string, string> = {}): Command {
   return createProgram({
-    clock: systemClock,
-    random: seededRandom(1),
+    ...systemHost,
+    setExitCode: () => undefined,
     env,
     main: 'azimuth',
     print: () => undefined,
@@ -44,4 +45,23 @@ it.each([
   await expect(makeProgram(env).parseAsync(words, { from: 'user' })).rejects.toThrow(
     'buckets.1: not a valid bucket name',
   );
+});
+
+it.each([
+  [['plan', '--json'], 0, '"hardware"', ''],
+  [['zone', 'drain', '--help'], 0, 'Usage: azimuth zone drain', ''],
+  [['jobs', 'pause'], 1, '', 'missing required argument'],
+  [['status'], 1, '', '/from/the/variable'],
+])('runs %j with the given variables and streams', async (args, code, out, err) => {
+  const output = { out: '', err: '' };
+  const exitCode = await runCommand(args, {
+    host: systemHost,
+    env: { AZIMUTH_DATA: '/from/the/variable' },
+    stdout: (text) => (output.out += text),
+    stderr: (text) => (output.err += text),
+  });
+
+  expect(exitCode).toBe(code);
+  expect(output.out).toContain(out);
+  expect(output.err).toContain(err);
 });

@@ -1,5 +1,6 @@
 /** The game day's clients and checkers, for real servers whose faults a test brings about. */
-import { required, systemClock, systemRandom } from '@azimuth/common';
+import { required, systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { freePort, PROGRAM } from '@azimuth/testkit';
 import type { ServerProcess } from '@azimuth/testkit';
 
@@ -32,7 +33,7 @@ export async function runServerGameDay(
   const { data } = required(gateways[0], 'gateway');
   const print = (line: string): void => void process.stdout.write(`${line}\n`);
   const write = () => Promise.resolve();
-  const cli = { clock, random: systemRandom, env, main: PROGRAM, print, write };
+  const cli = { ...systemHost, setExitCode: () => undefined, env, main: PROGRAM, print, write };
   const targets = gateways.map((server) => ({
     host,
     port: server.port,

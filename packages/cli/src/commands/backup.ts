@@ -12,7 +12,6 @@ import {
 import type { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { exitAfterOutput } from '../exit';
 import { numberWhere, positive, TIME_LIMIT } from '../option-parsers';
 import {
   isIntact,
@@ -175,7 +174,7 @@ function addVerify(command: CliCommand): void {
     .runs(async (admin, choice: Choice) => {
       const result = await verify(admin, choice);
       await admin.show([result], () => renderVerified(result));
-      process.exitCode = isIntact(result) ? 0 : 2;
+      command.context.setExitCode(isIntact(result) ? 0 : 2);
     });
 }
 
@@ -202,7 +201,7 @@ function addRestore(command: CliCommand): void {
       await command.show([], () => renderRestorePlan(plan));
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       await command.show([{ plan, isDone: yes, lines }], () => lines);
-      await exitAfterOutput(yes ? 0 : 2);
+      command.context.setExitCode(yes ? 0 : 2);
     });
 }
 

@@ -6,7 +6,6 @@ import { Argument } from 'commander';
 import { readAwsSettings } from '../aws-settings';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { exitAfterOutput } from '../exit';
 import { bytesOf, numberWhere, positive } from '../option-parsers';
 import { renderWorkload } from '../output/bench-text';
 import { ProgressBar } from '../output/progress-bar';
@@ -62,7 +61,7 @@ async function bench(command: CliCommand, chosen: BenchOptions['workloads'], fla
   const onResult = (result: WorkloadResult): void => {
     bar.clear();
     print(flags.json ? JSON.stringify(result) : renderWorkload(result).join('\n'));
-    if (result.operations.some(({ errors }) => errors > 0)) process.exitCode = 2;
+    if (result.operations.some(({ errors }) => errors > 0)) command.context.setExitCode(2);
   };
   await runBench(new S3Session(endpoint, clock, limits), {
     ...flags,
@@ -75,5 +74,4 @@ async function bench(command: CliCommand, chosen: BenchOptions['workloads'], fla
     onProgress: (share, label) => bar.draw(share, label),
     onResult,
   }).finally(() => bar.clear());
-  await exitAfterOutput();
 }

@@ -72,13 +72,13 @@ export function gameDayCommand(context: CliContext): CliCommand {
     .action((flags: GameDayFlags) => {
       const release = flags.kubernetes ? releaseOf(context) : null;
       const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
-      return new AdminSession(context, [{ data }], flags.json).useAndExit(async (admin) => {
+      return new AdminSession(context, [{ data }], flags.json).use(async (admin) => {
         const plan = { ...flags, scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']) };
         const tools = gameDayContext(admin, flags.data, context);
         const hasPassed = await (release === null
           ? runGameDay(plan, tools)
           : runDeployedGameDay(release, plan, tools));
-        if (!hasPassed) process.exitCode = 1;
+        if (!hasPassed) context.setExitCode(1);
       });
     });
 }

@@ -10,7 +10,6 @@ import * as z from 'zod';
 import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { exitAfterOutput } from '../exit';
 import { positive } from '../option-parsers';
 import { runRoleProcess } from '../role-process';
 
@@ -56,7 +55,7 @@ export function cosiCommand(context: CliContext): Command {
     });
 }
 
-async function followRollout(command: CliCommand, seconds: number): Promise<never> {
+async function followRollout(command: CliCommand, seconds: number): Promise<void> {
   const { context } = command;
   const { clock, env } = context;
   const [api, store] = [podApi(env), storeControl(context)];
@@ -68,7 +67,8 @@ async function followRollout(command: CliCommand, seconds: number): Promise<neve
     });
     if (text !== last) await command.show([{ isDone, text }], () => text);
     last = text;
-    if (isDone || clock.monotonicMs() >= deadlineMs) return exitAfterOutput(isDone ? 0 : 2);
+    context.setExitCode(isDone ? 0 : 2);
+    if (isDone || clock.monotonicMs() >= deadlineMs) return;
     await clock.sleep(POLL_MS);
   }
 }

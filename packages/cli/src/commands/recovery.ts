@@ -2,7 +2,6 @@ import { planRecovery } from '@azimuth/server';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { exitAfterOutput } from '../exit';
 import { renderRecoveryPlan, renderRecoveryReport } from '../output/recovery-text';
 import { ABOVE_EPOCH } from './backup';
 
@@ -51,7 +50,7 @@ export function addRecoverCommand(role: CliCommand): void {
     const lines = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
     const text = (): string[] => [...renderRecoveryPlan(plan), '', ...lines];
     await command.show([{ plan, isDone: yes, lines }], text, true);
-    await exitAfterOutput(yes ? 0 : 2);
+    context.setExitCode(yes ? 0 : 2);
   });
 }
 

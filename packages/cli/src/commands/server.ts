@@ -17,6 +17,7 @@ import { Command } from 'commander';
 import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { untilExit } from '../exit';
 import { prepareRoleProcess, runRoleProcess } from '../role-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
@@ -78,7 +79,7 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     .json()
     .action((_, self: CliCommand) =>
       // The key comes from the local settings. No operation returns it, so no API can.
-      new AdminSession(self.context, [{ server: sources() }]).useAndExit(async ({ cluster }) => {
+      new AdminSession(self.context, [{ server: sources() }]).use(async ({ cluster }) => {
         const rootKey = formatRootKey(await requireRootKey(cluster));
         await self.show([{ rootKey }], () => rootKey);
       }),
@@ -110,6 +111,7 @@ function workerCommand(): Command {
   return new Command('worker').argument('<name>', 'only for the list of processes').action(() => {
     prepareRoleProcess();
     runWorker();
+    return untilExit();
   });
 }
 

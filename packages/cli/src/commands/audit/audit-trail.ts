@@ -65,5 +65,5 @@ async function verify(admin: AdminSession, values: VerifyValues): Promise<void> 
     ...problems,
     total,
   ]);
-  if (problems.length > 0) process.exitCode = 1;
+  if (problems.length > 0) admin.context.setExitCode(1);
 }
