@@ -21,7 +21,7 @@ import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/e
 import { encodeEntry } from '../../packages/metadata-raft/src/state-machine/entry-codec';
 import { GroupStateMachine } from '../../packages/metadata-raft/src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
-import { MemoryTransportHub } from '../../packages/metadata-raft/src/transport/memory-transport';
+import { MemoryTransportHub } from '../../packages/metadata-raft/test/driver/memory-transport';
 import {
   BUCKET_ID,
   commandOf,

@@ -20,7 +20,7 @@ import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machi
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { GroupStateMachine } from '../../packages/metadata-raft/src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
-import { MemoryTransportHub } from '../../packages/metadata-raft/src/transport/memory-transport';
+import { MemoryTransportHub } from '../../packages/metadata-raft/test/driver/memory-transport';
 import {
   BUCKET_ID,
   commandOf,

@@ -1,3 +1,4 @@
+import type { Clock } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
 
@@ -100,8 +101,9 @@ export function accessOf(
   authorizer: Authorizer,
   principal: Principal,
   facts: RequestFacts,
+  clock: Clock,
 ): RequestAccess {
-  const turns = new Turns();
+  const turns = new Turns(clock);
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await turns.take();
     return authorizer.isAllowed({ principal, action, target, facts, conditions });

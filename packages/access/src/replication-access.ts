@@ -42,7 +42,11 @@ export function replicationKeyGuard({ clusterId, region, view, clock }: Sources)
       signature: null,
     };
     const use = { operation: 'Decrypt', context, viaService: `s3.${region}.amazonaws.com` };
-    return isKeyUseAllowed({ principal, access: accessOf(authorizer, principal, facts) }, key, use);
+    return isKeyUseAllowed(
+      { principal, access: accessOf(authorizer, principal, facts, clock) },
+      key,
+      use,
+    );
   };
 }
 

@@ -1,3 +1,5 @@
+import type { Clock } from '@azimuth/common';
+
 /** A decision takes at most one or two milliseconds, with the longest policies and keys. */
 const DECISIONS_PER_TURN = 8;
 
@@ -9,6 +11,11 @@ export class Turns {
   #left = DECISIONS_PER_TURN;
   /** In order of arrival. Only those whose turn has come are woken: a thousand may wait. */
   readonly #waiting: (() => void)[] = [];
+  readonly #clock: Pick<Clock, 'defer'>;
+
+  constructor(clock: Pick<Clock, 'defer'>) {
+    this.#clock = clock;
+  }
 
   /** Resolves when a decision may be made. */
   async take(): Promise<void> {
@@ -21,7 +28,7 @@ export class Turns {
       this.#left -= 1;
       return undefined;
     }
-    if (this.#waiting.length === 0) setImmediate(this.#beginTurn);
+    if (this.#waiting.length === 0) this.#clock.defer(this.#beginTurn);
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
     });
@@ -30,7 +37,7 @@ export class Turns {
   readonly #beginTurn = (): void => {
     const woken = this.#waiting.splice(0, DECISIONS_PER_TURN);
     this.#left = DECISIONS_PER_TURN - woken.length;
-    if (this.#waiting.length > 0) setImmediate(this.#beginTurn);
+    if (this.#waiting.length > 0) this.#clock.defer(this.#beginTurn);
     for (const wake of woken) wake();
   };
 }

@@ -1,9 +1,11 @@
 import { setImmediate as nextRound } from 'node:timers/promises';
 
+import { systemClock } from '@azimuth/common';
+
 import { Turns } from '../src/turns';
 
 it('lets eight callers pass in each round of the event loop, in order', async () => {
-  const turns = new Turns();
+  const turns = new Turns(systemClock);
   const passed: number[] = [];
   const callers = [...Array(28).keys()];
   for (const caller of callers) void turns.take().then(() => passed.push(caller));

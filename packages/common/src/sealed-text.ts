@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
-import { systemRandom } from './adapters/system-random';
+import { secureBytes } from './adapters/secure-bytes';
 import { assert, required } from './assert';
 import { StoreError } from './store-error';
 
@@ -18,8 +18,7 @@ export const ROOT_KEY_BYTES = 32;
  * @see https://nvlpubs.nist.gov/nistpubs/Legacy/SP/nistspecialpublication800-38d.pdf
  */
 export function sealBytes(key: Buffer, purpose: string, secret: Buffer): Buffer {
-  // We do not take a `Random`, because a nonce that repeats would reveal the secrets.
-  const nonce = systemRandom.bytes(NONCE_BYTES);
+  const nonce = secureBytes(NONCE_BYTES);
   const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(purpose));
   return Buffer.concat([nonce, cipher.update(secret), cipher.final(), cipher.getAuthTag()]);
 }

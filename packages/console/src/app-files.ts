@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
-import { getOrAdd, systemRandom } from '@azimuth/common';
+import { getOrAdd, secureBytes } from '@azimuth/common';
 
 /** `scripts/bundle.ts` writes them. The path is correct from `src/` and from each `dist/`. */
 const DIRECTORY = join(__dirname, '..', '..', 'console', 'dist', 'app');
@@ -49,7 +49,7 @@ export class AppFiles {
 
 /** Each view has an address, and all of them get this page. */
 function servePage(response: ServerResponse): void {
-  const nonce = systemRandom.bytes(16).toString('base64');
+  const nonce = secureBytes(16).toString('base64');
   const policy = [
     "default-src 'none'",
     "script-src 'self'",

@@ -3,10 +3,8 @@
  * frames. A frame is one gzip member (RFC 1952) of `FRAME_BYTES` of the object; the last may have
  * fewer. A read of a range therefore needs only the table and the frames in that range.
  */
-import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
 
-import { StoreError } from '@azimuth/common';
+import { gunzip, gzip, StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource } from '@azimuth/common';
 
 import type { ByteRange } from './data-path';
@@ -19,9 +17,6 @@ const RATIO_MAX = 0.9;
 const TRIAL_FRAMES = 4;
 /** Frames that stay in memory between measuring and writing. Later ones are compressed twice. */
 const KEPT_FRAMES = 4;
-
-const compress = promisify(gzip);
-const decompress = promisify(gunzip);
 
 /** Pushes the bytes `[from, to)` of something into a sink. */
 export type RangeReader = (range: ByteRange, sink: ByteSink) => Promise<void>;
@@ -36,7 +31,7 @@ export async function compressedSource(
 ): Promise<(ByteSource & { readonly sizeBytes: number }) | null> {
   const count = Math.ceil(plainBytes / FRAME_BYTES);
   const frameOf = async (index: number): Promise<Buffer> =>
-    compress(await collect(read, index * FRAME_BYTES, plainBytesOf(index, plainBytes)));
+    gzip(await collect(read, index * FRAME_BYTES, plainBytesOf(index, plainBytes)));
   const table = Buffer.alloc(count * ENTRY_BYTES);
   const kept: Buffer[] = [];
   let sizeBytes = table.length;
@@ -71,7 +66,7 @@ export function decompressingReader(read: RangeReader, plainBytes: number): Rang
       const sizeBytes = table.readUInt32BE(index * ENTRY_BYTES);
       if (start + FRAME_BYTES > from) {
         const frame = await collect(read, offset, sizeBytes);
-        const plain = await decompress(frame, { maxOutputLength: FRAME_BYTES }).catch(() => null);
+        const plain = await gunzip(frame, { maxOutputLength: FRAME_BYTES }).catch(() => null);
         if (plain?.length !== plainBytesOf(index, plainBytes))
           throw new StoreError('SHARD_CORRUPT', { frame: index });
         await sink(plain.subarray(Math.max(0, from - start), to - start));

@@ -1,4 +1,4 @@
-import { StoreError, systemRandom } from '@azimuth/common';
+import { secureBytes, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
 import { encryptedSize } from '@azimuth/records';
 import type { EncryptedStream, VersionBody } from '@azimuth/records';
@@ -24,7 +24,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
       const stream = {
         number: nextNumber,
         sizeBytes,
-        nonce: systemRandom.bytes(8).toString('hex'),
+        nonce: secureBytes(8).toString('hex'),
       };
       nextNumber += 1;
       const digests = await BodyDigests.open(options.digests, sizeBytes);

@@ -7,8 +7,8 @@ import {
   lookUp,
   mapLimited,
   required,
+  secureBytes,
   StoreError,
-  systemRandom,
 } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -59,7 +59,7 @@ export class BucketKeys {
       const add: Change = async (now) =>
         now.some(isCurrent)
           ? now
-          : [...now, await this.#seal(bucket, keyArn, systemRandom.bytes(KEY_BYTES))];
+          : [...now, await this.#seal(bucket, keyArn, secureBytes(KEY_BYTES))];
       const creating =
         this.#creating.get(name) ??
         this.#change(bucket, add).finally(() => this.#creating.delete(name));

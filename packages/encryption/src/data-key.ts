@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
-import { systemRandom } from '@azimuth/common';
+import { secureBytes } from '@azimuth/common';
 import { encryptedDataPath } from '@azimuth/data-path';
 import type { DataPath } from '@azimuth/data-path';
 import type { EncryptionMode } from '@azimuth/records';
@@ -9,7 +9,7 @@ const KEY_BYTES = 32;
 export const ETAG_KEY_BYTES = 16;
 
 export function newEtagKey(): Buffer {
-  return systemRandom.bytes(ETAG_KEY_BYTES);
+  return secureBytes(ETAG_KEY_BYTES);
 }
 
 /** The secret of one version: one key (two for DSSE-KMS), and the key of an opaque ETag (E-5). */
@@ -28,7 +28,7 @@ export class DataKey {
   }
 
   static create(name: string, mode: EncryptionMode, etagKey: Buffer | null): DataKey {
-    const keys = systemRandom.bytes(mode === 'DSSE-KMS' ? 2 * KEY_BYTES : KEY_BYTES);
+    const keys = secureBytes(mode === 'DSSE-KMS' ? 2 * KEY_BYTES : KEY_BYTES);
     return new DataKey(etagKey === null ? keys : Buffer.concat([keys, etagKey]), name);
   }
 

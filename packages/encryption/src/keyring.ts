@@ -8,8 +8,8 @@ import {
   hasCode,
   openSealedText,
   sealText,
+  secureBytes,
   StoreError,
-  systemRandom,
 } from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
 
@@ -133,7 +133,7 @@ export class Keyring {
   }
 
   /** Returns the existing key when `id` is taken. */
-  create(fields: NewKey, id = systemRandom.bytes(16)): Promise<KeyRecord> {
+  create(fields: NewKey, id = secureBytes(16)): Promise<KeyRecord> {
     const keyId = formatUuid(id);
     const arn = `${this.arnPrefix}${fields.accountId}:key/${keyId}`;
     const createdMs = this.#options.clock.wallMs();
@@ -181,7 +181,7 @@ export class Keyring {
       ({ materials }) => materials.length > 0,
     );
     if (witness !== undefined) this.material(witness, 0);
-    const sealed = this.#seal(key, systemRandom.bytes(KEY_BYTES));
+    const sealed = this.#seal(key, secureBytes(KEY_BYTES));
     return {
       ...key,
       materials: [...key.materials, { sealed, cause, createdMs: this.#options.clock.wallMs() }],

@@ -124,7 +124,7 @@ export function workOn(
   const principal = { ...clusterRootPrincipal(view.map().settings.clusterId), service: 'import' };
   const [query, headers] = [new Map(), new Map()];
   const facts = { sourceIp: '', isSecure: true, signature: null, query, headers };
-  const access = accessOf(authorizer, principal, { ...facts, nowMs: clock.wallMs() });
+  const access = accessOf(authorizer, principal, { ...facts, nowMs: clock.wallMs() }, clock);
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };

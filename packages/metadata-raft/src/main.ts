@@ -5,7 +5,6 @@ import {
   isResourceExhaustion,
   listenHostOf,
   parseConfig,
-  systemClock,
   waitForDescriptors,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
@@ -32,23 +31,21 @@ export async function runMetadata(
 }
 
 async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Promise<object> {
-  const { nodeHost, faults, logger, onClose } = runtime;
+  const { nodeHost, clock, process, faults, logger, onClose } = runtime;
   let node: MetadataNode | null = null;
   const closing = new AbortController();
 
   const onFatal = (error: unknown): void => {
     if (closing.signal.aborted) return;
     logger.error({ error }, 'metadata node failed');
-    if (!isRecoverable(error)) process.exit(1);
-    setImmediate(() => {
-      void restart();
-    });
+    if (isRecoverable(error)) clock.defer(() => void restart());
+    else process.exit(1);
   };
   const reserve = await VolumeReserve.open({
     volume: openFileVolume(config.dataDirectory, faults),
     reserveBytes: config.reserveBytes,
     snapshotBytes: () => node?.snapshotBytes ?? 0,
-    clock: systemClock,
+    clock,
     logger,
   });
   onClose(() => reserve.close());
@@ -60,7 +57,7 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
     listenHost: listenHostOf(config),
     peers: config.metadataPeers,
     settings: clusterSettingsOf(config),
-    findings: new FindingsLog(systemClock),
+    findings: new FindingsLog(nodeHost.host.clock),
   };
   const restart = async (): Promise<void> => {
     try {

@@ -1,5 +1,5 @@
 import { accessOf, rootOfAccount } from '@azimuth/access';
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { toS3Error } from '@azimuth/messages';
@@ -175,7 +175,7 @@ export class ObjectFixture {
       query: new Map(),
       signature: null,
     };
-    const access = accessOf({ isAllowed }, OWNER, facts);
+    const access = accessOf({ isAllowed }, OWNER, facts, systemClock);
     const decision = decisionOn(() => location, { versionId: null, signal }, this.context);
     return { location, caller: { principal: OWNER, access, decision, signal } };
   }

@@ -15,7 +15,7 @@ type StoredPolicy = readonly [holder: string, kind: PolicyDocument['kind'], text
  * such a policy, but release 1.0 did not, and a file of identities must not stop a server.
  */
 export async function listFailOpenPolicies(call: Call) {
-  const [cache, turns] = [new PolicyCache(), new Turns()];
+  const [cache, turns] = [new PolicyCache(), new Turns(call.clock)];
   const identities = await call.metadata.queryRoot('ListIdentities', {});
   const policies: { holder: string; key: string }[] = [];
   for (const [holder, kind, text] of storedPolicies(call, identities)) {

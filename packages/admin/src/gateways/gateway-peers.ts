@@ -9,9 +9,9 @@ import {
   getOrAdd,
   mapLimited,
   sealText,
+  secureBytes,
   sendHttp,
   StoreError,
-  systemRandom,
   tryOpenText,
 } from '@azimuth/common';
 import type { Job } from '@azimuth/jobs';
@@ -110,7 +110,7 @@ async function ask(
   question: Question,
 ): Promise<unknown> {
   if (rootKey === null) return null;
-  const nonce = systemRandom.bytes(16).toString('hex');
+  const nonce = secureBytes(16).toString('hex');
   const envelope: Envelope = { question, nonce, timeMs: clock.wallMs() };
   const url = `http://${formatAddress({ host, port })}${PEER_PATH}`;
   const answer = await sendHttp(url, {

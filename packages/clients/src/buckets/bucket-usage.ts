@@ -1,4 +1,4 @@
-import { hasCode, mapLimited, required, StoreError, systemRandom } from '@azimuth/common';
+import { hasCode, mapLimited, required, secureBytes, StoreError } from '@azimuth/common';
 import { sumAmounts, sumUsages } from '@azimuth/records';
 import type { BucketRecord, IndexQueries, MeteredUsage } from '@azimuth/records';
 
@@ -75,7 +75,7 @@ async function recountIn(
   bucketId: string,
   options: CallOptions,
 ) {
-  const scan = { scanId: systemRandom.bytes(16).toString('hex'), bucketId };
+  const scan = { scanId: secureBytes(16).toString('hex'), bucketId };
   let counted = sumAmounts([]);
   let meter: CountedPage['meter'] = null;
   let from: CountedPage['next'] = null;

@@ -1,4 +1,4 @@
-import { StoreError, systemRandom } from '@azimuth/common';
+import { secureBytes, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { SCAN_HOLD_MS } from '@azimuth/records';
 
@@ -24,7 +24,7 @@ export async function* scanSnapshot(
 ): AsyncGenerator<VersionPage> {
   const indexGroups = indexGroupsOf(view.map());
   const scan = {
-    scanId: systemRandom.bytes(16).toString('hex'),
+    scanId: secureBytes(16).toString('hex'),
     bucketId,
     isHeld: indexGroups.length > 1,
   };

@@ -1,32 +1,11 @@
-import { randomBytes, randomFillSync, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 
 import type { Random } from '../random';
-
-/**
- * A call to the operating system costs 10 µs for any size, so one call fills a pool for many ids.
- */
-const POOL_BYTES = 4096;
-const POOLED_BYTES_MAX = 64;
-const pool = Buffer.allocUnsafeSlow(POOL_BYTES);
-let poolUsedBytes = POOL_BYTES;
-
-function pooledBytes(sizeBytes: number): Buffer {
-  if (poolUsedBytes + sizeBytes > POOL_BYTES) {
-    randomFillSync(pool);
-    poolUsedBytes = 0;
-  }
-  const source = pool.subarray(poolUsedBytes, poolUsedBytes + sizeBytes);
-  poolUsedBytes += sizeBytes;
-  const bytes = Buffer.from(source);
-  // Erase these bytes in the pool, because the copy may become a key.
-  source.fill(0);
-  return bytes;
-}
+import { secureBytes } from './secure-bytes';
 
 /** The entropy of the operating system. */
 export const systemRandom: Random = {
   next: () => Math.random(),
   below: (limit) => randomInt(limit),
-  bytes: (sizeBytes) =>
-    sizeBytes <= POOLED_BYTES_MAX ? pooledBytes(sizeBytes) : randomBytes(sizeBytes),
+  bytes: secureBytes,
 };

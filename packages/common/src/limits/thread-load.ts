@@ -13,11 +13,7 @@ export class ThreadLoad {
    * @param sampleMs the shortest time that an answer describes
    * @param idleMs how long the event loop has waited for events since its start
    */
-  constructor(
-    clock: Clock,
-    sampleMs: number,
-    idleMs = (): number => performance.eventLoopUtilization().idle,
-  ) {
+  constructor(clock: Clock, sampleMs: number, idleMs = (): number => clock.idleMs()) {
     this.#clock = clock;
     this.#sampleMs = sampleMs;
     this.#idleMs = idleMs;

@@ -1,4 +1,4 @@
-import { FairSemaphore, required, secretSchema, StoreError, systemRandom } from '@azimuth/common';
+import { FairSemaphore, required, secretSchema, secureBytes, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
@@ -48,7 +48,7 @@ class Pkcs11Driver implements KeyDriver {
   }
 
   async generate(label: string): ReturnType<KeyDriver['generate']> {
-    const [plaintext, iv] = [systemRandom.bytes(KEY_BYTES), systemRandom.bytes(IV_BYTES)];
+    const [plaintext, iv] = [secureBytes(KEY_BYTES), secureBytes(IV_BYTES)];
     const sealed = await this.#turns.run(() => this.#run('Encrypt', label, iv, plaintext));
     return { plaintext, wrapped: Buffer.concat([iv, sealed]) };
   }

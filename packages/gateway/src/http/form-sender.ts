@@ -6,6 +6,7 @@ import type {
   RequestFacts,
   SignatureFacts,
 } from '@azimuth/access';
+import type { Clock } from '@azimuth/common';
 
 import type { FormSender, SignedForm } from '../s3/request';
 
@@ -16,9 +17,10 @@ export function formSender(
     readonly authenticator: Authenticator;
     readonly authorizer: Authorizer;
     readonly facts: RequestFacts;
+    readonly clock: Clock;
   },
 ): FormSender {
-  const { authenticator, authorizer, facts } = options;
+  const { authenticator, authorizer, facts, clock } = options;
   const { nowMs } = facts;
   let principal: Principal = ANONYMOUS;
   let signature: SignatureFacts | null = null;
@@ -37,5 +39,5 @@ export function formSender(
   // A form ignores the object headers of its request, so these must not satisfy a condition.
   const ofRequest = [...facts.headers].filter(([name]) => !/^(?:x-amz|if)-/.test(name));
   const formFacts = { ...facts, headers: new Map([...ofRequest, ...headers]), signature };
-  return { principal, access: accessOf(authorizer, principal, formFacts) };
+  return { principal, access: accessOf(authorizer, principal, formFacts, clock) };
 }

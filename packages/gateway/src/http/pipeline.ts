@@ -113,11 +113,12 @@ export class Pipeline {
   readonly #places: RequestPlaces;
   readonly #ignoredHeaders: IgnoredHeaders;
   readonly #listeners = new Listeners();
-  readonly #batches = new RequestBatches();
+  readonly #batches: RequestBatches;
   #s3Requests = 0;
 
   constructor(options: PipelineOptions) {
     this.#options = options;
+    this.#batches = new RequestBatches(options.clock);
     this.#places = options.places;
     this.#ignoredHeaders = new IgnoredHeaders(options.logger, options.clock);
     this.#baseHeaders = {
@@ -405,14 +406,14 @@ export class Pipeline {
     for (const name of checkHeaders(operationName, headers)) this.#noteIgnored(name, principal);
 
     const authenticateForm = (form: SignedForm): FormSender => {
-      const sender = formSender(form, { authenticator, authorizer, facts });
+      const sender = formSender(form, { ...this.#options, facts });
       exchange.principal = sender.principal;
       place.takeFor(sender.principal);
       place.useBucket(bucketRecord);
       return sender;
     };
     const body = openRequestBody(headers, authenticated, exchange.body);
-    const access = accessOf(authorizer, principal, facts);
+    const access = accessOf(authorizer, principal, facts, this.#options.clock);
     const s3Request: S3Request = {
       requestId,
       method,

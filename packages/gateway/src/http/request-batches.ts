@@ -1,3 +1,5 @@
+import type { Clock } from '@azimuth/common';
+
 /** In a larger batch, requests would take their places too late for a refusal. */
 export const BATCH_REQUESTS_MAX = 32;
 
@@ -16,6 +18,11 @@ interface Batch {
  */
 export class RequestBatches {
   #open: Batch | null = null;
+  readonly #clock: Pick<Clock, 'defer'>;
+
+  constructor(clock: Pick<Clock, 'defer'>) {
+    this.#clock = clock;
+  }
 
   /** Resolves at the end of this round, or when the batch is full. Callers keep their order. */
   join(): Promise<void> {
@@ -28,13 +35,15 @@ export class RequestBatches {
   #create(): Batch {
     let begin = (): void => undefined;
     const begun = new Promise<void>((resolve) => {
-      const immediate = setImmediate(() => begin());
       begin = () => {
-        clearImmediate(immediate);
         this.#open = null;
         resolve();
       };
     });
-    return { begun, begin, size: 0 };
+    const batch = { begun, begin, size: 0 };
+    this.#clock.defer(() => {
+      if (this.#open === batch) begin();
+    });
+    return batch;
   }
 }

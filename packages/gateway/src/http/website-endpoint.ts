@@ -236,7 +236,7 @@ export class WebsiteEndpoint {
     const head = headOf(request.method ?? '', address, key, sent);
     const { query } = head;
     const facts = { ...client, nowMs: clock.wallMs(), headers: received, query, signature: null };
-    const access = accessOf(authorizer, ANONYMOUS, facts);
+    const access = accessOf(authorizer, ANONYMOUS, facts, this.#options.clock);
     const attempt = { operation: operation.name, head, principal: ANONYMOUS, facts, signal };
     const granted = await requireOperationAccess(attempt, authorizer, context);
     const s3Request: S3Request = {

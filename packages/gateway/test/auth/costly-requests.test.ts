@@ -1,4 +1,5 @@
 import { accessOf, ANONYMOUS } from '@azimuth/access';
+import { systemClock } from '@azimuth/common';
 import { parseXml } from '@azimuth/messages';
 
 import { texts } from '../s3/harness';
@@ -91,7 +92,7 @@ describe('the many decisions of one request', () => {
       headers: new Map(),
       query: new Map(),
     };
-    const access = accessOf({ isAllowed }, ANONYMOUS, facts);
+    const access = accessOf({ isAllowed }, ANONYMOUS, facts, systemClock);
     const target = { bucket: null, bucketName: null, key: null, versionId: null };
     const all = Promise.all(
       Array.from({ length: 100 }, () => access.isAllowed('s3:DeleteObject', target)),

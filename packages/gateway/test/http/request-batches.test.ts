@@ -1,10 +1,12 @@
 import { setImmediate as endOfRound } from 'node:timers/promises';
 
+import { systemClock } from '@azimuth/common';
+
 import { BATCH_REQUESTS_MAX, RequestBatches } from '../../src/http/request-batches';
 
 /** Each request arrives in a callback of its own, and then has two steps. */
 async function arrive(count: number): Promise<string[]> {
-  const batches = new RequestBatches();
+  const batches = new RequestBatches(systemClock);
   const steps: string[] = [];
   const serve = async (name: number): Promise<void> => {
     await batches.join();

@@ -1,5 +1,5 @@
 import type { KeyUse } from '@azimuth/access';
-import { systemRandom } from '@azimuth/common';
+import { secureBytes } from '@azimuth/common';
 import * as z from 'zod';
 
 import { allowedKey, Context, KeyId, kmsAction, KmsError } from './kms-action';
@@ -81,7 +81,7 @@ async function generateDataKey(
   const { KeySpec, NumberOfBytes } = input;
   if ((KeySpec === undefined) === (NumberOfBytes === undefined))
     throw new KmsError('Validation', 'Please specify either number of bytes or key spec.');
-  const plaintext = systemRandom.bytes(NumberOfBytes ?? (KeySpec === 'AES_128' ? 16 : 32));
+  const plaintext = secureBytes(NumberOfBytes ?? (KeySpec === 'AES_128' ? 16 : 32));
   return {
     ...(await encrypt(call, input.KeyId, plaintext, { context: input.EncryptionContext })),
     Plaintext: plaintext.toString('base64'),

@@ -3,7 +3,7 @@ import type { Authenticator, Authorizer } from '@azimuth/access';
 import { requireRecentView } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { isBug, StoreError } from '@azimuth/common';
-import type { Logger } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
 import { lockEndOfKey } from '@azimuth/encryption';
 import type { Kms } from '@azimuth/encryption';
 import { parseStrictJson } from '@azimuth/messages';
@@ -44,6 +44,7 @@ interface KmsApiOptions {
   readonly metadata: Pick<MetadataClient, 'queryIndex' | 'queryRoot'>;
   readonly view: Pick<ClusterView, 'identities' | 'ageMs' | 'map' | 'waitForChange'>;
   readonly operatorAccountId: string;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -78,7 +79,7 @@ export async function serveKms(request: QueryRequest, options: KmsApiOptions): P
 
 async function run(
   request: QueryRequest,
-  { authenticator, authorizer, kms, metadata, view, operatorAccountId }: KmsApiOptions,
+  { authenticator, authorizer, kms, metadata, view, operatorAccountId, clock }: KmsApiOptions,
 ): Promise<object> {
   const { head, facts, notes } = request;
   const { bytes, sha256Hex } = await readForm(request);
@@ -96,7 +97,7 @@ async function run(
   return handler(parseStrictJson(bytes), {
     action,
     principal,
-    access: accessOf(authorizer, principal, facts),
+    access: accessOf(authorizer, principal, facts, clock),
     kms,
     lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
     // The curator renews its lease every two seconds.

@@ -12,7 +12,7 @@ import {
   showPrincipals,
 } from '@azimuth/access';
 import type { GuardedKey } from '@azimuth/access';
-import { systemRandom } from '@azimuth/common';
+import { secureBytes } from '@azimuth/common';
 import { requireEnabled } from '@azimuth/encryption';
 import type { KeyRecord } from '@azimuth/encryption';
 import { S3Error } from '@azimuth/messages';
@@ -115,7 +115,7 @@ const createGrant = kmsAction(
     };
     // A repeated request with a name gets the same grant.
     const grantId = createHash('sha256')
-      .update(name === '' ? systemRandom.bytes(32) : keyId + JSON.stringify(terms))
+      .update(name === '' ? secureBytes(32) : keyId + JSON.stringify(terms))
       .digest('hex');
     await changeKey(call, arn, (key) => {
       requireEnabled(key);

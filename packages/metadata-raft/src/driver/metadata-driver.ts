@@ -131,7 +131,7 @@ export class MetadataDriver implements TransportReceiver {
     const isFounder = options.voters.includes(options.nodeId);
     assert(isFounder || options.whenEmpty === 'join', 'this node is not a voter');
     this.#options = options;
-    this.#defer = options.defer ?? ((callback) => void setImmediate(callback));
+    this.#defer = options.defer ?? ((callback) => options.clock.defer(callback));
     const { silenceMs = SILENCE_MS, tickMs = TICK_MS, alertMs = Infinity } = options;
     this.#silence = new PeerSilence(Math.ceil(silenceMs / tickMs), (peer, isSilent) => {
       if (isSilent) this.#replaceLeader(peer);

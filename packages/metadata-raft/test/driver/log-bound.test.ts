@@ -5,7 +5,7 @@ import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { Finding } from '../../src/driver/state-machine';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../src/state-machine/entry-codec';
-import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import { MemoryTransportHub } from './memory-transport';
 import { RamDisk } from '../log/ram-disk';
 import {
   BUCKET_ID,

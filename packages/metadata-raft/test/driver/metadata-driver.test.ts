@@ -5,7 +5,7 @@ import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { MetadataDriverOptions } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
-import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import { MemoryTransportHub } from './memory-transport';
 import type { RaftTransport, SnapshotRequest } from '../../src/transport/transport';
 import { RamDisk } from '../log/ram-disk';
 import { clock, eventually, passTime } from './passing-time';

@@ -4,7 +4,7 @@ import type { VolumeRoom } from '@azimuth/records';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import { SeparatedStore } from '../../src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../src/state-machine/entry-codec';
-import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import { MemoryTransportHub } from './memory-transport';
 import { RamDisk } from '../log/ram-disk';
 import {
   BUCKET_ID,

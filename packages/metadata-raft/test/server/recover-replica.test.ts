@@ -43,7 +43,7 @@ import type { StoppedReplica } from '../../src/server/recover-replica';
 import type { CommandSet, GroupStateMachine } from '../../src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../src/state-machine/index/index-commands';
 import { decodeVersionId } from '../../src/state-machine/index/versions/version-id';
-import { MemoryTransportHub } from '../../src/transport/memory-transport';
+import { MemoryTransportHub } from '../driver/memory-transport';
 import {
   BUCKET_ID,
   commandOf,

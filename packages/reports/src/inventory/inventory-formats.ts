@@ -1,6 +1,4 @@
-import { buffer } from 'node:stream/consumers';
-import { createGzip } from 'node:zlib';
-
+import { openGzipWriter } from '@azimuth/common';
 import { encodeKey } from '@azimuth/messages';
 
 import type { Cell, Column } from './inventory-columns';
@@ -31,16 +29,11 @@ export function csvFormat(columns: readonly Column[]): InventoryFormat {
     extension: 'csv.gz',
     schema: columns.map(({ name }) => name).join(', '),
     open() {
-      const gzip = createGzip({ level: 1, chunkSize: 256 * 1024 });
-      const content = buffer(gzip);
+      const gzip = openGzipWriter();
       return {
-        add: (rows) =>
-          new Promise((resolve) => gzip.write(rows.map(lineOf).join(''), () => resolve())),
-        sizeBytes: () => gzip.bytesWritten,
-        finish() {
-          gzip.end();
-          return content;
-        },
+        add: (rows) => gzip.write(rows.map(lineOf).join('')),
+        sizeBytes: () => gzip.plainBytes(),
+        finish: () => gzip.finish(),
       };
     },
   };

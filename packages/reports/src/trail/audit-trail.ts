@@ -1,12 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
 
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import {
   formatUuid,
+  gzip,
   invalidArgument,
   SharedRoom,
   StoreError,
@@ -208,7 +207,7 @@ export class AuditTrail {
       await deliverToChosen(
         destination.bucket,
         `audit-trail/${context.region}/${day}/${id}.json.gz`,
-        await promisify(gzip)(text),
+        await gzip(text),
         context,
         signal,
       );

@@ -109,7 +109,11 @@ export class RequestPlaces {
 
   /** Lets other accounts run between the chunks, or the metadata calls, of all requests of one. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
-    return getOrAdd(this.#steps, `${kind} ${accountOf(sender)}`, () => new Turns()).pass();
+    return getOrAdd(
+      this.#steps,
+      `${kind} ${accountOf(sender)}`,
+      () => new Turns(this.options.clock),
+    ).pass();
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */

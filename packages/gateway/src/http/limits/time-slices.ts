@@ -52,11 +52,11 @@ export class TimeSlices {
       this.#scheduledCount += 1;
       let [sender, startMs]: [string | null, number] = [null, 0];
       // Node runs all continuations of a promise between two immediates, and nothing else.
-      setImmediate(() => {
+      this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [sender, startMs] = [this.#beginNext(), this.#clock.monotonicMs()];
       });
-      setImmediate(() => {
+      this.#clock.defer(() => {
         if (sender !== null) this.#charge(sender, this.#clock.monotonicMs() - startMs);
       });
     }
@@ -91,7 +91,7 @@ export class TimeSlices {
     const nowMs = this.#clock.monotonicMs();
     if (this.#roundStartMs !== null) return nowMs - this.#roundStartMs >= ROUND_MS_MAX;
     this.#roundStartMs = nowMs;
-    setImmediate(() => {
+    this.#clock.defer(() => {
       this.#roundStartMs = null;
       this.#schedule();
     });

@@ -1,8 +1,8 @@
 import { StoreError } from '@azimuth/common';
 
-import type { NodeId } from '../core/message';
+import type { NodeId } from '../../src/core/message';
 
-import type { RaftTransport, TransportReceiver } from './transport';
+import type { RaftTransport, TransportReceiver } from '../../src/transport/transport';
 
 /** Connects drivers in one process. Each message takes one turn of the event loop. */
 export class MemoryTransportHub {
