@@ -1,0 +1,57 @@
+import type { Random } from '@azimuth/common';
+
+import type { Action, Run } from '../action';
+import { chance, logUniform, pick, pickWeighted } from '../choice';
+import type { Deployment, Server } from '../deployment';
+import type { Effect } from '../disruptions';
+
+/** Ends a fault. */
+export type Heal = () => void;
+
+/** A fault that affects some servers of one region for a while. */
+export interface Fault<Target extends Deployment> {
+  readonly name: string;
+  readonly weight: number;
+  readonly effect: Effect;
+  inject(victims: readonly Server[], run: Run<Target>, random: Random): Promise<Heal[]> | Heal[];
+}
+
+const SCOPES = [
+  { weight: 6, includes: (one: Server, other: Server) => other === one },
+  { weight: 3, includes: (one: Server, other: Server) => other.zone === one.zone },
+  { weight: 1, includes: () => true },
+];
+
+/** The action that picks victims within the fault budget, injects a fault, and later heals it. */
+export function actionOf<Target extends Deployment>(fault: Fault<Target>): Action<Target> {
+  const { name, weight, effect } = fault;
+  return {
+    name,
+    weight,
+    async run(run, random) {
+      const victims = pickVictims(run, random);
+      if (!run.disruptions.allows(effect, victims)) return;
+      const isLong = run.canWaitHours && chance(random, 0.3);
+      const durationMs = isLong
+        ? logUniform(random, 600_000, 7_200_000)
+        : logUniform(random, 300, 120_000);
+      const label = `${name} of ${victims.map((server) => server.name).join(', ')}`;
+      run.note('fault', label);
+      run.cover(`fault: ${name}`);
+      const end = run.disruptions.begin(name, effect, victims);
+      const heals = await fault.inject(victims, run, random);
+      await run.clock.sleep(durationMs, run.ending).catch(() => undefined);
+      run.note('fault', `${label} ends`);
+      for (const heal of heals) heal();
+      end();
+    },
+  };
+}
+
+/** Picks a server, a zone or a whole region, without the servers that are stopped. */
+export function pickVictims({ deployment }: Run, random: Random): readonly Server[] {
+  const { servers } = pick(random, deployment.regions);
+  if (servers.length === 0) return [];
+  const [one, { includes }] = [pick(random, servers), pickWeighted(random, SCOPES)];
+  return servers.filter((other) => other.isStarted && includes(one, other));
+}

@@ -1,0 +1,118 @@
+import { seededRandom } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
+
+import type { Participant, Step } from './action';
+import { chance, logUniform, nextSeed, pick, pickWeighted } from './choice';
+import type { Topology } from './deployment';
+
+/** All inputs of a run, as plain data. */
+export interface Plan {
+  readonly seed: number;
+  readonly topology: Topology;
+  /** True disrupts only one zone at a time, so that availability is checked throughout. */
+  readonly staysWithinPromise: boolean;
+  readonly canWaitHours: boolean;
+  /** When the faults end, since the end of the setup. */
+  readonly durationMs: number;
+  readonly steps: readonly Step[];
+}
+
+/** A time in which steps begin. Only background jobs and lasting faults run between two periods. */
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+/** The zone of each server. Small clusters are cheaper to simulate. */
+const LAYOUTS = [
+  { zones: 'a', weight: 3 },
+  { zones: 'ab', weight: 1 },
+  { zones: 'aaa', weight: 1 },
+  { zones: 'abc', weight: 14 },
+  { zones: 'abca', weight: 2 },
+  { zones: 'abcab', weight: 1 },
+  { zones: 'abcabc', weight: 2 },
+];
+const TWO_REGIONS_SHARE = 0.2;
+const LONG_SEEDS_SHARE = 0.04;
+
+/** Derives the topology and the schedule of a simulated run from its seed. */
+export function planOf(seed: number, participants: readonly Participant<never>[]): Plan {
+  const random = seededRandom(seed);
+  const topology = topologyOf(random);
+  const canWaitHours = chance(random, LONG_SEEDS_SHARE);
+  const periods: Period[] = [];
+  let durationMs = 0;
+  for (let left = 1 + random.below(3); left > 0; left -= 1) {
+    const toMs = durationMs + logUniform(random, 15_000, MINUTE_MS);
+    periods.push({ fromMs: durationMs, toMs });
+    const idleMs = canWaitHours
+      ? logUniform(random, 15 * MINUTE_MS, 1.5 * HOUR_MS)
+      : logUniform(random, 1_000, 2 * MINUTE_MS);
+    durationMs = Math.round(toMs + idleMs);
+  }
+  const staysWithinPromise =
+    chance(random, 0.5) && topology.regions.every(({ zones }) => zones.includes('c'));
+  const steps = scheduleOf(random, participants, topology, periods);
+  return { seed, topology, staysWithinPromise, canWaitHours, durationMs, steps };
+}
+
+function topologyOf(random: Random): Topology {
+  const names = chance(random, TWO_REGIONS_SHARE) ? ['us-east-1', 'us-west-2'] : ['us-east-1'];
+  return {
+    regions: names.map((name) => ({ name, zones: pickWeighted(random, LAYOUTS).zones.split('') })),
+    disksPerServer: pick(random, [1, 1, 2]),
+    settings: {
+      indexGroups: pick(random, [1, 1, 2, 3]),
+      // Lifecycle rules count in days, and no seed lasts that long.
+      ...(chance(random, 0.3) && { lifecycleDaySeconds: pick(random, [60, 120, 600]) }),
+    },
+  };
+}
+
+/**
+ * Draws steps from a random subset of the actions, with random weights. Leaving actions out lets
+ * the others reach states that a uniform mix would never build up.
+ *
+ * @see Groce et al., "Swarm Testing", ISSTA 2012
+ */
+export function scheduleOf(
+  random: Random,
+  participants: readonly Participant<never>[],
+  topology: Topology,
+  periods: readonly Period[],
+): Step[] {
+  return participants
+    .flatMap((participant) =>
+      stepsOf(seededRandom(nextSeed(random)), participant, topology, periods),
+    )
+    .sort((a, b) => a.atMs - b.atMs);
+}
+
+function stepsOf(
+  random: Random,
+  { actions, meanGapMs }: Participant<never>,
+  topology: Topology,
+  periods: readonly Period[],
+): Step[] {
+  const share = logUniform(random, 0.2, 1);
+  const gapMs = meanGapMs * logUniform(random, 0.5, 2);
+  const swarm = actions
+    .filter((action) => chance(random, share) && action.fits?.(topology) !== false)
+    .map(({ name, weight }) => ({ name, weight: weight * logUniform(random, 0.25, 4) }));
+  if (swarm.length === 0) return [];
+  const nextGapMs = (): number => -gapMs * Math.log(1 - random.next());
+  const steps: Step[] = [];
+  for (const { fromMs, toMs } of periods) {
+    for (let atMs = fromMs + nextGapMs(); atMs < toMs; atMs += nextGapMs()) {
+      steps.push({
+        atMs: Math.round(atMs),
+        action: pickWeighted(random, swarm).name,
+        seed: nextSeed(random),
+      });
+    }
+  }
+  return steps;
+}
