@@ -7,7 +7,7 @@ import type { MetadataAdministration } from '@azimuth/clients';
 import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 import type { MetadataPeer, Service } from '@azimuth/common';
 import { runMetadata } from '@azimuth/metadata-raft';
-import { createAuthority, issueCertificate } from '@azimuth/rpc';
+import { createAuthority, issueCertificate, systemRpc } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role, TlsMaterial } from '@azimuth/rpc';
 import { freePort } from '@azimuth/testkit';
 
@@ -48,6 +48,7 @@ export class MetadataCluster {
 
   async client(role: Role, nodeId: string): Promise<MetadataAdministration> {
     return createMetadataClient({
+      rpc: systemRpc,
       peers: this.peers,
       tls: await this.tls(role, 'a', nodeId),
       clusterId: CLUSTER_ID,

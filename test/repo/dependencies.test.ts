@@ -44,7 +44,7 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   reports: ['hyparquet-writer', 'prom-client', 'zod'],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader'],
   records: ['msgpackr', 'zod'],
-  'metadata-raft': ['@grpc/grpc-js', '@node-rs/crc32', 'level', 'prom-client', 'zod'],
+  'metadata-raft': ['@node-rs/crc32', 'level', 'prom-client', 'zod'],
   kubernetes: ['@grpc/grpc-js', 'zod'],
   encryption: ['koffi', 'zod'],
   notifications: [

@@ -4,15 +4,8 @@ import { StorageStubs } from '@azimuth/clients';
 import { lookUp } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import type {
-  ListFindingsResponse,
-  ListGroupsResponse,
-  ListShardsResponse,
-  Statistics,
-  StorageStubClient,
-} from '@azimuth/proto';
-import { unaryCall } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import type { ListGroupsResponse, ListShardsResponse, storageService } from '@azimuth/proto';
+import type { RequestOf, ResponseOf, RpcAccess } from '@azimuth/rpc';
 
 import type { ScrubAnswer } from './status/scrub-status';
 
@@ -29,15 +22,14 @@ export interface ShardFinding {
   readonly shardIndex: number;
 }
 
-type CallArguments<Answer> = Parameters<Parameters<typeof unaryCall<Answer>>[0]>;
-type ClientCall = ReturnType<StorageStubClient['ListShards']>;
+type Service = typeof storageService;
 
 /** The queries that operators send to storage nodes. They return failures as values. */
 export class StorageInspector {
   readonly #stubs: StorageStubs;
 
-  constructor(tls: TlsMaterial, clusterId: string) {
-    this.#stubs = new StorageStubs(tls, clusterId);
+  constructor(access: RpcAccess) {
+    this.#stubs = new StorageStubs(access);
   }
 
   /** Reads the shard from its disk and verifies it. */
@@ -46,9 +38,7 @@ export class StorageInspector {
     diskId: string,
     shard: Omit<ShardFinding, 'pgId'>,
   ): Promise<'intact' | 'absent' | 'corrupt' | 'unreachable'> {
-    const answer = await this.#ask<{ verdicts: readonly string[] }>(node, (stub, ...rest) =>
-      stub.VerifyShards({ diskId, shards: [shard] }, ...rest),
-    );
+    const answer = await this.#ask(node, 'VerifyShards', { diskId, shards: [shard] });
     return lookUp(PRESENCE_OF, answer?.verdicts[0] ?? '') ?? 'unreachable';
   }
 
@@ -69,9 +59,7 @@ export class StorageInspector {
 
   /** The shards and bytes of each placement group on a disk; null when the node does not answer. */
   usageOf(node: StorageNodeEntry, diskId: string): Promise<ListGroupsResponse | null> {
-    return this.#ask<ListGroupsResponse>(node, (stub, ...rest) =>
-      stub.ListGroups({ diskId }, ...rest),
-    );
+    return this.#ask(node, 'ListGroups', { diskId });
   }
 
   /** One page of the shards of a group on a disk; null when the node does not answer. */
@@ -79,9 +67,7 @@ export class StorageInspector {
     node: StorageNodeEntry,
     query: { readonly diskId: string; readonly pgId: number; readonly afterBlobId: string },
   ): Promise<ListShardsResponse | null> {
-    return this.#ask<ListShardsResponse>(node, (stub, ...rest) =>
-      stub.ListShards({ ...query, limit: LIST_PAGE_MAX }, ...rest),
-    );
+    return this.#ask(node, 'ListShards', { ...query, limit: LIST_PAGE_MAX });
   }
 
   /**
@@ -93,18 +79,14 @@ export class StorageInspector {
     diskId: string,
     limit: number,
   ): Promise<readonly ShardFinding[] | null> {
-    const page = await this.#ask<ListFindingsResponse>(node, (stub, ...rest) =>
-      stub.ListFindings({ diskId, limit }, ...rest),
-    );
+    const page = await this.#ask(node, 'ListFindings', { diskId, limit });
     const findings = page?.findings.map(({ pgId, shard }) => shard && { pgId, ...shard });
     return findings?.every((finding) => finding !== null) === true ? findings : null;
   }
 
   /** Scrub progress of the node's disks; empty when the node does not answer. */
   async scrubsOf(node: StorageNodeEntry): Promise<readonly ScrubAnswer[]> {
-    const answer = await this.#ask<Statistics>(node, (stub, ...rest) =>
-      stub.GetStatistics({}, ...rest),
-    );
+    const answer = await this.#ask(node, 'GetStatistics', {});
     return (answer?.disks ?? []).map((disk) => ({
       diskId: disk.diskId,
       share: disk.scrubShare,
@@ -120,9 +102,7 @@ export class StorageInspector {
    * The number of shards that the node is receiving; null when it, or a worker, does not answer.
    */
   async countUploads(node: StorageNodeEntry): Promise<number | null> {
-    const answer = await this.#ask<Statistics>(node, (stub, ...rest) =>
-      stub.GetStatistics({}, ...rest),
-    );
+    const answer = await this.#ask(node, 'GetStatistics', {});
     return answer === null || answer.isPartial ? null : answer.openUploads;
   }
 
@@ -140,11 +120,12 @@ export class StorageInspector {
   }
 
   /** Returns null when the call fails. */
-  #ask<Answer>(
+  #ask<Name extends keyof Service>(
     node: StorageNodeEntry,
-    send: (stub: StorageStubClient, ...rest: CallArguments<Answer>) => ClientCall,
-  ): Promise<Answer | null> {
-    const answer = unaryCall<Answer>((...rest) => send(this.#stubs.of(node), ...rest), IN_TIME);
-    return answer.catch(() => null);
+    name: Name,
+    request: RequestOf<Service[Name]>,
+  ): Promise<ResponseOf<Service[Name]> | null> {
+    const response = this.#stubs.of(node).call(name, request, IN_TIME);
+    return response.catch(() => null);
   }
 }

@@ -72,15 +72,15 @@ export function regionLocations(flags: {
 /** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED */
 export function openCluster(
   location: ClusterLocation,
-  { clock, random, env }: CliContext,
+  { clock, random, rpc, env }: CliContext,
 ): ClusterAccess {
   const settings = adminSettings(location, env);
   const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = settings;
   const { config, data } = location;
-  const sources = { clock, random, logger: silentLogger };
+  const sources = { clock, random, rpc, logger: silentLogger };
   const metadata = createMetadataClient({ peers: metadataPeers, tls, clusterId, ...sources });
   const view = createClusterView({ metadata, ...sources });
-  const storage = new StorageInspector(tls, clusterId);
+  const storage = new StorageInspector({ ...sources, tls, clusterId });
   return {
     metadata,
     view,

@@ -53,6 +53,7 @@ export type { ShardSumRequest, ShardSumTerm, SumNode } from './storage/shard-sum
 export { measureUsage } from './storage/measure-usage';
 export type { DiskUsage } from './storage/measure-usage';
 export { StorageStubs } from './storage/storage-stubs';
+export type { StorageStub } from './storage/storage-stubs';
 export { SuspectDisks } from './storage/suspect-disks';
 export { readReplicationBacklog, recoveryPointOf } from './buckets/replication-backlog';
 export { EventTails } from './buckets/event-tails';

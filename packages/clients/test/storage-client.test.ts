@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { createAuthority, issueCertificate } from '@azimuth/rpc';
+import { createAuthority, issueCertificate, systemRpc } from '@azimuth/rpc';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import { createStorageClient } from '../src/storage/http-storage-client';
@@ -22,6 +22,7 @@ let issueCount: number;
 
 function makeClient(more: Partial<StorageClientOptions> = {}): StorageClient {
   return createStorageClient({
+    rpc: systemRpc,
     tls: TLS,
     clusterId: 'c'.repeat(32),
     bulkMode: 'crc',

@@ -21,9 +21,10 @@ export async function runCurator(
   const config = parseConfig(curatorConfigSchema, sources);
   return runNode('curator', config, nodeHost, async (_, runtime) => {
     const clients = connectCluster(config, runtime);
-    const control = createStorageControl(runtime.tls, config.clusterId);
+    const access = { ...runtime, clusterId: config.clusterId };
+    const control = createStorageControl(access);
     runtime.onClose(() => control.close());
-    const stubs = new StorageStubs(runtime.tls, config.clusterId);
+    const stubs = new StorageStubs(access);
     runtime.onClose(() => stubs.close());
     const backups: CuratorContext['backups'] = {
       metadata: clients.metadata,

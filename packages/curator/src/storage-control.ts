@@ -3,9 +3,7 @@ import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/clients'
 import { lookUp } from '@azimuth/common';
 import { currentHostOf } from '@azimuth/placement';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
-import type { ListFindingsResponse, ListGroupsResponse } from '@azimuth/proto';
-import { unaryCall } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 export interface ShardName {
   readonly blobId: string;
@@ -115,24 +113,17 @@ const VERDICTS: Readonly<Record<string, ShardVerdict>> = {
   CORRUPT: 'corrupt',
 };
 
-export function createStorageControl(tls: TlsMaterial, clusterId: string): StorageControl {
-  const stubs = new StorageStubs(tls, clusterId);
+export function createStorageControl(access: RpcAccess): StorageControl {
+  const stubs = new StorageStubs(access);
   return {
     usageOf: (node, diskId, signal) =>
-      unaryCall<DiskUsage>(
-        (options, done) => stubs.of(node).ListGroups({ diskId }, options, done),
-        {
-          timeoutMs: LIST_TIMEOUT_MS,
-          signal,
-        },
-      ),
+      stubs.of(node).call('ListGroups', { diskId }, { timeoutMs: LIST_TIMEOUT_MS, signal }),
 
     async verifyShards(node, diskId, shards, signal) {
       const request = { diskId, shards: [...shards] };
-      const { verdicts } = await unaryCall<{ verdicts: readonly string[] }>(
-        (options, done) => stubs.of(node).VerifyShards(request, options, done),
-        { timeoutMs: VERIFY_TIMEOUT_MS, signal },
-      );
+      const { verdicts } = await stubs
+        .of(node)
+        .call('VerifyShards', request, { timeoutMs: VERIFY_TIMEOUT_MS, signal });
       return shards.map((_, index) => lookUp(VERDICTS, verdicts[index] ?? '') ?? 'unknown');
     },
 
@@ -159,31 +150,26 @@ export function createStorageControl(tls: TlsMaterial, clusterId: string): Stora
           rpcPort: node.rpcPort,
         })),
       };
-      return unaryCall<RebuildOutcome>(
-        (options, done) => stubs.of(target.node).RebuildShard(request, options, done),
-        { timeoutMs: REBUILD_TIMEOUT_MS + shardSizeBytes / REBUILD_BYTES_PER_MS_MIN, signal },
-      );
+      return stubs.of(target.node).call('RebuildShard', request, {
+        timeoutMs: REBUILD_TIMEOUT_MS + shardSizeBytes / REBUILD_BYTES_PER_MS_MIN,
+        signal,
+      });
     },
 
     async listFindings(node, diskId, limit, signal) {
-      const { findings } = await unaryCall<ListFindingsResponse>(
-        (options, done) => stubs.of(node).ListFindings({ diskId, limit }, options, done),
-        { timeoutMs: LIST_TIMEOUT_MS, signal },
-      );
+      const { findings } = await stubs
+        .of(node)
+        .call('ListFindings', { diskId, limit }, { timeoutMs: LIST_TIMEOUT_MS, signal });
       return findings.flatMap(({ pgId, shard }) => (shard === null ? [] : [{ pgId, ...shard }]));
     },
 
     digestShards: (node, query, signal) =>
-      unaryCall<ShardDigest>((options, done) => stubs.of(node).DigestShards(query, options, done), {
-        timeoutMs: LIST_TIMEOUT_MS,
-        signal,
-      }),
+      stubs.of(node).call('DigestShards', query, { timeoutMs: LIST_TIMEOUT_MS, signal }),
 
     async listGroups(node, diskId, signal) {
-      const { pgIds } = await unaryCall<ListGroupsResponse>(
-        (options, done) => stubs.of(node).ListGroups({ diskId }, options, done),
-        { timeoutMs: LIST_TIMEOUT_MS, signal },
-      );
+      const { pgIds } = await stubs
+        .of(node)
+        .call('ListGroups', { diskId }, { timeoutMs: LIST_TIMEOUT_MS, signal });
       return pgIds;
     },
 

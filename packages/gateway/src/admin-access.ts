@@ -30,7 +30,7 @@ export function openAdminAccess(
     tls,
     local,
   });
-  const storage = new StorageInspector(tls, clusterId);
+  const storage = new StorageInspector({ ...runtime, tls, clusterId });
   return {
     metadata,
     view,

@@ -1,4 +1,5 @@
 import type { Clock, FileSystem, Network, Process, Random } from '@azimuth/common';
+import type { RpcTransport } from '@azimuth/rpc';
 
 /**
  * Everything that a server takes from its machine. Server code has no other source of I/O, time or
@@ -10,4 +11,5 @@ export interface Host {
   readonly process: Process;
   readonly files: FileSystem;
   readonly network: Network;
+  readonly rpc: RpcTransport;
 }

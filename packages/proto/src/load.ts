@@ -1,12 +1,11 @@
 import { join } from 'node:path';
 
-import { loadPackageDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import type { PackageDefinition } from '@grpc/proto-loader';
 
-import type { ProtoGrpcType as MetadataTypes } from './gen/metadata';
-import type { ProtoGrpcType as RaftTypes } from './gen/raft';
-import type { ProtoGrpcType as StorageTypes } from './gen/storage';
+import type { MetadataDefinition } from './gen/azimuth/metadata/v1/Metadata';
+import type { RaftDefinition } from './gen/azimuth/raft/v1/Raft';
+import type { StorageDefinition } from './gen/azimuth/storage/v1/Storage';
 
 /** `src/` and `dist/` lie equally deep, so this holds for both. */
 const PROTO_DIRECTORY = join(__dirname, '..', '..', '..', 'proto');
@@ -22,18 +21,17 @@ export function loadDefinition(file: string): PackageDefinition {
   });
 }
 
-function loadPackage(name: 'metadata' | 'raft' | 'storage'): unknown {
-  return loadPackageDefinition(loadDefinition(`azimuth/${name}/v1/${name}.proto`));
+/** Drops the index signature of a generated definition, which would admit any method name. */
+type Declared<Service> = {
+  readonly [Name in keyof Service as string extends Name ? never : Name]: Service[Name];
+};
+
+function loadService(name: string): unknown {
+  const file = name.toLowerCase();
+  return loadDefinition(`azimuth/${file}/v1/${file}.proto`)[`azimuth.${file}.v1.${name}`];
 }
 
-const metadata = (loadPackage('metadata') as MetadataTypes).azimuth.metadata.v1;
-const raft = (loadPackage('raft') as RaftTypes).azimuth.raft.v1;
-const storage = (loadPackage('storage') as StorageTypes).azimuth.storage.v1;
-
-/** Client constructors and service definitions of `proto/`, typed by the generated types. */
-export const MetadataStub = metadata.Metadata;
-export const metadataService = metadata.Metadata.service;
-export const RaftStub = raft.Raft;
-export const raftService = raft.Raft.service;
-export const StorageStub = storage.Storage;
-export const storageService = storage.Storage.service;
+/** The service definitions of `proto/`, typed by the generated types. */
+export const metadataService = loadService('Metadata') as Declared<MetadataDefinition>;
+export const raftService = loadService('Raft') as Declared<RaftDefinition>;
+export const storageService = loadService('Storage') as Declared<StorageDefinition>;

@@ -1,3 +1,7 @@
+import type { Clock } from '@azimuth/common';
+
+import type { MessageWriter } from './transport';
+
 /** Most bytes in one message of frames. This is far below the limit of the transport. */
 export const FRAMES_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -6,15 +10,14 @@ interface Frame {
   readonly body: Buffer;
 }
 
-interface FrameStream {
-  write(message: { frames: Frame[] }, onWritten: () => void): unknown;
-}
+type FrameStream = MessageWriter<{ frames: Frame[] }>;
 
 /**
  * Sends all frames of one event-loop turn in one message. New frames wait while a message is being
  * written, so batches grow with the load. The owner of the stream handles its failure.
  */
 export class FrameWriter {
+  readonly #clock: Clock;
   readonly #take: (frame: Frame) => boolean;
   #stream: FrameStream | null = null;
   #waiting: Frame[] = [];
@@ -22,7 +25,8 @@ export class FrameWriter {
   #isWriting = false;
 
   /** @param take is called when a frame leaves the queue. False drops the frame. */
-  constructor(take: (frame: Frame) => boolean) {
+  constructor(clock: Clock, take: (frame: Frame) => boolean) {
+    this.#clock = clock;
     this.#take = take;
   }
 
@@ -45,7 +49,7 @@ export class FrameWriter {
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#waiting.length === 0) return;
     this.#isFlushScheduled = true;
-    setImmediate(() => {
+    this.#clock.defer(() => {
       this.#isFlushScheduled = false;
       this.#flush();
     });

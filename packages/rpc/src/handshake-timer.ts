@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-import { CONNECT_TIMEOUT_MS } from './channel-options';
+import { CONNECT_TIMEOUT_MS } from './limits';
 
 const TIMEOUT_MS_MAX = 16_000;
 
@@ -24,18 +24,15 @@ export class HandshakeTimer {
     return this.#timeoutMs;
   }
 
-  /** Calls `abort` when `handshake` takes too long. */
-  async watch<Result>(handshake: Promise<Result>, abort: () => void): Promise<Result> {
+  /** Calls `abort` unless the returned function reports the end of the handshake in time. */
+  start(abort: () => void): (isComplete: boolean) => void {
     const cancel = this.#clock.schedule(this.#timeoutMs, () => {
       this.#timeoutMs = Math.min(2 * this.#timeoutMs, TIMEOUT_MS_MAX);
       abort();
     });
-    try {
-      const result = await handshake;
-      this.#timeoutMs = CONNECT_TIMEOUT_MS;
-      return result;
-    } finally {
+    return (isComplete) => {
       cancel();
-    }
+      if (isComplete) this.#timeoutMs = CONNECT_TIMEOUT_MS;
+    };
   }
 }

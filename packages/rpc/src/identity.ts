@@ -66,16 +66,53 @@ export function parseIdentityUri(uri: string): PeerIdentity | null {
   return role === undefined ? null : { clusterId, zone, role, nodeId };
 }
 
+/** The part of a peer's verified certificate that names it. */
+export interface Certificate {
+  readonly subjectaltname?: string | undefined;
+}
+
 /**
  * The identity in a verified certificate, from Node's `subjectaltname` text. Null when there is no
  * identity. Also null when there are several, because the result must not depend on their order.
  */
-export function identityOfCertificate(certificate: {
-  readonly subjectaltname?: string | undefined;
-}): PeerIdentity | null {
+export function identityOfCertificate(certificate: Certificate): PeerIdentity | null {
   const names = (certificate.subjectaltname ?? '').split(', ');
   const identities = names
     .filter((name) => name.startsWith('URI:azimuth://'))
     .map((name) => parseIdentityUri(name.slice('URI:'.length)));
   return identities.length === 1 ? (identities[0] ?? null) : null;
+}
+
+/** The peer that a client wants to connect to. */
+export interface ExpectedPeer {
+  readonly clusterId: string;
+  readonly expectedRole: Role;
+  /** Requires this node id, if the caller knows it. */
+  readonly expectedNodeId?: string | undefined;
+}
+
+/**
+ * Returns undefined when the certificate belongs to the expected peer. The
+ * certificate chain is already verified.
+ */
+export function checkPeerIdentity(
+  certificate: Certificate,
+  expected: ExpectedPeer,
+): Error | undefined {
+  const identity = identityOfCertificate(certificate);
+  if (
+    identity?.clusterId === expected.clusterId &&
+    identity.role === expected.expectedRole &&
+    (expected.expectedNodeId === undefined || identity.nodeId === expected.expectedNodeId)
+  ) {
+    return undefined;
+  }
+  return new StoreError('UNAUTHENTICATED', {
+    reason: 'the certificate belongs to another process',
+    expected: `${expected.clusterId}/${expected.expectedRole}/${expected.expectedNodeId ?? '*'}`,
+    presented:
+      identity === null
+        ? 'no identity'
+        : `${identity.clusterId}/${identity.role}/${identity.nodeId}`,
+  });
 }

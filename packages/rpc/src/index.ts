@@ -2,25 +2,27 @@ export { dialedAddress } from './address-map';
 export type { AddressMap } from './address-map';
 export {
   createAuthority,
-  deriveAuthority,
   issueCertificate,
   issueServerCertificate,
-} from './certificate-authority';
-export type { AuthorityMaterial, CertificateRequest } from './certificate-authority';
-export { checkPeerIdentity, secureContextOf } from './credentials';
-export type { ExpectedPeer } from './credentials';
-export { identityOfCertificate, identityUri, loadTlsMaterial } from './identity';
-export type { PeerIdentity, Role, TlsMaterial } from './identity';
-export { createClient, unaryCall } from './rpc-client';
-export type { ClientConstructor, PeerAddress, UnaryOptions } from './rpc-client';
-export { peerOf, startRpcServer, unaryHandler } from './rpc-server';
-export type { Registration, RpcServer, ServerOptions } from './rpc-server';
+} from './adapters/certificate-authority';
+export { secureContextOf } from './adapters/credentials';
+export { systemRpc } from './adapters/system-rpc';
+export { HandshakeTimer } from './handshake-timer';
+export * from './limits';
+export type * from './transport';
+export { checkPeerIdentity, identityOfCertificate, identityUri, loadTlsMaterial } from './identity';
+export type { Certificate, ExpectedPeer, PeerIdentity, Role, TlsMaterial } from './identity';
+export { RpcClient } from './rpc-client';
+export type { PeerAddress, RpcAccess, UnaryOptions } from './rpc-client';
+export { startRpcServer, unaryHandler } from './rpc-server';
+export type { Handler, Registration, ServerCall, ServerOptions } from './rpc-server';
 export { prefaceOf, serveSession } from './serve-session';
 export type { SessionHandler } from './serve-session';
 export { FRAMES_BYTES_MAX } from './frame-writer';
 export { SessionClient } from './session-client';
 export type { SessionClientOptions } from './session-client';
-export { toServiceError, toStoreError } from './status';
+export type { RequestOf, ResponseOf } from './method';
+export { STATUS } from './status';
 export { probePort } from './probe-port';
 export type { PortState } from './probe-port';
 export type { Address } from './address-map';

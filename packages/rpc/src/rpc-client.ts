@@ -1,98 +1,117 @@
-import type {
-  CallOptions,
-  ChannelCredentials,
-  ChannelOptions,
-  Client,
-  ClientUnaryCall,
-  ServiceError,
-} from '@grpc/grpc-js';
-import {
-  formatAddress,
-  offAbort,
-  onAbort,
-  required,
-  StoreError,
-  systemClock,
-} from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import { offAbort, onAbort, StoreError } from '@azimuth/common';
 
 import { dialedAddress } from './address-map';
-import { CLIENT_CHANNEL_OPTIONS, KEEPALIVE_INTERVAL_MS } from './channel-options';
-import { clientCredentials } from './credentials';
-import type { ExpectedPeer } from './credentials';
-import { HandshakeTimer } from './handshake-timer';
-import type { TlsMaterial } from './identity';
-import { toStoreError } from './status';
+import type { Address } from './address-map';
+import { checkPeerIdentity } from './identity';
+import type { ExpectedPeer, TlsMaterial } from './identity';
+import { KEEPALIVE_INTERVAL_MS } from './limits';
+import type { Methods, RequestOf, ResponseOf } from './method';
+import { errorOfStatus } from './status';
+import type { CallOptions, Channel, ChannelOptions, ClientCall, RpcTransport } from './transport';
 
-/** The address and expected identity of a peer, and our own certificate. */
-export interface PeerAddress extends ExpectedPeer {
-  readonly host: string;
-  readonly port: number;
+/** What a process needs to call the nodes of its cluster, or to serve them. */
+export interface RpcAccess {
+  readonly rpc: RpcTransport;
   readonly tls: TlsMaterial;
+  readonly clusterId: string;
 }
 
-export type ClientConstructor<Stub extends Client> = new (
-  address: string,
-  credentials: ChannelCredentials,
-  options: ChannelOptions,
-) => Stub;
-
-/**
- * Creates a stub with its own connection. The connection opens at the first call. The caller must
- * close the stub with `close()`.
- *
- * @param pingIntervalMs is longer for a caller with a stream that stays open, and with its own way
- *   to notice a silent peer
- * @param timer is for a caller that makes a new stub for each attempt
- */
-export function createClient<Stub extends Client>(
-  constructor: ClientConstructor<Stub>,
-  peer: PeerAddress,
-  clock: Clock = systemClock,
-  pingIntervalMs = KEEPALIVE_INTERVAL_MS,
-  timer = new HandshakeTimer(clock),
-): Stub {
-  const target = formatAddress(dialedAddress(peer.tls.addressMap, peer));
-  return new constructor(target, clientCredentials(peer.tls, peer, timer), {
-    ...CLIENT_CHANNEL_OPTIONS,
-    'grpc.keepalive_time_ms': pingIntervalMs,
-  });
-}
+/** The address and expected identity of a peer, and our own transport and certificate. */
+export interface PeerAddress extends Address, ExpectedPeer, RpcAccess {}
 
 export interface UnaryOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A deadline for grpc-js, which always uses the system clock and not an injected one. */
-export function grpcDeadline(timeoutMs: number): number {
-  return systemClock.wallMs() + timeoutMs;
+interface StreamOptions<Response> extends CallOptions {
+  readonly onMessage?: (response: Response) => void;
+  /** Called exactly once, and last. `error` is null when the server has ended the call with OK. */
+  readonly onEnd: (error: StoreError | null) => void;
 }
 
-/**
- * Makes a unary call, for example:
- * `unaryCall((options, done) => stub.GetHealth({}, options, done), { timeoutMs })`.
- *
- * @throws StoreError the server's error, or UNAVAILABLE, TIMEOUT, CANCELLED.
- */
-export function unaryCall<Response>(
-  start: (
-    options: CallOptions,
-    done: (error: ServiceError | null, response?: Response) => void,
-  ) => ClientUnaryCall,
-  options: UnaryOptions,
-): Promise<Response> {
-  return new Promise((resolve, reject) => {
-    if (options.signal?.aborted === true) {
-      reject(new StoreError('CANCELLED'));
-      return;
-    }
-    const cancel = (): void => call.cancel();
-    const call = start({ deadline: grpcDeadline(options.timeoutMs) }, (error, response) => {
-      offAbort(options.signal, cancel);
-      if (error === null) resolve(required(response, 'response'));
-      else reject(toStoreError(error));
+/** A client of one service on one peer. It connects at the first call, and must be closed. */
+export class RpcClient<Service extends Methods<keyof Service>> {
+  readonly #service: Service;
+  readonly #channel: Channel;
+  #isClosed = false;
+
+  constructor(
+    service: Service,
+    peer: PeerAddress,
+    options: Partial<Pick<ChannelOptions, 'pingIntervalMs' | 'handshakeTimer'>> = {},
+  ) {
+    this.#service = service;
+    this.#channel = peer.rpc.createChannel({
+      ...dialedAddress(peer.tls.addressMap, peer),
+      tls: peer.tls,
+      checkPeer: (certificate) => checkPeerIdentity(certificate, peer),
+      pingIntervalMs: KEEPALIVE_INTERVAL_MS,
+      ...options,
     });
-    onAbort(options.signal, cancel);
-  });
+  }
+
+  /** Connects now. @throws StoreError UNAVAILABLE at the first failed attempt; TIMEOUT */
+  connect(timeoutMs: number): Promise<void> {
+    return this.#channel.connect(timeoutMs);
+  }
+
+  /** Makes a unary call. @throws StoreError the server's, or UNAVAILABLE, TIMEOUT, CANCELLED */
+  call<Name extends keyof Service>(
+    name: Name,
+    request: RequestOf<Service[Name]>,
+    { timeoutMs, signal }: UnaryOptions,
+  ): Promise<ResponseOf<Service[Name]>> {
+    if (signal?.aborted === true) return Promise.reject(new StoreError('CANCELLED'));
+    return new Promise((resolve, reject) => {
+      let response: ResponseOf<Service[Name]> | undefined;
+      const cancel = (): void => call.cancel();
+      const call = this.stream(name, {
+        timeoutMs,
+        onMessage: (message) => (response = message),
+        onEnd: (error) => {
+          offAbort(signal, cancel);
+          if (error === null && response !== undefined) resolve(response);
+          else reject(error ?? new StoreError('INTERNAL', { reason: 'the response is missing' }));
+        },
+      });
+      call.write(request);
+      call.halfClose();
+      onAbort(signal, cancel);
+    });
+  }
+
+  /** Starts a streaming call. @throws StoreError UNAVAILABLE after `close` */
+  stream<Name extends keyof Service>(
+    name: Name,
+    options: StreamOptions<ResponseOf<Service[Name]>>,
+  ): ClientCall<RequestOf<Service[Name]>> {
+    if (this.#isClosed) throw new StoreError('UNAVAILABLE', { reason: 'the client is closed' });
+    const method = this.#service[name];
+    let failure: StoreError | null = null;
+    const call = this.#channel.startCall(method.path, options, {
+      onMessage: (bytes) => {
+        let response;
+        try {
+          response = method.responseDeserialize(bytes);
+        } catch (error) {
+          failure = new StoreError('INTERNAL', { reason: 'the response is malformed' }, error);
+          call.cancel();
+        }
+        if (failure === null) options.onMessage?.(response as ResponseOf<Service[Name]>);
+      },
+      onStatus: (status) => options.onEnd(failure ?? errorOfStatus(status)),
+    });
+    return {
+      write: (request, onWritten) => call.write(method.requestSerialize(request), onWritten),
+      halfClose: () => call.halfClose(),
+      cancel: () => call.cancel(),
+    };
+  }
+
+  /** Closes the connection once the calls on it have ended. */
+  close(): void {
+    this.#isClosed = true;
+    this.#channel.close();
+  }
 }

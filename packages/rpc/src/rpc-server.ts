@@ -1,36 +1,21 @@
-import type { Http2Session } from 'node:http2';
-import { createServer } from 'node:net';
-
-import {
-  assert,
-  formatAddress,
-  listenAlone,
-  PreAuthConnections,
-  preAuthLimit,
-  required,
-  StoreError,
-  systemClock,
-} from '@azimuth/common';
+import { assert, formatAddress, invalidArgument, StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { Server } from '@grpc/grpc-js';
-import type {
-  sendUnaryData,
-  ServerUnaryCall,
-  ServiceDefinition,
-  UntypedServiceImplementation,
-} from '@grpc/grpc-js';
 
-import { sessionOf } from './call-session';
-import { SERVER_CHANNEL_OPTIONS } from './channel-options';
-import { MutualTlsServerCredentials } from './credentials';
 import { identityOfCertificate } from './identity';
-import type { PeerIdentity, Role, TlsMaterial } from './identity';
-import { widenReceiveWindow } from './receive-window';
-import { toServiceError } from './status';
+import type { PeerIdentity, Role } from './identity';
+import type { Method, Methods } from './method';
+import type { RpcAccess } from './rpc-client';
+import { STATUS, statusOfError } from './status';
+import type {
+  CallStatus,
+  MessageWriter,
+  RequestListener,
+  RpcServer,
+  TransportCall,
+  TransportHandler,
+} from './transport';
 
-export interface ServerOptions {
-  readonly tls: TlsMaterial;
-  readonly clusterId: string;
+export interface ServerOptions extends RpcAccess {
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
@@ -38,8 +23,8 @@ export interface ServerOptions {
 }
 
 export interface Registration {
-  readonly service: ServiceDefinition;
-  readonly implementation: UntypedServiceImplementation;
+  readonly service: Methods;
+  readonly implementation: Readonly<Record<string, Handler<never, unknown>>>;
   /**
    * The roles that may call each method, by the method's name in the .proto file. Every method
    * needs an entry.
@@ -47,24 +32,17 @@ export interface Registration {
   readonly allow: Readonly<Record<string, readonly Role[]>>;
 }
 
-export interface RpcServer {
-  readonly port: number;
-  /** Refuses new calls, ends the open streams, and closes. */
-  close(): Promise<void>;
+/** An authorized call. Once it has ended, `write`, `end` and `fail` do nothing. */
+export interface ServerCall<Response>
+  extends MessageWriter<Response>, Pick<TransportCall, 'headers' | 'pause' | 'resume'> {
+  readonly peer: PeerIdentity;
+  /** Ends the call with the status OK. */
+  end(): void;
+  /** Ends the call with an error. The client sees only INTERNAL unless it is a StoreError. */
+  fail(error: unknown): void;
 }
 
-/** The answers that are on their way get this long. */
-const CLOSE_GRACE_MS = 200;
-
-/** What unary calls and streams have in common. */
-type AnyCall = Pick<ServerUnaryCall<unknown, unknown>, 'emit' | 'getAuthContext' | 'getPath'>;
-
-const peers = new WeakMap<object, PeerIdentity>();
-
-/** The identity of the caller. Only for calls that a server of this package has accepted. */
-export function peerOf(call: object): PeerIdentity {
-  return required(peers.get(call), 'identity of the caller');
-}
+export type Handler<Request, Response> = (call: ServerCall<Response>) => RequestListener<Request>;
 
 /**
  * Starts a server with mutual TLS. It accepts a call only when the caller's certificate names this
@@ -79,98 +57,75 @@ export async function startRpcServer(
   options: ServerOptions,
   registrations: readonly Registration[],
 ): Promise<RpcServer> {
-  const server = new Server(SERVER_CHANNEL_OPTIONS);
-  let closing: Promise<void> | undefined;
-  const sessions = new Set<Http2Session>();
-  const preAuth = new PreAuthConnections(preAuthLimit('control'), systemClock);
-  const admit = (call: AnyCall, roles: readonly Role[]): StoreError | null => {
-    const session = sessionOf(call);
-    if (session !== undefined && !sessions.has(session)) {
-      sessions.add(session.once('close', () => sessions.delete(session)));
-      if (!session.destroyed) preAuth.release(session.socket);
+  const { rpc, tls, host, port, clusterId, logger } = options;
+  const handlers = new Map<string, TransportHandler>();
+  for (const { service, implementation, allow } of registrations) {
+    for (const [name, method] of Object.entries(service)) {
+      const roles = allow[name];
+      const handler = implementation[name];
+      assert(roles !== undefined, `no roles are given for ${method.path}`);
+      assert(handler !== undefined, `no handler for ${method.path}`);
+      handlers.set(method.path, (call) => {
+        const identity = identityOfCertificate(call.certificate);
+        const isMember = identity?.clusterId === clusterId;
+        if (isMember && roles.includes(identity.role))
+          return serve(call, identity, method, handler);
+        const refusal = isMember
+          ? new StoreError('PERMISSION_DENIED', { method: method.path, role: identity.role })
+          : new StoreError('UNAUTHENTICATED', { method: method.path });
+        logger.warn({ code: refusal.code, method: method.path, identity }, 'call refused');
+        call.end(statusOfError(refusal));
+        return null;
+      });
     }
-    if (closing === undefined) return admitCall(call, roles, options);
-    // The peer must reconnect to reach the next server on this port. Node is still reading now.
-    setImmediate(() => session?.destroy());
-    return new StoreError('UNAVAILABLE', { reason: 'the server is closed' });
-  };
-  for (const registration of registrations) {
-    server.addService(registration.service, guardAll(registration, admit));
   }
-  // With its own listener, grpc-js would accept any number of connections that never authenticate.
-  const injector = server.createConnectionInjector(new MutualTlsServerCredentials(options.tls));
-  const listener = createServer((socket) => {
-    preAuth.add(socket);
-    injector.injectConnection(socket);
-  });
-  const port = await listenAlone(listener, options).catch((error: unknown) => {
+  return rpc.listen({ host, port, tls }, handlers).catch((error: unknown) => {
     const address = formatAddress(options);
     throw new StoreError('UNAVAILABLE', { reason: `cannot listen on ${address}` }, error);
   });
+}
+
+/** Connects a handler to the bytes of a call. */
+function serve(
+  call: TransportCall,
+  peer: PeerIdentity,
+  method: Method,
+  handler: Handler<never, unknown>,
+): RequestListener {
+  let isOpen = true;
+  const end = (status: CallStatus): void => {
+    if (isOpen) call.end(status);
+    isOpen = false;
+  };
+  const listener = handler({
+    peer,
+    headers: call.headers,
+    write: (response, onWritten) => {
+      if (isOpen) call.write(method.responseSerialize(response), onWritten);
+    },
+    pause: () => call.pause(),
+    resume: () => call.resume(),
+    end: () => end({ code: STATUS.OK, details: 'OK' }),
+    fail: (error) => end(statusOfError(error)),
+  });
   return {
-    port,
-    close: () => {
-      closing ??= new Promise((resolve) => {
-        // Long-lived streams never end by themselves, and without channelz `forceShutdown` of
-        // grpc-js knows no connection to end. One to a frozen peer may keep its socket even so.
-        const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
-          for (const session of sessions) session.destroy();
-          resolve();
-        });
-        preAuth.close();
-        listener.close(() => {
-          cancel();
-          resolve();
-        });
-        server.forceShutdown();
-      });
-      return closing;
+    onMessage: (bytes) => {
+      let request;
+      try {
+        request = method.requestDeserialize(bytes);
+      } catch {
+        end({ code: STATUS.INTERNAL, details: 'the request is malformed' });
+      }
+      if (isOpen) listener.onMessage(request as never);
+    },
+    onHalfClose: () => {
+      if (isOpen) listener.onHalfClose();
+    },
+    onClose: () => {
+      isOpen = false;
+      listener.onClose();
     },
   };
-}
-
-function guardAll(
-  { service, implementation, allow }: Registration,
-  admit: (call: AnyCall, roles: readonly Role[]) => StoreError | null,
-): UntypedServiceImplementation {
-  const guarded: UntypedServiceImplementation = {};
-  for (const [name, definition] of Object.entries(service)) {
-    const roles = allow[name];
-    const handler = implementation[name];
-    assert(roles !== undefined, `no roles are given for ${definition.path}`);
-    assert(handler !== undefined, `no handler for ${definition.path}`);
-    const inner = handler as (call: AnyCall, callback?: sendUnaryData<unknown>) => void;
-    // A method that answers with a stream gets no callback.
-    guarded[name] = (call: AnyCall, callback?: sendUnaryData<unknown>) => {
-      const refusal = admit(call, roles);
-      if (refusal === null) inner(call, callback);
-      else if (callback === undefined) call.emit('error', toServiceError(refusal));
-      else callback(toServiceError(refusal));
-    };
-  }
-  return guarded;
-}
-
-function admitCall(
-  call: AnyCall,
-  roles: readonly Role[],
-  { clusterId, logger }: ServerOptions,
-): StoreError | null {
-  const certificate = call.getAuthContext().sslPeerCertificate;
-  const identity = certificate === undefined ? null : identityOfCertificate(certificate);
-  let refusal: StoreError | null = null;
-  if (identity?.clusterId !== clusterId) {
-    refusal = new StoreError('UNAUTHENTICATED', { method: call.getPath() });
-  } else if (!roles.includes(identity.role)) {
-    refusal = new StoreError('PERMISSION_DENIED', { method: call.getPath(), role: identity.role });
-  }
-  if (refusal !== null) {
-    logger.warn({ code: refusal.code, method: call.getPath(), identity }, 'call refused');
-    return refusal;
-  }
-  if (identity !== null) peers.set(call, identity);
-  widenReceiveWindow(call);
-  return null;
 }
 
 /**
@@ -179,13 +134,22 @@ function admitCall(
  */
 export function unaryHandler<Request, Response>(
   handle: (request: Request, peer: PeerIdentity, signal: AbortSignal) => Promise<Response>,
-): (call: ServerUnaryCall<Request, Response>, callback: sendUnaryData<Response>) => void {
-  return (call, callback) => {
+): Handler<Request, Response> {
+  return (call) => {
     const cancelled = new AbortController();
-    call.on('cancelled', () => cancelled.abort(new StoreError('CANCELLED')));
-    handle(call.request, peerOf(call), cancelled.signal).then(
-      (response) => callback(null, response),
-      (error: unknown) => callback(toServiceError(error)),
-    );
+    let request: Request | undefined;
+    const respond = async (): Promise<void> => {
+      if (request === undefined) throw invalidArgument('the request is missing');
+      call.write(await handle(request, call.peer, cancelled.signal));
+      call.end();
+    };
+    return {
+      onMessage: (message) => {
+        if (request === undefined) request = message;
+        else call.fail(invalidArgument('a unary call has only one request'));
+      },
+      onHalfClose: () => void respond().catch((error: unknown) => call.fail(error)),
+      onClose: () => cancelled.abort(new StoreError('CANCELLED')),
+    };
   };
 }

@@ -1,11 +1,11 @@
-import type { Logger } from '@azimuth/common';
-import type { Frames, MetadataHandlers } from '@azimuth/proto';
+import type { Clock, Logger } from '@azimuth/common';
+import type { Frames } from '@azimuth/proto';
 
 import { FrameWriter } from './frame-writer';
 import type { PeerIdentity } from './identity';
-import { peerOf } from './rpc-server';
+import type { ServerCall } from './rpc-server';
 import { PING_ID, PREFACE_HEADER } from './session-client';
-import { toServiceError } from './status';
+import type { RequestListener } from './transport';
 
 /** Most concurrent requests of one stream. At this limit, the server stops reading the stream. */
 const CONCURRENCY_MAX = 8_192;
@@ -16,7 +16,12 @@ const CONCURRENCY_MAX = 8_192;
  */
 export type SessionHandler = (body: Buffer, peer: PeerIdentity) => Promise<Buffer>;
 
-type SessionCall = Parameters<MetadataHandlers['Session']>[0];
+interface SessionOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called once, however the session ends. */
+  readonly onClose?: () => void;
+}
 
 /**
  * The server side of `Metadata/Session`. Requests run concurrently. All responses of one event-loop
@@ -24,16 +29,16 @@ type SessionCall = Parameters<MetadataHandlers['Session']>[0];
  * its requests.
  */
 export function serveSession(
-  call: SessionCall,
+  call: ServerCall<Frames>,
   handler: SessionHandler,
-  { logger }: { readonly logger: Logger },
-): void {
-  const peer = peerOf(call);
+  { clock, logger, onClose }: SessionOptions,
+): RequestListener<Frames> {
+  const { peer } = call;
   let inWork = 0;
   let isOver = false;
-  const answers = new FrameWriter(() => {
+  const answers = new FrameWriter(clock, () => {
     inWork -= 1;
-    if (inWork < CONCURRENCY_MAX && call.isPaused()) call.resume();
+    if (inWork === CONCURRENCY_MAX - 1) call.resume();
     return true;
   });
   const abandon = (): void => {
@@ -48,28 +53,31 @@ export function serveSession(
     if (isOver) return;
     abandon();
     logger.error({ error, peer: peer.nodeId }, 'session handler failed');
-    call.emit('error', toServiceError(error));
+    call.fail(error);
   };
   answers.use(call);
-  call.on('data', ({ frames }: Frames) => {
-    inWork += frames.length;
-    for (const { id, body } of frames) {
-      if (id === PING_ID) answer(id, Buffer.alloc(0));
-      else handler(body, peer).then((bytes) => answer(id, bytes), fail);
-    }
-    if (inWork >= CONCURRENCY_MAX) call.pause();
-  });
-  call.on('end', () => {
-    if (isOver) return;
-    abandon();
-    call.end();
-  });
-  call.on('cancelled', abandon);
-  call.on('error', abandon);
+  return {
+    onMessage: ({ frames }) => {
+      inWork += frames.length;
+      for (const { id, body } of frames) {
+        if (id === PING_ID) answer(id, Buffer.alloc(0));
+        else handler(body, peer).then((bytes) => answer(id, bytes), fail);
+      }
+      if (inWork >= CONCURRENCY_MAX) call.pause();
+    },
+    onHalfClose: () => {
+      abandon();
+      call.end();
+    },
+    onClose: () => {
+      abandon();
+      onClose?.();
+    },
+  };
 }
 
 /** Returns the bytes with which the caller has opened the session; null without any. */
-export function prefaceOf(call: SessionCall): Buffer | null {
-  const [preface] = call.metadata.get(PREFACE_HEADER);
+export function prefaceOf(call: ServerCall<Frames>): Buffer | null {
+  const preface = call.headers[PREFACE_HEADER];
   return Buffer.isBuffer(preface) ? preface : null;
 }

@@ -1,15 +1,14 @@
-import { connectivityState, Metadata } from '@grpc/grpc-js';
-import { backoffMs, formatAddress, StoreError, systemClock, systemRandom } from '@azimuth/common';
+import { backoffMs, formatAddress, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { MetadataStub } from '@azimuth/proto';
-import type { Frames, MetadataStubClient } from '@azimuth/proto';
+import { metadataService } from '@azimuth/proto';
+import type { Frames } from '@azimuth/proto';
 
-import { KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './channel-options';
 import { FRAMES_BYTES_MAX, FrameWriter } from './frame-writer';
 import { HandshakeTimer } from './handshake-timer';
-import { createClient, grpcDeadline } from './rpc-client';
+import { KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './limits';
+import { RpcClient } from './rpc-client';
 import type { PeerAddress } from './rpc-client';
-import { toStoreError } from './status';
+import type { ClientCall } from './transport';
 
 const IN_FLIGHT_CALLS_MAX = 8_192;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
@@ -29,8 +28,8 @@ export const PREFACE_HEADER = 'azimuth-preface-bin';
 export interface SessionClientOptions {
   /** Returns a few bytes that open each stream. The server reads them with `prefaceOf`. */
   readonly preface?: () => Buffer;
-  readonly clock?: Clock;
-  readonly random?: Random;
+  readonly clock: Clock;
+  readonly random: Random;
   readonly inFlightCallsMax?: number;
 }
 
@@ -42,17 +41,17 @@ interface Pending {
   isSent: boolean;
 }
 
-type SessionStream = ReturnType<MetadataStubClient['Session']>;
+type MetadataStub = RpcClient<typeof metadataService>;
 
 type State =
   | { readonly kind: 'idle' }
   /** `error` has ended the last connection, or the last attempt. */
   | {
       readonly kind: 'connecting';
-      readonly stub: MetadataStubClient;
+      readonly stub: MetadataStub;
       readonly error: StoreError | null;
     }
-  | { readonly kind: 'open'; readonly stub: MetadataStubClient; readonly stream: SessionStream }
+  | { readonly kind: 'open'; readonly stub: MetadataStub; readonly stream: ClientCall<Frames> }
   | { readonly kind: 'waiting'; readonly error: StoreError; readonly cancelTimer: () => void }
   | { readonly kind: 'closed' };
 
@@ -82,7 +81,7 @@ export class SessionClient {
   readonly #inFlightCallsMax: number;
   readonly #pending = new Map<number, Pending>();
   #state: State = { kind: 'idle' };
-  readonly #outgoing = new FrameWriter(({ id }) => id === PING_ID || this.#markSent(id));
+  readonly #outgoing: FrameWriter;
   #inFlightBytes = 0;
   #nextId = 1;
   #attempt = 0;
@@ -92,11 +91,12 @@ export class SessionClient {
   /** Null unless a ping waits for its answer. */
   #cancelPing: (() => void) | null = null;
 
-  constructor(peer: PeerAddress, options: SessionClientOptions = {}) {
+  constructor(peer: PeerAddress, options: SessionClientOptions) {
     this.#peer = peer;
-    this.#clock = options.clock ?? systemClock;
-    this.#random = options.random ?? systemRandom;
+    this.#clock = options.clock;
+    this.#random = options.random;
     this.#handshakes = new HandshakeTimer(this.#clock);
+    this.#outgoing = new FrameWriter(this.#clock, ({ id }) => id === PING_ID || this.#markSent(id));
     this.#preface = options.preface;
     this.#inFlightCallsMax = options.inFlightCallsMax ?? IN_FLIGHT_CALLS_MAX;
   }
@@ -162,45 +162,36 @@ export class SessionClient {
   }
 
   #connect(error: StoreError | null): void {
-    const stub = createClient(MetadataStub, this.#peer, this.#clock, IDLE_MS, this.#handshakes);
+    const stub = new RpcClient(metadataService, this.#peer, {
+      pingIntervalMs: IDLE_MS,
+      handshakeTimer: this.#handshakes,
+    });
     this.#state = { kind: 'connecting', stub, error };
-    this.#awaitReady(stub, grpcDeadline(this.#handshakes.timeoutMs));
+    stub.connect(this.#handshakes.timeoutMs).then(
+      () => {
+        if (this.#isCurrent(stub)) this.#open(stub);
+      },
+      (failure: unknown) => {
+        if (this.#isCurrent(stub)) this.#lose(failure as StoreError);
+      },
+    );
   }
 
-  /** Unlike `waitForReady`, this fails at the first unsuccessful attempt to connect. */
-  #awaitReady(stub: MetadataStubClient, deadlineMs: number): void {
-    if (this.#state.kind !== 'connecting' || this.#state.stub !== stub) return;
-    const channel = stub.getChannel();
-    const connectivity = channel.getConnectivityState(true);
-    if (connectivity === connectivityState.READY) {
-      this.#open(stub);
-    } else if (connectivity === connectivityState.TRANSIENT_FAILURE) {
-      this.#lose(new StoreError('UNAVAILABLE', { peer: this.#address() }));
-    } else {
-      channel.watchConnectivityState(connectivity, deadlineMs, (error) => {
-        if (error === undefined) this.#awaitReady(stub, deadlineMs);
-        else if (this.#state.kind === 'connecting' && this.#state.stub === stub) {
-          this.#lose(new StoreError('TIMEOUT', { peer: this.#address() }, error));
-        }
-      });
-    }
+  #isCurrent(stub: MetadataStub): boolean {
+    return 'stub' in this.#state && this.#state.stub === stub;
   }
 
-  #open(stub: MetadataStubClient): void {
-    const headers = new Metadata();
-    if (this.#preface !== undefined) headers.set(PREFACE_HEADER, this.#preface());
-    const stream = stub.Session(headers);
+  #open(stub: MetadataStub): void {
+    const stream = stub.stream('Session', {
+      headers: this.#preface === undefined ? {} : { [PREFACE_HEADER]: this.#preface() },
+      onMessage: (frames) => {
+        if (this.#isCurrent(stub)) this.#receive(frames);
+      },
+      onEnd: (error) => {
+        if (this.#isCurrent(stub)) this.#lose(error ?? new StoreError('UNAVAILABLE'));
+      },
+    });
     this.#state = { kind: 'open', stub, stream };
-    const isCurrent = (): boolean => this.#state.kind === 'open' && this.#state.stream === stream;
-    stream.on('data', (frames: Frames) => {
-      if (isCurrent()) this.#receive(frames);
-    });
-    stream.on('error', (error) => {
-      if (isCurrent()) this.#lose(toStoreError(error));
-    });
-    stream.on('end', () => {
-      if (isCurrent()) this.#lose(new StoreError('UNAVAILABLE', { peer: this.#address() }));
-    });
     this.#outgoing.use(stream);
     this.#checkIdle();
   }
@@ -299,11 +290,7 @@ export class SessionClient {
     this.#endPing();
     this.#outgoing.use(null);
     if (state.kind === 'waiting') state.cancelTimer();
-    if (state.kind === 'open') {
-      // `cancel` causes another error event. Ignore it.
-      state.stream.on('error', () => undefined);
-      state.stream.cancel();
-    }
+    if (state.kind === 'open') state.stream.cancel();
     if (state.kind === 'open' || state.kind === 'connecting') state.stub.close();
   }
 

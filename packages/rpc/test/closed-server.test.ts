@@ -4,12 +4,19 @@ import { connect as connectTls } from 'node:tls';
 
 import { silentLogger } from '@azimuth/common';
 
-import { startRpcServer } from '../src';
+import { startRpcServer, systemRpc } from '../src';
 import { CLUSTER_ID, makeAuthority, makeTls } from './fixtures';
 
 it('a closed server keeps no connection whose handshake could end later', async () => {
   const tls = await makeTls(await makeAuthority(), 'storage');
-  const options = { tls, clusterId: CLUSTER_ID, host: '127.0.0.1', port: 0, logger: silentLogger };
+  const options = {
+    tls,
+    rpc: systemRpc,
+    clusterId: CLUSTER_ID,
+    host: '127.0.0.1',
+    port: 0,
+    logger: silentLogger,
+  };
   const server = await startRpcServer(options, []);
   const early = connect(server.port, '127.0.0.1');
   await once(early, 'connect');

@@ -1,18 +1,10 @@
 import { connect } from 'node:tls';
 
-import { credentials } from '@grpc/grpc-js';
+import { Client, credentials } from '@grpc/grpc-js';
 import { silentLogger } from '@azimuth/common';
-import { storageService, StorageStub } from '@azimuth/proto';
-import type { StorageStubClient } from '@azimuth/proto';
+import { storageService } from '@azimuth/proto';
 
-import {
-  createClient,
-  peerOf,
-  startRpcServer,
-  toStoreError,
-  unaryCall,
-  unaryHandler,
-} from '../src';
+import { RpcClient, startRpcServer, systemRpc, unaryHandler } from '../src';
 import type { AuthorityMaterial, RpcServer, TlsMaterial } from '../src';
 import { CLUSTER_ID, makeAuthority, makeTls, OTHER_CLUSTER_ID } from './fixtures';
 
@@ -22,7 +14,7 @@ describe('mutual TLS between the nodes (T20)', () => {
   let authority: AuthorityMaterial;
   let serverTls: TlsMaterial;
   let server: RpcServer;
-  const stubs: StorageStubClient[] = [];
+  const stubs: RpcClient<typeof storageService>[] = [];
   const callers: string[] = [];
 
   beforeAll(async () => {
@@ -30,7 +22,14 @@ describe('mutual TLS between the nodes (T20)', () => {
     serverTls = await makeTls(authority, 'storage');
     const unused = unaryHandler(() => Promise.reject(new Error('secret text of a bug')));
     server = await startRpcServer(
-      { tls: serverTls, clusterId: CLUSTER_ID, host: '127.0.0.1', port: 0, logger: silentLogger },
+      {
+        tls: serverTls,
+        rpc: systemRpc,
+        clusterId: CLUSTER_ID,
+        host: '127.0.0.1',
+        port: 0,
+        logger: silentLogger,
+      },
       [
         {
           service: storageService,
@@ -81,21 +80,22 @@ describe('mutual TLS between the nodes (T20)', () => {
 
   afterAll(() => server.close());
 
-  const open = (tls: TlsMaterial, expected = {}): StorageStubClient => {
+  const open = (tls: TlsMaterial, expected = {}): RpcClient<typeof storageService> => {
     const peer = {
       host: '127.0.0.1',
       port: server.port,
       tls,
+      rpc: systemRpc,
       clusterId: CLUSTER_ID,
       expectedRole: 'storage' as const,
       ...expected,
     };
-    const stub = createClient(StorageStub, peer);
+    const stub = new RpcClient(storageService, peer);
     stubs.push(stub);
     return stub;
   };
-  const health = (stub: StorageStubClient): Promise<unknown> =>
-    unaryCall((options, done) => stub.GetHealth({}, options, done), { timeoutMs: TIMEOUT_MS });
+  const health = (stub: RpcClient<typeof storageService>): Promise<unknown> =>
+    stub.call('GetHealth', {}, { timeoutMs: TIMEOUT_MS });
 
   it('lets an allowed role in and tells the handler who it is', async () => {
     const answer = await health(open(await makeTls(authority, 'gateway')));
@@ -126,11 +126,15 @@ describe('mutual TLS between the nodes (T20)', () => {
   it('refuses a caller without a certificate, and one without TLS', async () => {
     const address = `127.0.0.1:${server.port}`;
     for (const channel of [credentials.createSsl(serverTls.caPem), credentials.createInsecure()]) {
-      const stub = new StorageStub(address, channel, {
+      const stub = new Client(address, channel, {
         'grpc.ssl_target_name_override': 'azimuth.internal',
       });
-      stubs.push(stub);
-      await expect(health(stub)).rejects.toMatchObject({ code: expect.any(String) });
+      const { path, requestSerialize, responseDeserialize } = storageService.GetHealth;
+      const failure = await new Promise((resolve) => {
+        stub.makeUnaryRequest(path, requestSerialize, responseDeserialize, {}, resolve);
+      });
+      stub.close();
+      expect(failure).toBeInstanceOf(Error);
     }
     expect(callers).toEqual([]);
   });
@@ -166,15 +170,10 @@ describe('mutual TLS between the nodes (T20)', () => {
 
   it('keeps the text of an unexpected error from the peer', async () => {
     const stub = open(await makeTls(authority, 'admin'));
-    const failure: unknown = await unaryCall(
-      (options, done) => stub.GetStatistics({}, options, done),
-      { timeoutMs: TIMEOUT_MS },
-    ).catch((error: unknown) => error);
-    expect(toStoreError(failure).code).toBe('INTERNAL');
+    const failure: unknown = await stub
+      .call('GetStatistics', {}, { timeoutMs: TIMEOUT_MS })
+      .catch((error: unknown) => error);
+    expect(failure).toMatchObject({ code: 'INTERNAL' });
     expect(String(failure)).not.toContain('secret');
-  });
-
-  it('knows only callers that it has admitted', () => {
-    expect(() => peerOf({})).toThrow('identity of the caller');
   });
 });

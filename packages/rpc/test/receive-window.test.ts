@@ -5,9 +5,9 @@ import type { ClientHttp2Session } from 'node:http2';
 import { silentLogger } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
 
-import { startRpcServer, unaryHandler } from '../src';
+import { startRpcServer, systemRpc, unaryHandler } from '../src';
 import type { RpcServer, TlsMaterial } from '../src';
-import { RECEIVE_WINDOW_BYTES } from '../src/receive-window';
+import { RECEIVE_WINDOW_BYTES } from '../src/limits';
 import { CLUSTER_ID, makeAuthority, makeTls } from './fixtures';
 
 const EMPTY_MESSAGE = Buffer.alloc(5);
@@ -25,7 +25,14 @@ describe('what may be sent to a server before it is read', () => {
     const methods = Object.keys(storageService);
     const handler = unaryHandler(() => Promise.resolve({ isServing: true, incarnation: 'x' }));
     server = await startRpcServer(
-      { tls: serverTls, clusterId: CLUSTER_ID, host: '127.0.0.1', port: 0, logger: silentLogger },
+      {
+        tls: serverTls,
+        rpc: systemRpc,
+        clusterId: CLUSTER_ID,
+        host: '127.0.0.1',
+        port: 0,
+        logger: silentLogger,
+      },
       [
         {
           service: storageService,

@@ -3,14 +3,20 @@ import { connect as connectSocket, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 
-import { silentLogger, systemClock } from '@azimuth/common';
+import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { metadataService } from '@azimuth/proto';
-import type { Frames, MetadataHandlers } from '@azimuth/proto';
+import type { Frames } from '@azimuth/proto';
 
-import { FRAMES_BYTES_MAX, serveSession, SessionClient, startRpcServer } from '../src';
-import type { AuthorityMaterial, RpcServer, SessionHandler } from '../src';
-import { CONNECT_TIMEOUT_MS } from '../src/channel-options';
+import { FRAMES_BYTES_MAX, serveSession, SessionClient, startRpcServer, systemRpc } from '../src';
+import type {
+  AuthorityMaterial,
+  Handler,
+  RpcServer,
+  SessionClientOptions,
+  SessionHandler,
+} from '../src';
+import { CONNECT_TIMEOUT_MS } from '../src/limits';
 import { CLUSTER_ID, makeAuthority, makeTls } from './fixtures';
 
 const TIMEOUT_MS = 5_000;
@@ -32,13 +38,18 @@ describe('SessionClient and serveSession', () => {
   });
 
   const serve = async (handler: SessionHandler, port = 0): Promise<RpcServer> => {
-    const Session: MetadataHandlers['Session'] = (call) => {
-      call.on('data', (frames: Frames) => messages.push(frames.frames.length));
-      serveSession(call, handler, { logger: silentLogger });
+    const Session: Handler<Frames, Frames> = (call) => {
+      const session = serveSession(call, handler, { clock: systemClock, logger: silentLogger });
+      const onMessage = (message: Frames): void => {
+        messages.push(message.frames.length);
+        session.onMessage(message);
+      };
+      return { ...session, onMessage };
     };
     const server = await startRpcServer(
       {
         tls: await makeTls(authority, 'metadata'),
+        rpc: systemRpc,
         clusterId: CLUSTER_ID,
         host: '127.0.0.1',
         port,
@@ -52,17 +63,22 @@ describe('SessionClient and serveSession', () => {
 
   const connect = async (
     port: number,
-    options: ConstructorParameters<typeof SessionClient>[1] = {},
+    options: Partial<SessionClientOptions> = {},
     role: 'gateway' | 'storage' = 'gateway',
   ): Promise<SessionClient> => {
     const peer = {
       host: '127.0.0.1',
       port,
       tls: await makeTls(authority, role),
+      rpc: systemRpc,
       clusterId: CLUSTER_ID,
       expectedRole: 'metadata' as const,
     };
-    const client = new SessionClient(peer, options);
+    const client = new SessionClient(peer, {
+      clock: systemClock,
+      random: systemRandom,
+      ...options,
+    });
     clients.push(client);
     return client;
   };

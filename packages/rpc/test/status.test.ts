@@ -1,15 +1,16 @@
-import { Metadata, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { STORE_ERROR_CODES, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 
-import { identityOfCertificate, identityUri, toServiceError, toStoreError } from '../src';
+import { identityOfCertificate, identityUri } from '../src';
+import { errorOfStatus, statusOfError } from '../src/status';
 
 describe('error codes across processes', () => {
   it.each(Object.keys(STORE_ERROR_CODES) as StoreErrorCode[])(
     '%s survives with its detail',
     (code) => {
       const detail = { leader: 'b-metadata-1', größe: 3, isKnown: true };
-      const back = toStoreError(toServiceError(new StoreError(code, detail)));
+      const back = errorOfStatus(statusOfError(new StoreError(code, detail)))!;
       expect(back.code).toBe(code);
       expect(back.detail).toEqual(detail);
     },
@@ -21,8 +22,7 @@ describe('error codes across processes', () => {
     [status.DEADLINE_EXCEEDED, 'Deadline exceeded', 'TIMEOUT'],
     [status.INTERNAL, 'Failed to parse', 'INTERNAL'],
   ])('a transport status %d "%s" is %s', (code, details, expected) => {
-    const error = Object.assign(new Error(), { code, details, metadata: new Metadata() });
-    expect(toStoreError(error).code).toBe(expected);
+    expect(errorOfStatus({ code, details })?.code).toBe(expected);
   });
 });
 

@@ -10,8 +10,7 @@ import {
   tryOpenText,
   writeDurably,
 } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import { deriveAuthority, issueCertificate } from '@azimuth/rpc';
+import type { Host } from '@azimuth/host';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
 
 import { credentialsHash } from './cluster-secret';
@@ -40,13 +39,15 @@ export type Issue = (identity: PeerIdentity) => Promise<TlsMaterial>;
 /** Returns a function that issues certificates which all servers with the secret trust. */
 export async function openIssuer(
   { authoritySeeds }: Pick<ClusterKeys, 'authoritySeeds'>,
-  clock: Clock,
+  { rpc, clock }: Pick<Host, 'rpc' | 'clock'>,
 ): Promise<Issue> {
-  const authorities = await Promise.all(authoritySeeds.map((seed) => deriveAuthority(seed, clock)));
+  const authorities = await Promise.all(
+    authoritySeeds.map((seed) => rpc.deriveAuthority(seed, clock)),
+  );
   const caPem = Buffer.from(authorities.map(({ certPem }) => certPem).join('\n'));
   const signer = required(authorities[0], 'authority');
   return async (identity) => ({
-    ...(await issueCertificate(signer, { identity, addresses: [] }, clock)),
+    ...(await rpc.issueCertificate(signer, { identity, addresses: [] }, clock)),
     caPem,
   });
 }
@@ -72,7 +73,7 @@ export async function ensureCertificates(context: ServerContext): Promise<void> 
   const hash = config.roles.includes('gateway') ? credentialsHash(keys) : null;
   if (kept?.issuedMs !== undefined && kept.issuedFor === issuedFor && kept.credentialsHash === hash)
     return;
-  const issue = await openIssuer(keys, { ...clock, wallMs: () => issuedMs });
+  const issue = await openIssuer(keys, { ...context, clock: { ...clock, wallMs: () => issuedMs } });
   const pems = await Promise.all(
     identities.map(async (identity) => {
       const { caPem, certPem, keyPem } = await issue(identity);

@@ -1,6 +1,6 @@
 import { LocalNodes } from '@azimuth/clients';
 import { silentLogger, systemClock } from '@azimuth/common';
-import { createAuthority, issueCertificate, startRpcServer } from '@azimuth/rpc';
+import { createAuthority, issueCertificate, startRpcServer, systemRpc } from '@azimuth/rpc';
 import type { RpcServer } from '@azimuth/rpc';
 
 import { ServerContacts } from '../src/joining/server-contacts';
@@ -16,7 +16,7 @@ it('looks again who answers each time Raft loses a peer, and calls nobody otherw
   };
   const [ours, theirs] = [await newTls(), await newTls()];
   const listen = (tls: typeof ours, port: number): Promise<RpcServer> =>
-    startRpcServer({ tls, clusterId, host, port, logger: silentLogger }, []);
+    startRpcServer({ rpc: systemRpc, tls, clusterId, host, port, logger: silentLogger }, []);
   let peer = await listen(ours, 0);
   const address = { host, port: peer.port };
   const [local, warn, stop] = [new LocalNodes(), jest.fn(), new AbortController()];
@@ -36,6 +36,7 @@ it('looks again who answers each time Raft loses a peer, and calls nobody otherw
     await pauses.shift()?.();
   };
   const context = {
+    rpc: systemRpc,
     config: { join: [] },
     state: { current: {}, cluster: { clusterId, metadataPeers: [{ ...identity, ...address }] } },
     nodes: { local, names: ['metadata'], whyNotReady: () => null },
@@ -54,7 +55,10 @@ it('a server without roles finds the new metadata node of a restore, once its wa
   const identity = { clusterId, zone: 'a', role: 'metadata', nodeId: 'restored' } as const;
   const authority = await createAuthority(clusterId, systemClock);
   const tls = await issueCertificate(authority, { identity, addresses: [host] }, systemClock);
-  const peer = await startRpcServer({ tls, clusterId, host, port: 0, logger: silentLogger }, []);
+  const peer = await startRpcServer(
+    { rpc: systemRpc, tls, clusterId, host, port: 0, logger: silentLogger },
+    [],
+  );
   const known = { ...identity, host, port: peer.port };
   const [join, stop, onMoved] = [[] as object[], new AbortController(), jest.fn()];
   const pauses = [
@@ -67,6 +71,7 @@ it('a server without roles finds the new metadata node of a restore, once its wa
   ];
   const sleep = (): Promise<unknown> => Promise.resolve(pauses.shift()?.());
   const context = {
+    rpc: systemRpc,
     config: { join },
     state: { current: {}, cluster: { clusterId, metadataPeers: [{ ...known, nodeId: 'lost' }] } },
     nodes: { local: new LocalNodes(), names: [], whyNotReady: () => null },

@@ -17,9 +17,9 @@ import { createStorageClient, ownProcess } from '@azimuth/clients';
 import { listenAlone, NO_SIBLINGS, seededRandom, silentLogger, systemClock } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { StorageStub } from '@azimuth/proto';
+import { storageService } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
-import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
+import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { makeShard } from '@azimuth/testkit';
 
@@ -114,6 +114,7 @@ afterEach(async () => {
 function clientOf(role: Role, bulkMode: 'crc' | 'secure') {
   const tls = certificates.get(role) as TlsMaterial;
   return createStorageClient({
+    rpc: systemRpc,
     tls,
     clusterId,
     bulkMode,
@@ -122,9 +123,10 @@ function clientOf(role: Role, bulkMode: 'crc' | 'secure') {
   });
 }
 
-function stubOf(role: Role): InstanceType<typeof StorageStub> {
+function stubOf(role: Role): RpcClient<typeof storageService> {
   const tls = certificates.get(role) as TlsMaterial;
-  return createClient(StorageStub, {
+  return new RpcClient(storageService, {
+    ...systemHost,
     host: '127.0.0.1',
     port: node.rpcPort,
     tls,
@@ -178,22 +180,20 @@ describe('storage node', () => {
 
       const stub = stubOf('curator');
       const name = { blobId: shard.id.blobId, shardIndex: shard.id.shardIndex };
-      const { verdicts } = await unaryCall<{ readonly verdicts: readonly string[] }>(
-        (options, done) =>
-          stub.VerifyShards({ diskId, shards: [name, { ...name, shardIndex: 1 }] }, options, done),
+      const { verdicts } = await stub.call(
+        'VerifyShards',
+        { diskId, shards: [name, { ...name, shardIndex: 1 }] },
         { timeoutMs: 5_000 },
       );
       expect(verdicts).toEqual(['INTACT', 'ABSENT']);
       const slot = { diskId, pgId: shard.attributes.pgId, shardIndex: 0, limit: 9 };
-      const digest = unaryCall(
-        (options, done) => stub.DigestShards({ ...slot, untilMs: 2 ** 48 - 1 }, options, done),
+      const digest = stub.call(
+        'DigestShards',
+        { ...slot, untilMs: 2 ** 48 - 1 },
         { timeoutMs: 5_000 },
       );
       expect(await digest).toMatchObject({ untilMs: 2 ** 48 - 1 });
-      const { disks } = await unaryCall<{ readonly disks: readonly { diskId: string }[] }>(
-        (options, done) => stub.GetStatistics({}, options, done),
-        { timeoutMs: 5_000 },
-      );
+      const { disks } = await stub.call('GetStatistics', {}, { timeoutMs: 5_000 });
       expect(disks.find((disk) => disk.diskId === diskId)).toMatchObject({
         state: 'online',
         shardCount: 1,
@@ -216,14 +216,13 @@ describe('storage node', () => {
   it('refuses sessions and the verification of shards to other roles', async () => {
     node = await start();
     const stub = stubOf('metadata');
-    const issue = unaryCall((options, done) => stub.IssueSession({}, options, done), {
-      timeoutMs: 5_000,
-    });
+    const issue = stub.call('IssueSession', {}, { timeoutMs: 5_000 });
     await expect(issue).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
     stub.close();
     const gateway = stubOf('gateway');
-    const verification = unaryCall(
-      (options, done) => gateway.VerifyShards({ diskId: '', shards: [] }, options, done),
+    const verification = gateway.call(
+      'VerifyShards',
+      { diskId: '', shards: [] },
       { timeoutMs: 5_000 },
     );
     await expect(verification).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });

@@ -1,9 +1,8 @@
+import type { StorageStub } from '@azimuth/clients';
 import { groupBy, mapLimited } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { isDiskReadable, isDiskWritable, leavingIntent } from '@azimuth/placement';
 import type { ClusterMap, StorageNodeEntry } from '@azimuth/placement';
-import type { StorageStubClient } from '@azimuth/proto';
-import { unaryCall } from '@azimuth/rpc';
 
 import { retried } from './backup-store';
 import type { BackupStore } from './backup-store';
@@ -34,34 +33,29 @@ export type DiskOpener = (
 
 /** Returns the disks behind a storage node, or behind `azimuth backup serve`. */
 export async function openDisks(
-  stub: StorageStubClient,
+  stub: StorageStub,
   clock: Clock,
   signal?: AbortSignal,
 ): Promise<readonly DiskStore[]> {
-  const call = <Answer>(start: Parameters<typeof unaryCall<Answer>>[0]): Promise<Answer> =>
-    retried(clock, () => unaryCall(start, { timeoutMs: TIMEOUT_MS, signal }));
-  const { disks } = await unaryCall<{ disks: readonly BackupSpace[] }>(
-    (...rest) => stub.GetBackupSpace({}, ...rest),
-    { timeoutMs: SPACE_TIMEOUT_MS, signal },
-  );
+  const options = { timeoutMs: TIMEOUT_MS, signal };
+  const { disks } = await stub.call('GetBackupSpace', {}, { timeoutMs: SPACE_TIMEOUT_MS, signal });
   return disks.map(({ diskId, ...space }) => ({
     ...space,
     diskId,
     name: diskId,
     list: async () =>
-      (await call<{ names: string[] }>((...rest) => stub.ListBackupObjects({ diskId }, ...rest)))
-        .names,
+      (await retried(clock, () => stub.call('ListBackupObjects', { diskId }, options))).names,
     read: async (name) => {
-      const { data } = await call<{ data: Buffer }>((...rest) =>
-        stub.ReadBackupObject({ diskId, name }, ...rest),
+      const { data } = await retried(clock, () =>
+        stub.call('ReadBackupObject', { diskId, name }, options),
       );
       return data.length === 0 ? null : data;
     },
     write: async (name, data) => {
-      await call((...rest) => stub.WriteBackupObject({ diskId, name, data }, ...rest));
+      await retried(clock, () => stub.call('WriteBackupObject', { diskId, name, data }, options));
     },
     remove: async (name) => {
-      await call((...rest) => stub.RemoveBackupObject({ diskId, name }, ...rest));
+      await retried(clock, () => stub.call('RemoveBackupObject', { diskId, name }, options));
     },
   }));
 }

@@ -27,7 +27,7 @@ import type {
   WatchResult,
 } from '@azimuth/records';
 import { SessionClient } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 import { parseIndexGroup } from '../view/index-groups';
 import { QueueProgress } from '../queue-progress';
@@ -68,12 +68,10 @@ const PASSING_REFUSALS: ReadonlySet<string> = new Set([
   'OVERLOADED',
 ]);
 
-export interface MetadataClientOptions {
+export interface MetadataClientOptions extends RpcAccess {
   /** The first nodes to contact. The cluster tells us of the others. */
   readonly peers: readonly NodeAddress[];
-  readonly tls: TlsMaterial;
   readonly local?: LocalAccess | undefined;
-  readonly clusterId: string;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -97,12 +95,12 @@ export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 
 
 /** Creates a metadata client with one session to each metadata node. */
 export function createMetadataClient(options: MetadataClientOptions): MetadataAdministration {
-  const { tls, local, clusterId, clock, random } = options;
+  const { rpc, tls, local, clusterId, clock, random } = options;
   const seen = local?.nodes.seen ?? new SeenHistory();
   const preface = (): Buffer => encodeRecord(seen.current);
   const open = ({ nodeId, host, port }: NodeAddress): MetadataSession => {
     const expected = { expectedRole: 'metadata', expectedNodeId: nodeId } as const;
-    const peer = { host, port, tls, clusterId, ...expected };
+    const peer = { host, port, rpc, tls, clusterId, ...expected };
     const remote = new SessionClient(peer, { clock, random, preface });
     return local === undefined ? remote : localFirstSession(nodeId, remote, local, clock);
   };

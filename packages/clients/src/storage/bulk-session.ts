@@ -3,8 +3,7 @@ import { createHmac } from 'node:crypto';
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { unaryCall } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 import { StorageStubs } from './storage-stubs';
 
@@ -42,13 +41,11 @@ const USABLE_BEFORE_MS = 10_000;
 const REQUEST_VALID_MS = 60_000;
 
 /** Gets session keys over mutual TLS, only from the node that the cluster map names. */
-export function rpcSessionIssuer(tls: TlsMaterial, clusterId: string): SessionIssuer {
+export function rpcSessionIssuer(access: RpcAccess): SessionIssuer {
   return async (node) => {
-    const stubs = new StorageStubs(tls, clusterId);
+    const stubs = new StorageStubs(access);
     try {
-      return await unaryCall((options, done) => stubs.of(node).IssueSession({}, options, done), {
-        timeoutMs: ISSUE_TIMEOUT_MS,
-      });
+      return await stubs.of(node).call('IssueSession', {}, { timeoutMs: ISSUE_TIMEOUT_MS });
     } finally {
       stubs.close();
     }

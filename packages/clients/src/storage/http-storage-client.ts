@@ -16,7 +16,7 @@ import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
 import { checkPeerIdentity, dialedAddress, secureContextOf } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 import type { LocalAccess, LocalShards } from '../metadata/local-nodes';
 import { BodyReceiver } from './body-receiver';
@@ -42,10 +42,8 @@ import type {
   StorageClient,
 } from './storage-client';
 
-export interface StorageClientOptions {
-  readonly tls: TlsMaterial;
+export interface StorageClientOptions extends RpcAccess {
   readonly local?: LocalAccess | undefined;
-  readonly clusterId: string;
   readonly bulkMode: BulkMode;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -97,7 +95,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
   constructor(options: StorageClientOptions) {
     this.#options = options;
     this.#progressTimeoutMs = options.progressTimeoutMs ?? 3_000;
-    const issue = options.issueSession ?? rpcSessionIssuer(options.tls, options.clusterId);
+    const issue = options.issueSession ?? rpcSessionIssuer(options);
     this.#sessions = new BulkSessions(issue, options.clock);
     if (options.bulkMode === 'insecure-plain') {
       options.logger.warn({}, 'shard requests are not authenticated: for loopback benchmarks only');

@@ -1,31 +1,33 @@
 import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { StorageStub } from '@azimuth/proto';
-import type { StorageStubClient } from '@azimuth/proto';
-import { createClient } from '@azimuth/rpc';
-import type { TlsMaterial } from '@azimuth/rpc';
+import { storageService } from '@azimuth/proto';
+import { RpcClient } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 const STUBS_MAX = 1_024;
 
+export type StorageStub = RpcClient<typeof storageService>;
+
 /** gRPC stubs of storage nodes. Each accepts only the node that the cluster map names. */
 export class StorageStubs {
-  readonly #identity: { readonly tls: TlsMaterial; readonly clusterId: string };
+  readonly #access: RpcAccess;
   /** By node, address and incarnation. A restarted node therefore gets a new connection. */
-  readonly #stubs = new Map<string, StorageStubClient>();
+  readonly #stubs = new Map<string, StorageStub>();
 
-  constructor(tls: TlsMaterial, clusterId: string) {
-    this.#identity = { tls, clusterId };
+  constructor({ rpc, tls, clusterId }: RpcAccess) {
+    this.#access = { rpc, tls, clusterId };
   }
 
   of(
     node: Pick<StorageNodeEntry, 'nodeId' | 'incarnation' | 'host' | 'ip' | 'rpcPort'>,
-  ): StorageStubClient {
+  ): StorageStub {
     const { nodeId, incarnation, rpcPort: port } = node;
     const host = currentHostOf(node);
     const key = `${nodeId} ${host}:${port} ${incarnation}`;
     if (!this.#stubs.has(key) && this.#stubs.size >= STUBS_MAX) this.close();
     const peer = { host, port, expectedRole: 'storage', expectedNodeId: nodeId } as const;
-    const stub = this.#stubs.get(key) ?? createClient(StorageStub, { ...this.#identity, ...peer });
+    const stub =
+      this.#stubs.get(key) ?? new RpcClient(storageService, { ...this.#access, ...peer });
     this.#stubs.set(key, stub);
     return stub;
   }

@@ -5,6 +5,7 @@ import {
   systemProcess,
   systemRandom,
 } from '@azimuth/common';
+import { systemRpc } from '@azimuth/rpc';
 
 import type { Host } from '../host';
 
@@ -15,4 +16,5 @@ export const systemHost: Host = {
   process: systemProcess,
   files: systemFiles,
   network: systemNetwork,
+  rpc: systemRpc,
 };

@@ -16,14 +16,7 @@ import {
   rootIndexOf,
 } from '@azimuth/records';
 import type { Greeting, MetadataNodeEntry } from '@azimuth/records';
-import {
-  dialedAddress,
-  peerOf,
-  prefaceOf,
-  probePort,
-  serveSession,
-  startRpcServer,
-} from '@azimuth/rpc';
+import { dialedAddress, prefaceOf, probePort, serveSession, startRpcServer } from '@azimuth/rpc';
 import type { Address, Registration, RpcServer } from '@azimuth/rpc';
 
 import type { VolumeReserve } from '../disk/volume-reserve';
@@ -34,7 +27,7 @@ import type { CommandSet, GroupStateMachine } from '../state-machine/group-state
 import { IndexCommandSet } from '../state-machine/index/index-commands';
 import { RootCommandSet } from '../state-machine/root/root-commands';
 import { createRpcTransport } from '../transport/rpc-transport';
-import type { PeerGate, RaftPeer, RpcTransport } from '../transport/rpc-transport';
+import type { PeerGate, RaftPeer, RaftRpcTransport } from '../transport/rpc-transport';
 import { ClusterClock } from './cluster-clock';
 import { Controller } from './control/controller';
 import { NodeMonitor } from './control/node-monitor';
@@ -90,7 +83,7 @@ type Machine<T extends CommandSet> = GroupStateMachine<T>;
 /** The connections of a node to the other nodes. */
 interface Network {
   readonly book: PeerBook;
-  readonly transport: RpcTransport;
+  readonly transport: RaftRpcTransport;
   readonly client: MetadataAdministration;
 }
 
@@ -489,18 +482,17 @@ export class MetadataNode {
   }
 
   #serviceRegistration(): Registration {
-    const { logger } = this.#options;
+    const { clock, logger } = this.#options;
     return {
       service: metadataService,
       allow: { Session: ['gateway', 'curator', 'replication', 'storage', 'admin', 'metadata'] },
       implementation: {
-        Session: (call: Parameters<typeof serveSession>[0]) => {
-          const peer = peerOf(call);
-          const end = (): void => {
+        Session: (call) => {
+          const { peer } = call;
+          const onClose = (): void => {
             this.service.forget(peer);
             if (peer.role === 'storage') this.#controller.suspect(peer.nodeId);
           };
-          call.once('end', end).once('cancelled', end);
           const preface = prefaceOf(call);
           let admit: (() => void) | undefined;
           // A malformed preface refuses each request, and does not end the process.
@@ -510,7 +502,8 @@ export class MetadataNode {
             );
             admit();
           };
-          serveSession(call, (body) => this.service.handle(body, peer, check), { logger });
+          const handle = (body: Buffer): Promise<Buffer> => this.service.handle(body, peer, check);
+          return serveSession(call, handle, { clock, logger, onClose });
         },
       },
     };

@@ -1,10 +1,8 @@
 import { backoffMs } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
-import { RaftStub } from '@azimuth/proto';
-import type { RaftStubClient } from '@azimuth/proto';
-import { createClient } from '@azimuth/rpc';
-import type { PeerAddress } from '@azimuth/rpc';
-import type { ClientWritableStream } from '@grpc/grpc-js';
+import { raftService } from '@azimuth/proto';
+import { RpcClient } from '@azimuth/rpc';
+import type { ClientCall, PeerAddress } from '@azimuth/rpc';
 
 import type { GroupMessage } from './transport';
 import type { OutgoingMessage } from './wire-message';
@@ -50,8 +48,8 @@ export interface PeerStreamOptions {
 export class PeerStream {
   readonly #options: PeerStreamOptions;
   readonly address: PeerAddress;
-  readonly stub: RaftStubClient;
-  #stream: ClientWritableStream<OutgoingBatch> | null = null;
+  readonly stub: RpcClient<typeof raftService>;
+  #stream: ClientCall<OutgoingBatch> | null = null;
   #queue: Queued[] = [];
   #queueBytes = 0;
   #wakes = false;
@@ -63,12 +61,7 @@ export class PeerStream {
   constructor(options: PeerStreamOptions) {
     this.#options = options;
     this.address = options.address;
-    this.stub = createClient<RaftStubClient>(
-      RaftStub,
-      options.address,
-      options.clock,
-      PING_INTERVAL_MS,
-    );
+    this.stub = new RpcClient(raftService, options.address, { pingIntervalMs: PING_INTERVAL_MS });
   }
 
   send(messages: readonly GroupMessage[]): void {
@@ -119,21 +112,16 @@ export class PeerStream {
     const messages = batch.map(({ wire }) => wire);
     const wakes = this.#wakes;
     this.#wakes = false;
-    stream.write({ messages, wakes, ...opening }, (error?: Error | null) => {
-      // The stream's callback handles the failure of a stream.
-      if (this.#stream !== stream || (error !== undefined && error !== null)) return;
+    stream.write({ messages, wakes, ...opening }, () => {
+      if (this.#stream !== stream) return;
       this.#failures = 0;
       this.#isWriting = false;
       this.#flush();
     });
   }
 
-  #open(): ClientWritableStream<OutgoingBatch> {
-    const stream = this.stub.Messages((error) => {
-      this.#ended(stream, error);
-    });
-    // The callback reports the same error. Without this listener, the error would be thrown.
-    stream.on('error', () => undefined);
+  #open(): ClientCall<OutgoingBatch> {
+    const stream = this.stub.stream('Messages', { onEnd: (error) => this.#ended(stream, error) });
     return stream;
   }
 

@@ -1,10 +1,9 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock, Logger, Random } from '@azimuth/common';
 import { raftService } from '@azimuth/proto';
-import type { MessageBatch, SnapshotResult, SnapshotStep } from '@azimuth/proto';
-import { peerOf, toServiceError } from '@azimuth/rpc';
-import type { PeerAddress, Registration, TlsMaterial } from '@azimuth/rpc';
-import type { sendUnaryData, ServerReadableStream, ServerUnaryCall } from '@grpc/grpc-js';
+import type { MessageBatch, SnapshotStep } from '@azimuth/proto';
+import { unaryHandler } from '@azimuth/rpc';
+import type { PeerAddress, Registration, RpcAccess } from '@azimuth/rpc';
 
 import type { NodeId } from '../core/message';
 import { PeerStream } from './peer-stream';
@@ -12,8 +11,7 @@ import { callInstallSnapshot, decodeSnapshotRequest, encodeSnapshotAnswer } from
 import type { RaftTransport, TransportReceiver } from './transport';
 import { decodeMessage } from './wire-message';
 
-type Empty = Record<string, never>;
-type RequireSender = (call: object, opening?: Buffer) => { sender: NodeId; to: TransportReceiver };
+type RequireSender = (sender: NodeId, opening?: Buffer) => TransportReceiver;
 
 export interface RaftPeer {
   readonly nodeId: NodeId;
@@ -29,11 +27,9 @@ export interface PeerGate {
   trusts(sender: NodeId): boolean;
 }
 
-export interface RpcTransportOptions {
+export interface RpcTransportOptions extends RpcAccess {
   readonly gate: PeerGate;
   readonly nodeId: NodeId;
-  readonly clusterId: string;
-  readonly tls: TlsMaterial;
   /** All voters. This node is skipped. */
   readonly peers: readonly RaftPeer[];
   /** Called each time the stream to a peer breaks or cannot be opened. */
@@ -43,7 +39,7 @@ export interface RpcTransportOptions {
   readonly logger: Logger;
 }
 
-export interface RpcTransport extends RaftTransport {
+export interface RaftRpcTransport extends RaftTransport {
   /** The service for the node's RPC server. */
   readonly registration: Registration;
   /** Replaces the list of peers. Messages to removed peers are dropped. */
@@ -54,7 +50,7 @@ export interface RpcTransport extends RaftTransport {
  * Connects Raft nodes with one stream per peer and direction. Only metadata nodes that are peers
  * may call.
  */
-export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
+export function createRpcTransport(options: RpcTransportOptions): RaftRpcTransport {
   const { clock, random, logger, gate } = options;
   const greeting = (): Buffer => gate.greeting();
   let receiver: TransportReceiver | null = null;
@@ -76,8 +72,7 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
     }
   };
   setPeers(options.peers);
-  const requireSender: RequireSender = (call, opening) => {
-    const sender = peerOf(call).nodeId;
+  const requireSender: RequireSender = (sender, opening) => {
     if (receiver === null)
       throw new StoreError('UNAVAILABLE', { reason: 'the node has not started' });
     // Also from a stranger: its greeting may show that our list of peers is out of date.
@@ -85,7 +80,7 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
     if (!streams.has(sender) || !gate.trusts(sender)) {
       throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
     }
-    return { sender, to: receiver };
+    return receiver;
   };
   return {
     registration: makeRegistration(requireSender, (from) => receiver?.disconnected?.(from), logger),
@@ -111,9 +106,9 @@ export function createRpcTransport(options: RpcTransportOptions): RpcTransport {
 /** Where a metadata node listens, and what its certificate must say. */
 export function addressOfPeer(
   { host, port, nodeId }: RaftPeer,
-  { tls, clusterId }: Pick<PeerAddress, 'tls' | 'clusterId'>,
+  { rpc, tls, clusterId }: RpcAccess,
 ): PeerAddress {
-  return { host, port, tls, clusterId, expectedRole: 'metadata', expectedNodeId: nodeId };
+  return { host, port, rpc, tls, clusterId, expectedRole: 'metadata', expectedNodeId: nodeId };
 }
 
 function makeRegistration(
@@ -125,11 +120,12 @@ function makeRegistration(
     service: raftService,
     allow: { Messages: ['metadata'], InstallSnapshot: ['metadata'] },
     implementation: {
-      Messages(call: ServerReadableStream<MessageBatch, Empty>, done: sendUnaryData<Empty>): void {
+      Messages(call) {
+        const sender = call.peer.nodeId;
         let isGreeted = false;
-        call.on('data', (batch: MessageBatch) => {
+        const onMessage = (batch: MessageBatch): void => {
           try {
-            const { sender, to } = requireSender(call, isGreeted ? undefined : batch.greeting);
+            const to = requireSender(sender, isGreeted ? undefined : batch.greeting);
             isGreeted = true;
             const messages = batch.messages.map(decodeMessage);
             if (messages.some(({ message }) => message.from !== sender)) {
@@ -139,29 +135,19 @@ function makeRegistration(
             if (messages.length > 0) to.receive(messages);
           } catch (error) {
             logger.warn({ error }, 'raft stream refused');
-            done(toServiceError(error));
-            call.pause();
+            call.fail(error);
           }
-        });
-        call.on('end', () => done(null, {}));
-        call.once('close', () => onDisconnected(peerOf(call).nodeId));
-        // The connection is broken. The peer opens a new one.
-        call.on('error', () => undefined);
-      },
-      InstallSnapshot(
-        call: ServerUnaryCall<SnapshotStep, SnapshotResult>,
-        done: sendUnaryData<SnapshotResult>,
-      ): void {
-        const receive = async (): Promise<SnapshotResult> => {
-          const { sender, to } = requireSender(call);
-          const request = decodeSnapshotRequest(sender, call.request);
-          return encodeSnapshotAnswer(await to.receiveSnapshot(request));
         };
-        receive().then(
-          (result) => done(null, result),
-          (error: unknown) => done(toServiceError(error)),
-        );
+        return {
+          onMessage,
+          onHalfClose: () => call.write({}, () => call.end()),
+          onClose: () => onDisconnected(sender),
+        };
       },
+      InstallSnapshot: unaryHandler(async (step: SnapshotStep, { nodeId }) => {
+        const to = requireSender(nodeId);
+        return encodeSnapshotAnswer(await to.receiveSnapshot(decodeSnapshotRequest(nodeId, step)));
+      }),
     },
   };
 }

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
-import type { RaftStubClient, SnapshotResult, SnapshotStep } from '@azimuth/proto';
-import { unaryCall } from '@azimuth/rpc';
+import type { raftService, SnapshotResult, SnapshotStep } from '@azimuth/proto';
+import type { RpcClient } from '@azimuth/rpc';
 
 import type { NodeId } from '../core/message';
 import { decodeManifest, encodeManifest } from '../snapshot/manifest-file';
@@ -12,15 +12,14 @@ const NOTHING = Buffer.alloc(0);
 const NO_PIECE = { fileId: '', offset: 0, data: NOTHING };
 
 export async function callInstallSnapshot(
-  stub: RaftStubClient,
+  stub: RpcClient<typeof raftService>,
   { group, term, index, manifest, piece }: SnapshotRequest,
 ): Promise<SnapshotAnswer> {
   const encoded = manifest === null ? NOTHING : encodeManifest(manifest);
   const step = { group, term, index, manifest: encoded, ...(piece ?? NO_PIECE) };
-  const { state, fileId, offset } = await unaryCall<SnapshotResult>(
-    (options, done) => stub.InstallSnapshot(step, options, done),
-    { timeoutMs: STEP_TIMEOUT_MS },
-  );
+  const { state, fileId, offset } = await stub.call('InstallSnapshot', step, {
+    timeoutMs: STEP_TIMEOUT_MS,
+  });
   return {
     state: state === 'receiving' || state === 'done' ? state : 'refused',
     wanted: fileId === '' ? null : { fileId, offset },

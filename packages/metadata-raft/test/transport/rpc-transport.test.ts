@@ -3,9 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
-import { RaftStub } from '@azimuth/proto';
-import type { RaftStubClient } from '@azimuth/proto';
-import { createAuthority, createClient, issueCertificate, startRpcServer } from '@azimuth/rpc';
+import { raftService } from '@azimuth/proto';
+import {
+  createAuthority,
+  issueCertificate,
+  RpcClient,
+  startRpcServer,
+  systemRpc,
+} from '@azimuth/rpc';
 import type { Role, RpcServer, TlsMaterial } from '@azimuth/rpc';
 import { freePort } from '@azimuth/testkit';
 
@@ -54,6 +59,7 @@ describe('raft over mutual TLS', () => {
   const start = async (nodeId: string): Promise<Node> => {
     const tls = await tlsOf(nodeId, 'metadata');
     const transport = createRpcTransport({
+      rpc: systemRpc,
       gate: { greeting: () => Buffer.alloc(0), hear: () => undefined, trusts: () => true },
       onUnreachable: (peer) => unreachable.add(peer.nodeId),
       nodeId,
@@ -66,6 +72,7 @@ describe('raft over mutual TLS', () => {
     });
     const server = await startRpcServer(
       {
+        rpc: systemRpc,
         tls,
         clusterId: CLUSTER,
         host: HOST,
@@ -143,8 +150,9 @@ describe('raft over mutual TLS', () => {
     expect(await machine.stateHash()).toBe(await first.machine.stateHash());
   }, 30_000);
 
-  const callMessages = async (nodeId: string, role: Role, from: string): Promise<number> => {
-    const stub = createClient<RaftStubClient>(RaftStub, {
+  const callMessages = async (nodeId: string, role: Role, from: string): Promise<unknown> => {
+    const stub = new RpcClient(raftService, {
+      rpc: systemRpc,
       host: HOST,
       port: ports[0]!,
       tls: await tlsOf(nodeId, role),
@@ -152,26 +160,23 @@ describe('raft over mutual TLS', () => {
       expectedRole: 'metadata',
     });
     try {
-      return await new Promise<number>((resolve) => {
-        const call = stub.Messages((error) => resolve(error?.code ?? 0));
-        call.on('error', () => undefined);
+      return await new Promise((resolve) => {
+        const call = stub.stream('Messages', { onEnd: (error) => resolve(error?.code) });
         call.write({
           messages: [{ group: 'root', type: 'TIMEOUT_NOW', from, to: 'n1', term: 99 }],
         });
-        call.end();
+        call.halfClose();
       });
     } finally {
       stub.close();
     }
   };
 
-  const PERMISSION_DENIED = 7;
-
   it('refuses other roles, nodes that are no voters, and a voter that speaks for another', async () => {
     const term = (await leader()).group.status().term;
-    expect(await callMessages('g1', 'gateway', 'n2')).toBe(PERMISSION_DENIED);
-    expect(await callMessages('n9', 'metadata', 'n9')).toBe(PERMISSION_DENIED);
-    expect(await callMessages('n2', 'metadata', 'n3')).toBe(PERMISSION_DENIED);
+    expect(await callMessages('g1', 'gateway', 'n2')).toBe('PERMISSION_DENIED');
+    expect(await callMessages('n9', 'metadata', 'n9')).toBe('PERMISSION_DENIED');
+    expect(await callMessages('n2', 'metadata', 'n3')).toBe('PERMISSION_DENIED');
     expect((await leader()).group.status().term).toBe(term);
   });
 });

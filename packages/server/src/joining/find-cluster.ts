@@ -3,7 +3,7 @@ import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/co
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
 import { askIdentity, startRpcServer } from '@azimuth/rpc';
-import type { Address, TlsMaterial } from '@azimuth/rpc';
+import type { Address, RpcAccess } from '@azimuth/rpc';
 
 import { openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
@@ -23,21 +23,22 @@ const ROUNDS_PER_WARNING = 20;
  * @throws StoreError UNAUTHENTICATED for a wrong secret; INVALID_ARGUMENT when the cluster refuses
  */
 export async function findCluster(context: ServerContext): Promise<void> {
-  const { config, keys, state, nodes, clock, random, logger } = context;
+  const { config, keys, state, nodes, clock, random, rpc, logger } = context;
   const self = ownPeer(context);
   if (config.join.length === 0) {
     found(context, random.bytes(16).toString('hex'), [self]);
     return;
   }
-  const issue = await openIssuer(keys, clock);
+  const issue = await openIssuer(keys, context);
   const tls = await issue({ ...self, clusterId: NO_CLUSTER, role: 'metadata' });
+  const access = { rpc, tls, clusterId: NO_CLUSTER };
   // It has no services. Its certificate tells the other founders who waits here.
   const listen = { host: config.listenHost, port: self.port };
-  const greeter = await startRpcServer({ ...listen, tls, clusterId: NO_CLUSTER, logger }, []);
+  const greeter = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
     for (let round = 0; state.current.cluster === null; round += 1) {
       if (round > 0) await clock.sleep(RETRY_MS);
-      const greetings = await Promise.all(config.join.map((address) => greet(address, tls)));
+      const greetings = await Promise.all(config.join.map((address) => greet(address, access)));
       const step = firstStep(self.nodeId, greetings);
       nodes.waitsFor = step.kind === 'wait' ? step.waitsFor : 'a leader of the metadata';
       if (round % ROUNDS_PER_WARNING === 2) {
@@ -52,10 +53,10 @@ export async function findCluster(context: ServerContext): Promise<void> {
   }
 }
 
-async function greet(server: Address, tls: TlsMaterial): Promise<Greeting | null> {
+async function greet(server: Address, access: RpcAccess): Promise<Greeting | null> {
   const address = { host: server.host, port: server.port + PORT_OFFSETS.metadata };
   try {
-    return { ...(await askIdentity(address, tls)), ...address };
+    return { ...(await askIdentity(address, access)), ...address };
   } catch (error) {
     if (hasCode(error, 'UNAVAILABLE')) return null;
     const reason = `the server at ${formatAddress(server)} has another cluster secret`;

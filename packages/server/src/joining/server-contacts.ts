@@ -200,7 +200,7 @@ export class ServerContacts {
   }
 
   #openIssuer(): Promise<Issue> {
-    return (this.#issuer ??= openIssuer(this.#context.keys, this.#context.clock));
+    return (this.#issuer ??= openIssuer(this.#context.keys, this.#context));
   }
 
   /**
@@ -209,7 +209,13 @@ export class ServerContacts {
   async #greet(address: Address, clusterId: string, tls: TlsMaterial): Promise<Greeting | null> {
     const { clock, random } = this.#context;
     const request = this.#requestWith(await this.#greetOwnNode(null));
-    const peer = { ...address, tls, clusterId, expectedRole: 'metadata' as const };
+    const peer = {
+      ...this.#context,
+      ...address,
+      tls,
+      clusterId,
+      expectedRole: 'metadata' as const,
+    };
     const session = new SessionClient(peer, { clock, random });
     const answer = await session.call(request, GREETING_TIMEOUT_MS).catch(() => undefined);
     session.close();
@@ -269,7 +275,7 @@ export class ServerContacts {
     const kept = this.#identities.get(key);
     if (kept !== undefined && askedMs - kept.askedMs < IDENTITY_KEPT_MS) return kept.identity;
     try {
-      const identity = await askIdentity({ host, port }, this.#tls);
+      const identity = await askIdentity({ host, port }, { ...this.#context, tls: this.#tls });
       if (identity.clusterId !== NO_CLUSTER) this.#identities.set(key, { identity, askedMs });
       return identity;
     } catch (error) {

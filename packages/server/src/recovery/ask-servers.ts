@@ -1,15 +1,9 @@
 /** What a command on the files of a stopped server asks the network first. */
 import { StorageStubs } from '@azimuth/clients';
-import {
-  formatAddress,
-  hasCode,
-  isPortFree,
-  mapLimited,
-  StoreError,
-  systemClock,
-} from '@azimuth/common';
-import { askIdentity, unaryCall } from '@azimuth/rpc';
-import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
+import { formatAddress, hasCode, isPortFree, mapLimited, StoreError } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
+import { askIdentity } from '@azimuth/rpc';
+import type { Address, PeerIdentity, RpcAccess } from '@azimuth/rpc';
 
 import { requireKeys } from '../cluster-secret';
 import { openIssuer } from '../server-certificates';
@@ -50,8 +44,9 @@ export async function askServers(
 ): Promise<ServerAnswers> {
   const { name, zone, address } = state;
   const { clusterId } = state.cluster;
-  const issue = await openIssuer(requireKeys(config), systemClock);
+  const issue = await openIssuer(requireKeys(config), systemHost);
   const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
+  const caller = { rpc: systemHost.rpc, tls, clusterId };
   const known = [
     ...knownMetadataNodes(state).map(({ host, port }) => ({
       host,
@@ -63,8 +58,8 @@ export async function askServers(
   const servers = new Map(known.map((server) => [formatAddress(server), server]));
   const answers = await mapLimited([...servers], SERVERS_IN_PARALLEL, async ([place, server]) => {
     const [metadata, recoveryEpoch] = await Promise.all([
-      identityAt(server, PORT_OFFSETS.metadata, { tls, clusterId }),
-      recoveryEpochAt(server, { tls, clusterId }),
+      identityAt(server, PORT_OFFSETS.metadata, caller),
+      recoveryEpochAt(server, caller),
     ]);
     const node = metadata === 'frozen' ? 'a frozen process' : metadata?.nodeId;
     return { nodes: node === undefined ? [] : [`${node} at ${place}`], recoveryEpoch };
@@ -76,20 +71,15 @@ export async function askServers(
   };
 }
 
-interface Caller {
-  readonly tls: TlsMaterial;
-  readonly clusterId: string;
-}
-
 /** Returns null when no node of the cluster answers. A frozen one may go on at any moment. */
 async function identityAt(
   { host, port }: Address,
   offset: number,
-  { tls, clusterId }: Caller,
+  caller: RpcAccess,
 ): Promise<PeerIdentity | 'frozen' | null> {
   try {
-    const identity = await askIdentity({ host, port: port + offset }, tls);
-    return identity.clusterId === clusterId ? identity : null;
+    const identity = await askIdentity({ host, port: port + offset }, caller);
+    return identity.clusterId === caller.clusterId ? identity : null;
   } catch (error) {
     if (hasCode(error, 'UNAVAILABLE')) return error.detail['isFrozen'] === true ? 'frozen' : null;
     const reason = `the server at ${formatAddress({ host, port })} has another cluster secret`;
@@ -98,16 +88,15 @@ async function identityAt(
   }
 }
 
-async function recoveryEpochAt(server: Address, caller: Caller): Promise<number> {
+async function recoveryEpochAt(server: Address, caller: RpcAccess): Promise<number> {
   // `azimuth backup serve` answers there with another authority.
   const identity = await identityAt(server, PORT_OFFSETS.storage, caller).catch(() => null);
   if (identity === null || identity === 'frozen') return 0;
   const rpcPort = server.port + PORT_OFFSETS.storage;
-  const stubs = new StorageStubs(caller.tls, caller.clusterId);
+  const stubs = new StorageStubs(caller);
   const stub = stubs.of({ nodeId: identity.nodeId, incarnation: '', host: server.host, rpcPort });
-  const health = await unaryCall<{ readonly recoveryEpoch: number }>(
-    (options, done) => stub.GetHealth({}, options, done),
-    { timeoutMs: HEALTH_TIMEOUT_MS },
-  ).finally(() => stubs.close());
+  const health = await stub
+    .call('GetHealth', {}, { timeoutMs: HEALTH_TIMEOUT_MS })
+    .finally(() => stubs.close());
   return health.recoveryEpoch;
 }

@@ -24,8 +24,9 @@ import {
   Throttle,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
-import { StorageStub } from '@azimuth/proto';
-import { createClient, startRpcServer } from '@azimuth/rpc';
+import { systemHost } from '@azimuth/host';
+import { storageService } from '@azimuth/proto';
+import { RpcClient, startRpcServer } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 
 import { requireKeys } from '../cluster-secret';
@@ -123,7 +124,11 @@ export async function serveBackups(sources: ConfigSources): Promise<Service> {
     ({ diskId, path }) => [diskId, new BackupDisk(diskId, path, noRoom)] as const,
   );
   const logger = createLogger(config.logLevel, { role: 'backup' });
-  const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.storage };
+  const listen = {
+    rpc: systemHost.rpc,
+    host: config.listenHost,
+    port: config.port + PORT_OFFSETS.storage,
+  };
   const tls = await tlsOfRootKey(rootKeyOf(sources), 'storage');
   const server = await startRpcServer({ ...listen, tls, clusterId: NO_CLUSTER, logger }, [
     backupRegistration(new Map(disks)),
@@ -135,7 +140,8 @@ export async function serveBackups(sources: ConfigSources): Promise<Service> {
 async function openServed(place: string, sources: ConfigSources): Promise<BackupStore[]> {
   const server = parseAddress(place.replace(/^azimuth:\/\//, ''), DEFAULT_PORT);
   if (server === null) throw invalidArgument(`${place} is not azimuth://HOST[:PORT]`);
-  const stub = createClient(StorageStub, {
+  const stub = new RpcClient(storageService, {
+    rpc: systemHost.rpc,
     host: server.host,
     port: server.port + PORT_OFFSETS.storage,
     tls: await tlsOfRootKey(rootKeyOf(sources), 'admin'),
@@ -155,6 +161,6 @@ async function tlsOfRootKey(rootKey: Buffer, role: Role): Promise<TlsMaterial> {
   const authoritySeeds = splitRootKey(rootKey).map((key) =>
     Buffer.from(hkdfSync('sha256', key, 'azimuth', 'backup authority', 32)),
   );
-  const issue = await openIssuer({ authoritySeeds }, systemClock);
+  const issue = await openIssuer({ authoritySeeds }, systemHost);
   return issue({ clusterId: NO_CLUSTER, zone: 'none', role, nodeId: 'backup' });
 }

@@ -37,8 +37,8 @@ export class RepairService {
 
   constructor(options: RepairServiceOptions) {
     const { repairBytesPerSecond, repairOperationsPerSecond } = options;
-    const { tls, clusterId, bulkMode, clock, logger } = options;
-    this.#storage = createStorageClient({ tls, clusterId, bulkMode, clock, logger });
+    const { rpc, tls, clusterId, bulkMode, clock, logger } = options;
+    this.#storage = createStorageClient({ rpc, tls, clusterId, bulkMode, clock, logger });
     this.#reader = new TermReader({ ...options, storage: this.#storage });
     this.#codec = createCodec({ arenaBytes: options.repairArenaBytes });
     this.clientLoad = new ClientLoad(clock);

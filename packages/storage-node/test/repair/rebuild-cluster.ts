@@ -4,6 +4,7 @@ import { createCodec, encodeShards } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
 import type { Profile } from '@azimuth/placement';
 import { newBlobId } from '@azimuth/records';
+import { systemRpc } from '@azimuth/rpc';
 import { putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture, SimDisk } from '@azimuth/testkit';
 
@@ -124,6 +125,7 @@ export class RebuildCluster {
     const stores = new Map([[store.diskId, store]]);
     const shared = { tls, clock: systemClock, random, logger: silentLogger };
     const repair = new RepairService({
+      rpc: systemRpc,
       ...shared,
       repairBytesPerSecond: 1e12,
       repairOperationsPerSecond: 1e9,

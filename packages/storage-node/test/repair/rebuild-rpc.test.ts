@@ -14,8 +14,8 @@ import {
 import type { BulkMode } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
 import { systemHost } from '@azimuth/host';
-import { StorageStub } from '@azimuth/proto';
-import { createAuthority, createClient, issueCertificate, unaryCall } from '@azimuth/rpc';
+import { storageService } from '@azimuth/proto';
+import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
 import { putShard, readShard } from '@azimuth/testkit';
 
@@ -121,7 +121,7 @@ async function rebuild(role: Role) {
   const tls = await certificateOf(role, `${role}-1`);
   const target = nodes[0]!;
   const where = { host: '127.0.0.1', port: target.rpcPort, tls, clusterId };
-  const stub = createClient(StorageStub, { ...where, expectedRole: 'storage' });
+  const stub = new RpcClient(storageService, { ...systemHost, ...where, expectedRole: 'storage' });
   const request = {
     diskId: storeOf(0).diskId,
     shard: blobShards[0]!.id,
@@ -145,10 +145,7 @@ async function rebuild(role: Role) {
     }),
   };
   try {
-    return await unaryCall<{ isWritten: boolean }>(
-      (options, done) => stub.RebuildShard(request, options, done),
-      { timeoutMs: 10_000 },
-    );
+    return await stub.call('RebuildShard', request, { timeoutMs: 10_000 });
   } finally {
     stub.close();
   }
@@ -184,6 +181,7 @@ describe('RebuildShard', () => {
       await start(bulkMode);
       const tls = await certificateOf('storage', 's0');
       const client = createStorageClient({
+        rpc: systemRpc,
         tls,
         clusterId,
         bulkMode,

@@ -7,6 +7,7 @@ import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clien
 import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
+import { systemRpc } from '@azimuth/rpc';
 import { makeShard, MemoryIndexBackend, putShard, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
@@ -54,6 +55,7 @@ beforeEach(async () => {
     state: 'up',
   };
   client = createStorageClient({
+    rpc: systemRpc,
     tls,
     clusterId: OWNER.clusterId,
     bulkMode: 'crc',

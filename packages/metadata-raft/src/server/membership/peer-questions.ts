@@ -18,7 +18,10 @@ const HOLDERS_TIMEOUT_MS = 10_000;
 const GREETING_TIMEOUT_MS = 2_000;
 const greetingAnswer = z.object({ result: greetingSchema });
 
-interface PeerQuestionOptions extends Pick<NodeRuntime, 'tls' | 'clock' | 'random' | 'logger'> {
+interface PeerQuestionOptions extends Pick<
+  NodeRuntime,
+  'rpc' | 'tls' | 'clock' | 'random' | 'logger'
+> {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly whenEmpty: 'bootstrap' | 'rejoin' | 'join';

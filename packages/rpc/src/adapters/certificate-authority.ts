@@ -3,32 +3,17 @@ import { createECDH, webcrypto } from 'node:crypto';
 import type { Clock } from '@azimuth/common';
 import type * as X509 from '@peculiar/x509';
 
-import { identityUri } from './identity';
-import type { PeerIdentity, TlsMaterial } from './identity';
+import { identityUri } from '../identity';
+import type { TlsMaterial } from '../identity';
+import { AUTHORITY_LIFETIME_MS, CERTIFICATE_LIFETIME_MS } from '../limits';
+import type { AuthorityMaterial, CertificateRequest } from '../transport';
 
-const DAY_MS = 24 * 3_600_000;
-const AUTHORITY_LIFE_DAYS = 3_650;
-const CERTIFICATE_LIFE_DAYS = 825;
 /** Nodes must connect although the issuer's clock was ahead, or their own is behind. */
 const VALID_SINCE = new Date(0);
 /** Certificates for browsers are backdated only this much: Apple limits their validity period. */
 const CLOCK_SKEW_MS = 3_600_000;
 const KEY_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256' };
 const SIGNING_ALGORITHM = { name: 'ECDSA', hash: 'SHA-256' };
-
-/**
- * The files of a certificate authority. The key never leaves the machine that issues certificates.
- */
-export interface AuthorityMaterial {
-  readonly certPem: string;
-  readonly keyPem: string;
-}
-
-export interface CertificateRequest {
-  readonly identity: PeerIdentity;
-  /** IP addresses of the node. */
-  readonly addresses: readonly string[];
-}
 
 /** Loads the library only when it is needed. No running role needs it. */
 async function loadX509(): Promise<typeof X509> {
@@ -87,7 +72,7 @@ async function selfSigned(
     keys,
     signingAlgorithm: SIGNING_ALGORITHM,
     notBefore: VALID_SINCE,
-    notAfter: new Date(clock.wallMs() + AUTHORITY_LIFE_DAYS * DAY_MS),
+    notAfter: new Date(clock.wallMs() + AUTHORITY_LIFETIME_MS),
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(
@@ -166,7 +151,7 @@ async function issue(
     signingKey,
     signingAlgorithm: SIGNING_ALGORITHM,
     notBefore,
-    notAfter: new Date(clock.wallMs() + CERTIFICATE_LIFE_DAYS * DAY_MS),
+    notAfter: new Date(clock.wallMs() + CERTIFICATE_LIFETIME_MS),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),

@@ -1,21 +1,12 @@
 import { createSecureContext } from 'node:tls';
-import type { PeerCertificate, SecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
 
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js';
-import { StoreError } from '@azimuth/common';
 
-import type { HandshakeTimer } from './handshake-timer';
-import { identityOfCertificate } from './identity';
-import type { Role, TlsMaterial } from './identity';
-import { RECEIVE_WINDOW_BYTES } from './receive-window';
-
-/** The peer that a client wants to connect to. */
-export interface ExpectedPeer {
-  readonly clusterId: string;
-  readonly expectedRole: Role;
-  /** Requires this node id, if the caller knows it. */
-  readonly expectedNodeId?: string | undefined;
-}
+import type { HandshakeTimer } from '../handshake-timer';
+import type { TlsMaterial } from '../identity';
+import { RECEIVE_WINDOW_BYTES } from '../limits';
+import type { ChannelOptions } from '../transport';
 
 const TLS_VERSION = 'TLSv1.3';
 const secureContexts = new WeakMap<TlsMaterial, SecureContext>();
@@ -33,32 +24,6 @@ export function secureContextOf(tls: TlsMaterial): SecureContext {
     secureContexts.set(tls, context);
   }
   return context;
-}
-
-/**
- * For `tls.connect`. Returns undefined when the certificate belongs to the expected peer. The
- * certificate chain is already verified.
- */
-export function checkPeerIdentity(
-  certificate: Pick<PeerCertificate, 'subjectaltname'>,
-  expected: ExpectedPeer,
-): Error | undefined {
-  const identity = identityOfCertificate(certificate);
-  if (
-    identity?.clusterId === expected.clusterId &&
-    identity.role === expected.expectedRole &&
-    (expected.expectedNodeId === undefined || identity.nodeId === expected.expectedNodeId)
-  ) {
-    return undefined;
-  }
-  return new StoreError('UNAUTHENTICATED', {
-    reason: 'the certificate belongs to another process',
-    expected: `${expected.clusterId}/${expected.expectedRole}/${expected.expectedNodeId ?? '*'}`,
-    presented:
-      identity === null
-        ? 'no identity'
-        : `${identity.clusterId}/${identity.role}/${identity.nodeId}`,
-  });
 }
 
 type SecureConnector = ReturnType<ChannelCredentials['_createSecureConnector']>;
@@ -89,10 +54,15 @@ class ImpatientCredentials extends ChannelCredentials {
   override _createSecureConnector(...args: ConnectorArguments): SecureConnector {
     const inner = this.#inner._createSecureConnector(...args);
     return {
-      connect: (socket) =>
-        this.#timer.watch(inner.connect(socket), () => {
-          socket.destroy(new Error('TLS handshake timed out'));
-        }),
+      connect: (socket) => {
+        const end = this.#timer.start(() => socket.destroy(new Error('TLS handshake timed out')));
+        const handshake = inner.connect(socket);
+        handshake.then(
+          () => end(true),
+          () => end(false),
+        );
+        return handshake;
+      },
       waitForReady: () => inner.waitForReady(),
       getCallCredentials: () => inner.getCallCredentials(),
       destroy: () => inner.destroy(),
@@ -101,12 +71,11 @@ class ImpatientCredentials extends ChannelCredentials {
 }
 
 export function clientCredentials(
-  tls: TlsMaterial,
-  expected: ExpectedPeer,
+  { tls, checkPeer }: ChannelOptions,
   timer: HandshakeTimer,
 ): ChannelCredentials {
   const inner = ChannelCredentials.createFromSecureContext(secureContextOf(tls), {
-    checkServerIdentity: (_host, certificate) => checkPeerIdentity(certificate, expected),
+    checkServerIdentity: (_host, certificate) => checkPeer(certificate),
   });
   return new ImpatientCredentials(inner, timer);
 }

@@ -1,0 +1,36 @@
+import { connect } from 'node:tls';
+
+import { StoreError } from '@azimuth/common';
+import type { StoreErrorCode } from '@azimuth/common';
+
+import type { Address } from '../address-map';
+import type { Certificate, TlsMaterial } from '../identity';
+import { CONNECT_TIMEOUT_MS } from '../limits';
+import { secureContextOf } from './credentials';
+
+/** Implements `RpcTransport.fetchCertificate` with a TLS handshake. */
+export function fetchCertificate(address: Address, tls: TlsMaterial): Promise<Certificate> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({
+      ...address,
+      timeout: CONNECT_TIMEOUT_MS,
+      secureContext: secureContextOf(tls),
+      ALPNProtocols: ['h2'],
+      // The chain is verified. The caller judges the identity.
+      checkServerIdentity: () => undefined,
+    });
+    const fail = (code: StoreErrorCode, reason: string, isFrozen = false): void => {
+      socket.destroy();
+      reject(new StoreError(code, isFrozen ? { reason, isFrozen } : { reason }));
+    };
+    socket.once('timeout', () => fail('UNAVAILABLE', 'no answer', !socket.connecting));
+    socket.on('error', (error: Error) => {
+      const isRefused = (socket.authorizationError as Error | null) !== null;
+      fail(isRefused ? 'UNAUTHENTICATED' : 'UNAVAILABLE', error.message);
+    });
+    socket.once('secureConnect', () => {
+      resolve(socket.getPeerCertificate());
+      socket.destroy();
+    });
+  });
+}

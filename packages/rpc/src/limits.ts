@@ -1,0 +1,43 @@
+/** Limits and timeouts that every `RpcTransport` enforces. */
+
+/**
+ * The size limit of one message in either direction. Batches stay well below it (see
+ * `FRAMES_BYTES_MAX`).
+ */
+export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** A first connection attempt fails when its TLS handshake takes longer. The peer may be frozen. */
+export const CONNECT_TIMEOUT_MS = 2_000;
+
+/**
+ * A peer that is frozen, or whose packets are lost, does not close its connections. Pings detect
+ * it, at the latest after the interval plus the timeout. The timeout allows for a long pause of a
+ * busy event loop, which must not look like a dead peer. A connection without an active call is not
+ * pinged until the next call begins.
+ */
+export const KEEPALIVE_INTERVAL_MS = 700;
+export const KEEPALIVE_TIMEOUT_MS = 1_500;
+
+/**
+ * The client's pings detect a silent peer soon enough for both sides. The server's pings only free
+ * the resources of clients that are gone.
+ */
+export const SERVER_KEEPALIVE_INTERVAL_MS = 30_000;
+
+/**
+ * How many bytes a peer may send before we read them, per stream and per connection. With the
+ * HTTP/2 default of 64 KiB (RFC 9113, section 6.9.2), a connection reaches 65 MB/s at 1 ms
+ * round-trip time, a message with a few small objects waits for a round trip, and every 32 KiB
+ * cause a window update.
+ */
+export const RECEIVE_WINDOW_BYTES = 4 * 1024 * 1024;
+
+/** The first and the longest delay between the connection attempts of a channel. */
+export const CHANNEL_BACKOFF = { baseMs: 50, maxMs: 1_000 };
+
+/** How long a closing server lets its open calls finish. */
+export const CLOSE_GRACE_MS = 200;
+
+const DAY_MS = 24 * 3_600_000;
+export const AUTHORITY_LIFETIME_MS = 3_650 * DAY_MS;
+export const CERTIFICATE_LIFETIME_MS = 825 * DAY_MS;
