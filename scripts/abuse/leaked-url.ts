@@ -2,7 +2,7 @@
 import { IAM } from '@aws-sdk/client-iam';
 import { PutObjectCommand, S3 } from '@aws-sdk/client-s3';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
-import { systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { Provisioner } from '@azimuth/s3-client';
 
 import type { S3Target } from '../../test/bench/s3-client';
@@ -39,7 +39,7 @@ export const LEAKED_URL: Attack = {
 };
 
 async function presignedUpload(operator: S3Target): Promise<URL> {
-  const provisioner = new Provisioner({ ...operator, url: operator.endpoints[0]! }, systemClock);
+  const provisioner = new Provisioner({ ...operator, url: operator.endpoints[0]! }, systemHost);
   await provisioner.createBucket(NAME);
   const user = { name: NAME, path: '/', bucket: NAME, actions: ['s3:PutObject'] };
   const s3 = new S3(settingsOf({ ...operator, ...(await provisioner.createUser(user)) }));

@@ -1,6 +1,6 @@
 /** A tenant that stores what makes the work of an operator expensive. */
 import { AdminClient } from '@azimuth/admin';
-import { systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import type { S3Call } from '../../test/bench/s3-client';
 import type { Attack } from './attack';
@@ -15,7 +15,7 @@ export const OPERATOR_WORK: readonly Attack[] = [
     prepare: ({ hostile }) =>
       sendAll({ ...hostile, service: 'iam' }, multiplyingPolicies(hostile.accountId)),
     start({ operator, hostile, regular }, onSent) {
-      const admin = new AdminClient({ ...operator, url: operator.endpoints[0]! }, systemClock);
+      const admin = new AdminClient({ ...operator, url: operator.endpoints[0]! }, systemHost);
       return repeat(2, onSent, async (round) => {
         const chosen = [[regular.name], [hostile.name], []][round % 3];
         for (const { name, reach, isReachTruncated } of await admin.call('AuditBuckets', {

@@ -7,7 +7,8 @@ import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
 import { AdminClient } from '@azimuth/admin';
-import { mapLimited, systemClock } from '@azimuth/common';
+import { mapLimited } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually } from '../chaos/eventually';
@@ -34,7 +35,7 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
 async function round(minio: MinioServer, { bucket, count }: (typeof WORKS)[number], at: number) {
   const server = await SingleServer.start({ AZIMUTH_BUCKETS: 'mirror' });
   const { address } = server.process;
-  const admin = new AdminClient({ ...ROOT_KEYS, url: `http://${address}` }, systemClock);
+  const admin = new AdminClient({ ...ROOT_KEYS, url: `http://${address}` }, systemHost);
   const secret = { AZIMUTH_SOURCE_SECRET_KEY: MINIO_ROOT.secretAccessKey };
   const alias = { MC_HOST_ours: `http://${ROOT_KEYS.accessKey}:${ROOT_KEYS.secretKey}@${address}` };
   const mirror = () =>

@@ -1,7 +1,7 @@
 /** Real servers whose objects come from `seedObjects`. */
 import { randomBytes, randomInt } from 'node:crypto';
 
-import { sendHttp } from '@azimuth/common';
+import { sendHttp, systemClock, systemNetwork } from '@azimuth/common';
 import { runProgram } from '@azimuth/testkit';
 import type { ServerProcess } from '@azimuth/testkit';
 
@@ -84,7 +84,11 @@ function clientOf(servers: readonly ServerProcess[]): BenchClient {
 }
 
 export async function ask({ port }: ServerProcess, path: string): Promise<string> {
-  const answer = await sendHttp(`http://127.0.0.1:${port + 4}${path}`, { timeoutMs: 60_000 });
+  const answer = await sendHttp(`http://127.0.0.1:${port + 4}${path}`, {
+    network: systemNetwork,
+    clock: systemClock,
+    timeoutMs: 60_000,
+  });
   return answer.body.toString();
 }
 

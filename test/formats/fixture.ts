@@ -12,7 +12,7 @@ import { KMS } from '@aws-sdk/client-kms';
 import { S3 } from '@aws-sdk/client-s3';
 import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
-import { systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 import { unzipSync, zipSync } from 'fflate';
 
@@ -74,7 +74,7 @@ export class FixtureServer {
   ): Promise<ResultOf<Name>> {
     const keys = { accessKey: ROOT.accessKeyId, secretKey: ROOT.secretAccessKey };
     const url = `http://${this.process.address}`;
-    const client = new AdminClient({ url, region: 'us-east-1', ...keys }, systemClock);
+    const client = new AdminClient({ url, region: 'us-east-1', ...keys }, systemHost);
     return client.call(name, input).finally(() => client.close());
   }
 

@@ -5,7 +5,7 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Call, S3Endpoint } from '@azimuth/s3-client';
 
@@ -25,7 +25,7 @@ const result = {
 export type LoadResult = typeof result;
 
 const { ca, ...endpoint } = JSON.parse(process.argv[1]!) as S3Endpoint & { ca: string };
-const session = new S3Session(endpoint, systemClock, { silentMsMax: 10_000, ca });
+const session = new S3Session(endpoint, systemHost, { silentMsMax: 10_000, ca });
 const paths: string[] = [];
 const pathOf = (body: Buffer): string => `/load/${createHash('sha256').update(body).digest('hex')}`;
 

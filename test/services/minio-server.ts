@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
 import { S3 } from '@aws-sdk/client-s3';
-import { systemClock } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { encodeKey, S3Session } from '@azimuth/s3-client';
 import { freePort } from '@azimuth/testkit';
 
@@ -31,7 +31,7 @@ export class MinioServer {
     const limits = { silentMsMax: WAIT_MS, socketsMax: 16 };
     this.#session = new S3Session(
       { url: this.endpoint, region, accessKey, secretKey },
-      systemClock,
+      systemHost,
       limits,
     );
   }

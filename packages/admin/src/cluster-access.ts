@@ -1,6 +1,6 @@
 import type { ClusterView, IdentitySnapshot, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock, MetadataPeer } from '@azimuth/common';
+import type { Clock, MetadataPeer, Network } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import type { ClusterMap } from '@azimuth/placement';
 
@@ -19,6 +19,7 @@ export interface ClusterAccess {
   readonly view: ClusterView;
   /** Present when the view has the identities, so that no operation needs a copy of them. */
   readonly identities?: () => IdentitySnapshot;
+  readonly network: Network;
   readonly clock: Clock;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];

@@ -1,4 +1,4 @@
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { ObjectKeys, RootKey } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
@@ -11,6 +11,7 @@ export const BUCKET_ID = 'b'.repeat(32);
 export function accessTo(metadata: MemoryMetadataClient, clock: Clock): ClusterAccess {
   const { view } = metadata;
   return {
+    network: systemNetwork,
     metadata: Object.assign(metadata, { follow: () => undefined }) as never,
     storage: {} as never,
     view,
@@ -67,7 +68,10 @@ export async function makeCluster() {
   });
   const rootKey = new RootKey(cluster, TEST_ROOT_KEY);
   await rootKey.change(() => ({ needed: rootKey.held }));
-  const { kms } = new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock });
+  const { kms } = new ObjectKeys(
+    { rootKey: TEST_ROOT_KEY },
+    { network: systemNetwork, metadata, view, clock },
+  );
   const { keyId } = await kms.keyring.s3Key();
   commands.length = 0;
   return { cluster, clock, commands, keyId };

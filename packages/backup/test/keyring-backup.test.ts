@@ -1,4 +1,4 @@
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemNetwork } from '@azimuth/common';
 import { Keyring, ObjectKeys } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
@@ -20,7 +20,7 @@ it('E-11: a backup returns a destroyed key, but only with the root key', async (
   const metadata = await MemoryMetadataClient.create({ settings, clock, random: seededRandom(1) });
   const { kms } = new ObjectKeys(
     { rootKey: TEST_ROOT_KEY },
-    { metadata, view: metadata.view, clock },
+    { network: systemNetwork, metadata, view: metadata.view, clock },
   );
   const key = await kms.keyring.s3Key();
   const sealed = await kms.encrypt(key, Buffer.from('secret'), {});

@@ -104,11 +104,7 @@ export class AdminSession {
     if (remote === undefined || this.#client !== undefined) return this.#client ?? null;
     const { ca, ...endpoint } = await readAwsSettings(remote, this.context.env);
     // Every cluster accepts this region for the admin API.
-    return (this.#client = new AdminClient(
-      { ...endpoint, region: 'us-east-1' },
-      this.context.clock,
-      ca,
-    ));
+    return (this.#client = new AdminClient({ ...endpoint, region: 'us-east-1' }, this.context, ca));
   }
 
   async close(): Promise<void> {

@@ -72,7 +72,7 @@ export function regionLocations(flags: {
 /** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED */
 export function openCluster(
   location: ClusterLocation,
-  { clock, random, rpc, env }: CliContext,
+  { clock, random, network, rpc, env }: CliContext,
 ): ClusterAccess {
   const settings = adminSettings(location, env);
   const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = settings;
@@ -84,6 +84,7 @@ export function openCluster(
   return {
     metadata,
     view,
+    network,
     clock,
     storage,
     metadataPeers,

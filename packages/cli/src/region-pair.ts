@@ -1,4 +1,4 @@
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
 import { Provisioner } from '@azimuth/s3-client';
 
@@ -24,32 +24,36 @@ export interface PairedRegion {
  */
 export async function pairRegions(
   regions: readonly [PairedRegion, PairedRegion],
-  clock: Clock,
+  context: NetworkContext,
 ): Promise<void> {
   const [one, two] = regions;
   for (const region of regions) {
-    await inRegion(region, clock, (store) =>
+    await inRegion(region, context, (store) =>
       store.createBucket(PAIRED_BUCKET, { isVersioned: true }),
     );
   }
-  await connect(one, two, clock);
-  await connect(two, one, clock);
+  await connect(one, two, context);
+  await connect(two, one, context);
 }
 
 function inRegion<T>(
   { document }: PairedRegion,
-  clock: Clock,
+  context: NetworkContext,
   use: (store: Provisioner) => Promise<T>,
 ): Promise<T> {
   const store = new Provisioner(
     { ...document, url: document.endpoint, region: document.name },
-    clock,
+    context,
   );
   return use(store).finally(() => store.close());
 }
 
 /** Lets the bucket of `from` copy to that of `to`. */
-async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Promise<void> {
+async function connect(
+  from: PairedRegion,
+  to: PairedRegion,
+  context: NetworkContext,
+): Promise<void> {
   const { endpoint, name: region } = to.document;
   const targets = await from.admin.call('ListReplicationTargets', { bucket: PAIRED_BUCKET });
   const target = targets.find(({ destination }) => destination === PAIRED_BUCKET);
@@ -61,11 +65,11 @@ async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Prom
       bucket: PAIRED_BUCKET,
       actions: ['s3:*', 'kms:GenerateDataKey', 'kms:Decrypt'],
     };
-    const credentials = await inRegion(to, clock, (store) => store.createUser(sender));
+    const credentials = await inRegion(to, context, (store) => store.createUser(sender));
     const place = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET, endpoint, region };
     await from.admin.call('SetReplicationTarget', { ...place, kind: 'azimuth', ...credentials });
   }
-  await inRegion(from, clock, async (store) => {
+  await inRegion(from, context, async (store) => {
     if (await store.isConfigured(PAIRED_BUCKET, 'replication')) return;
     for (let attempt = 1; ; attempt += 1) {
       try {
@@ -73,7 +77,7 @@ async function connect(from: PairedRegion, to: PairedRegion, clock: Clock): Prom
         return;
       } catch (error) {
         if (attempt === RULE_ATTEMPTS_MAX) throw error;
-        await clock.sleep(RULE_PAUSE_MS);
+        await context.clock.sleep(RULE_PAUSE_MS);
       }
     }
   });

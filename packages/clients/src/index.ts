@@ -79,7 +79,6 @@ export { readEventLogs } from './buckets/read-event-logs';
 export { scanSnapshot } from './buckets/scan-snapshot';
 export { connectCluster, connectMetadata, runNode } from './run-node';
 export type { NodeRuntime } from './run-node';
-export type { InPlaceReader } from './storage/shard-connection';
 export { findScan, findScans } from './buckets/find-scan';
 export { ChangePace } from './view/change-pace';
 export { addSteps, planRewind, stepsOf } from './buckets/rewind-plan';

@@ -50,7 +50,11 @@ export function ownProcess(): NodeHost {
     local: new LocalNodes(),
     serveAdmin(endpoints, config) {
       collectProcessMetrics(endpoints.registry);
-      return startAdminServer(endpoints, { host: listenHostOf(config), port: config.adminPort });
+      return startAdminServer(
+        endpoints,
+        { host: listenHostOf(config), port: config.adminPort },
+        systemHost,
+      );
     },
   };
 }

@@ -1,4 +1,4 @@
-import { listenAlone, NO_SIBLINGS, openFaults, startService, steppedClock } from '@azimuth/common';
+import { NO_SIBLINGS, openFaults, startService, steppedClock } from '@azimuth/common';
 import type {
   FaultSource,
   Listen,
@@ -49,7 +49,7 @@ export function runNode<Config extends NodeConfig, Started extends object>(
   return startService((onClose) => {
     const { host } = nodeHost;
     const { nodeId, zone } = config;
-    const { siblings = NO_SIBLINGS, listen = listenAlone } = nodeHost.worker ?? {};
+    const { siblings = NO_SIBLINGS, listen = host.network.listen } = nodeHost.worker ?? {};
     const tls = tlsOfNode(config, nodeHost);
     const local = nodeHost.local.accessFor(role, config);
     const logger = host.process.createLogger(config.logLevel, {
@@ -92,11 +92,11 @@ export function connectCluster(
   { withIdentities = false } = {},
 ) {
   const { clusterId, bulkMode } = config;
-  const { clock, random, logger, registry, onClose } = runtime;
+  const { network, clock, random, logger, registry, onClose } = runtime;
   const metadata = connectMetadata(config, runtime);
   const storage = createStorageClient({ ...runtime, clusterId, bulkMode });
   onClose(() => storage.close());
   const view = createClusterView({ ...runtime, metadata, withIdentities });
   onClose(() => view.close());
-  return { metadata, view, storage, clock, random, logger, registry };
+  return { metadata, view, storage, network, clock, random, logger, registry };
 }

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-import { silentLogger, StoreError, systemClock } from '@azimuth/common';
+import { silentLogger, StoreError, systemClock, systemNetwork } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { createAuthority, issueCertificate, systemRpc } from '@azimuth/rpc';
@@ -23,6 +23,7 @@ let issueCount: number;
 function makeClient(more: Partial<StorageClientOptions> = {}): StorageClient {
   return createStorageClient({
     rpc: systemRpc,
+    network: systemNetwork,
     tls: TLS,
     clusterId: 'c'.repeat(32),
     bulkMode: 'crc',

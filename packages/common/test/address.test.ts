@@ -4,9 +4,9 @@ import { text as readText } from 'node:stream/consumers';
 import {
   clientNetworkOf,
   formatAddress,
-  listenAlone,
   NODE_CONFIG_SHAPE,
   parseAddress,
+  systemNetwork,
 } from '../src/index';
 
 describe('an address', () => {
@@ -42,7 +42,7 @@ describe('an address', () => {
 
 it('a server on all addresses accepts IPv4, with or without IPv6 on the machine', async () => {
   const server = createServer((socket) => socket.end(clientNetworkOf(socket.remoteAddress)));
-  const port = await listenAlone(server, { host: '::', port: 0 });
+  const port = await systemNetwork.listen(server, { host: '::', port: 0 });
   try {
     expect(server.address()).toMatchObject({
       address: expect.stringMatching(/^(::|0\.0\.0\.0)$/) as string,

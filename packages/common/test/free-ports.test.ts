@@ -1,4 +1,4 @@
-import { findFreePorts } from '../src/process/free-ports';
+import { findFreePorts } from '../src/adapters/free-ports';
 import { seededRandom } from '../src/random';
 
 it('gives no port to two searches, even if they begin at the same port and nothing listens', async () => {

@@ -4,10 +4,11 @@ import type { RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { systemClock } from '../src/adapters/system-clock';
+import { systemNetwork } from '../src/adapters/system-network';
 import { sendHttp } from '../src/http/send-http';
 
 /** Streamed bodies and idle timeouts have their stories in the tests of s3-client. */
-const LIMITS = { timeoutMs: 60_000 };
+const LIMITS = { network: systemNetwork, clock: systemClock, timeoutMs: 60_000 };
 let server: Server;
 
 async function serve(listener: RequestListener): Promise<string> {
@@ -49,7 +50,7 @@ it('ends at the deadline, although the peer keeps sending', async () => {
   const isClosed = new Promise((resolve) => {
     server.once('connection', (socket) => socket.once('close', resolve));
   });
-  const answer = sendHttp(url, { timeoutMs: 1_000, ignoresAnswerBody: true, clock });
+  const answer = sendHttp(url, { ...LIMITS, timeoutMs: 1_000, ignoresAnswerBody: true, clock });
   nowMs = 999;
   expect((await answer).status).toBe(200);
 

@@ -13,6 +13,7 @@ import {
 } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
+import { systemClock, systemNetwork } from '../src/index';
 import { mapLimited } from '../src/limits/map-limited';
 import { startAdminServer } from '../src/process/admin-server';
 
@@ -87,6 +88,7 @@ describe('startAdminServer', () => {
         whyNotReady: () => (isReady ? null : 'a leader'),
       },
       { host: '127.0.0.1', port: 0 },
+      { network: systemNetwork, clock: systemClock },
     );
     const status = async (path: string): Promise<number> =>
       (await fetch(`http://127.0.0.1:${server.port}${path}`)).status;
@@ -107,6 +109,7 @@ describe('startAdminServer', () => {
     const server = await startAdminServer(
       { registry: new Registry(), whyNotReady: () => null },
       { host: '127.0.0.1', port: 0 },
+      { network: systemNetwork, clock: systemClock },
     );
     const onRequest = jest.fn();
     subscribe('http.server.request.start', onRequest);

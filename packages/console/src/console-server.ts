@@ -9,7 +9,7 @@ import {
 } from '@azimuth/access';
 import type { CredentialName, Principal } from '@azimuth/access';
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { Logger } from '@azimuth/common';
+import type { Logger, NetworkContext } from '@azimuth/common';
 import { AT_HEADER, parseStrictJson, S3Error } from '@azimuth/messages';
 import { encodeKey, encodeValue, S3RequestSigner, textOf } from '@azimuth/s3-client';
 import * as z from 'zod';
@@ -86,6 +86,7 @@ export interface ConsoleHost {
 }
 
 type ConsoleParts = ConsoleHost &
+  NetworkContext &
   SessionParts & { readonly urls: PublicUrls; readonly logger: Logger };
 
 interface Visit {

@@ -7,10 +7,9 @@
  */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { rootCertificates } from 'node:tls';
 
-import { invalidArgument, sendHttp, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
+import { invalidArgument, sendHttp, StoreError, trustedAuthorities } from '@azimuth/common';
+import type { NetworkContext, Random } from '@azimuth/common';
 import * as z from 'zod';
 
 import type { ConsoleConfig, SignOnSettings } from './console-config';
@@ -38,7 +37,7 @@ export interface Flow {
 
 export class SignOn {
   readonly #settings: SignOnSettings;
-  readonly #parts: { readonly clock: Clock; readonly random: Random };
+  readonly #parts: NetworkContext & { readonly random: Random };
   readonly #ca: string[] | undefined;
   readonly #url: z.ZodURL;
   #metadata:
@@ -47,7 +46,7 @@ export class SignOn {
   constructor(
     settings: SignOnSettings,
     config: ConsoleConfig,
-    parts: { clock: Clock; random: Random },
+    parts: NetworkContext & { random: Random },
   ) {
     const { oidcAuthorities, oidcLoopbackHttp } = config;
     this.#settings = settings;
@@ -55,7 +54,7 @@ export class SignOn {
     this.#ca =
       oidcAuthorities === undefined
         ? undefined
-        : [...rootCertificates, readFileSync(oidcAuthorities, 'utf8')];
+        : trustedAuthorities(readFileSync(oidcAuthorities, 'utf8'));
     this.#url = z.url({ protocol: oidcLoopbackHttp ? /^https?$/ : /^https$/ });
     if (!this.#url.safeParse(settings.issuer).success)
       throw invalidArgument('the issuer in consoleOidc must be an https URL');
@@ -141,10 +140,11 @@ export class SignOn {
   }
 
   async #ask<Schema extends z.ZodType>(url: string, schema: Schema, request = {}) {
-    const { clock } = this.#parts;
+    const { network, clock } = this.#parts;
     const answer = await sendHttp(url, {
       ...request,
       ...LIMITS,
+      network,
       clock,
       connection: { ca: this.#ca },
     });

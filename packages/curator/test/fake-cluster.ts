@@ -13,6 +13,7 @@ import {
   silentLogger,
   StoreError,
   systemClock,
+  systemNetwork,
   Throttle,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
@@ -229,7 +230,7 @@ export class FakeCluster {
       logger: silentLogger,
       keys: new ObjectKeys(
         { rootKey: TEST_ROOT_KEY },
-        { metadata: this.#metadata(), view: this.#view(), clock },
+        { network: systemNetwork, metadata: this.#metadata(), view: this.#view(), clock },
       ),
       metrics: createCuratorMetrics(new Registry()),
       throttle: new Throttle(clock, 0),

@@ -1,7 +1,14 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { counted, isPortFree, ReserveFile, StoreError, systemFiles } from '@azimuth/common';
+import {
+  counted,
+  isPortFree,
+  ReserveFile,
+  StoreError,
+  systemFiles,
+  systemNetwork,
+} from '@azimuth/common';
 
 import { openActiveDoor } from './active-door';
 import { clusterDocumentPath, readLastDocument, writeJsonAtomically } from './cluster-document';
@@ -379,7 +386,7 @@ function killIfAlive(pid: number): void {
 }
 
 async function requireFreePort(port: number, flag: string): Promise<void> {
-  if (await isPortFree(LOOPBACK, port)) return;
+  if (await isPortFree(systemNetwork, LOOPBACK, port)) return;
   throw new StoreError('UNAVAILABLE', {
     reason: `port ${port} is in use`,
     hint: `choose another port with ${flag}`,

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import type { Agent } from 'node:http';
 
-import { isOutOfSpace, sendHttp } from '@azimuth/common';
+import { isOutOfSpace, sendHttp, systemClock, systemNetwork } from '@azimuth/common';
 import type { Clock, HttpAnswer } from '@azimuth/common';
 
 import type { DevNode, DevRole } from './dev-layout';
@@ -219,5 +219,7 @@ export function probe(url: string, agent?: Agent): Promise<HttpAnswer | null> {
     isIdleTimeout: true,
     connection: { agent: agent ?? false },
   };
-  return sendHttp(url, request).catch(() => null);
+  return sendHttp(url, { ...request, network: systemNetwork, clock: systemClock }).catch(
+    () => null,
+  );
 }

@@ -1,4 +1,5 @@
 import { openSealedBytes, required, sealBytes, StoreError } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import { usesKms } from '@azimuth/records';
 import type { BucketRecord, EncryptionMode, VersionEncryption } from '@azimuth/records';
 
@@ -50,10 +51,10 @@ export class ObjectKeys {
       rootKey,
       keyServer,
     }: Pick<KeyringOptions, 'rootKey'> & { readonly keyServer?: KeyServerConfig | undefined },
-    parts: Pick<KeyringOptions, 'metadata' | 'view' | 'clock' | 'siblings'>,
+    parts: Pick<KeyringOptions, 'metadata' | 'view' | 'siblings'> & NetworkContext,
   ) {
     const options = { ...parts, rootKey, defaultExternalKey: keyServer?.defaultKey };
-    this.kms = new Kms(new Keyring(options), openDriver(keyServer, parts.clock));
+    this.kms = new Kms(new Keyring(options), openDriver(keyServer, parts));
     this.bucketKeys = new BucketKeys(this.kms, options);
   }
 

@@ -1,4 +1,4 @@
-import { seededRandom, StoreError } from '@azimuth/common';
+import { seededRandom, StoreError, systemNetwork } from '@azimuth/common';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
 import { ObjectKeys } from '../src/object-keys';
@@ -34,7 +34,10 @@ async function openCluster() {
     configurations: {},
   });
   const node = (...rootKeys: Buffer[]): ObjectKeys =>
-    new ObjectKeys({ rootKey: Buffer.concat(rootKeys) }, { metadata, view: metadata.view, clock });
+    new ObjectKeys(
+      { rootKey: Buffer.concat(rootKeys) },
+      { network: systemNetwork, metadata, view: metadata.view, clock },
+    );
   return { metadata, node, object: { bucket, key: 'k' } };
 }
 

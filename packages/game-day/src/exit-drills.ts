@@ -1,7 +1,7 @@
 /** Drills of states that need an operator. Each follows the advice of `status` until it is healthy. */
 import { createHash } from 'node:crypto';
 
-import { invalidArgument, required, StoreError, sumOf } from '@azimuth/common';
+import { invalidArgument, required, StoreError, sumOf, systemNetwork } from '@azimuth/common';
 import { elementsOf, S3Session } from '@azimuth/s3-client';
 
 import type { Scenario } from './scenario';
@@ -126,7 +126,11 @@ class Drill {
   constructor(options: RunOptions) {
     const limits = { silentMsMax: REQUEST_TIMEOUT_MS };
     this.#options = options;
-    this.#session = new S3Session(options.cluster.endpoint(), options.clock, limits);
+    this.#session = new S3Session(
+      options.cluster.endpoint(),
+      { network: systemNetwork, clock: options.clock },
+      limits,
+    );
   }
 
   get keys(): readonly string[] {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { counted, seededRandom, StoreError } from '@azimuth/common';
+import { counted, seededRandom, StoreError, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { Provisioner } from '@azimuth/s3-client';
 
@@ -101,7 +101,10 @@ async function runOne<Cluster extends TestedCluster>(
   const { bucket, versionedBucket } = options;
   await options.cluster.waitUntilProtected();
   if (scenario.run !== undefined) return scenario.run(options);
-  const store = new Provisioner(options.cluster.endpoint(), options.clock);
+  const store = new Provisioner(options.cluster.endpoint(), {
+    network: systemNetwork,
+    clock: options.clock,
+  });
   try {
     await store.createBucket(bucket);
     await store.createBucket(versionedBucket, { isVersioned: true });

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { required, StoreError } from '@azimuth/common';
+import { required, StoreError, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { RegionDocument } from '@azimuth/dev-cluster';
 import { elementsOf, encodeKey, S3Session, textOf } from '@azimuth/s3-client';
@@ -109,7 +109,11 @@ class DrilledRegion {
     this.#path = `/${options.regions.bucket}`;
     this.#options = options;
     const limits = { silentMsMax: REQUEST_TIMEOUT_MS, socketsMax: options.clients };
-    this.#session = new S3Session(endpointOf(region), options.clock, limits);
+    this.#session = new S3Session(
+      endpointOf(region),
+      { network: systemNetwork, clock: options.clock },
+      limits,
+    );
   }
 
   /** Writes new keys from all clients. A client stops at the first write that fails. */

@@ -1,4 +1,4 @@
-import { countEach, required } from '@azimuth/common';
+import { countEach, required, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 
@@ -27,7 +27,12 @@ export async function runScenario<Cluster extends TestedCluster>(
   const endpoint = cluster.endpoint();
   const sessions = Array.from(
     { length: clients },
-    () => new S3Session(endpoint, clock, { silentMsMax: REQUEST_TIMEOUT_MS }),
+    () =>
+      new S3Session(
+        endpoint,
+        { network: systemNetwork, clock },
+        { silentMsMax: REQUEST_TIMEOUT_MS },
+      ),
   );
   const workload = new Workload({ ...options, sessions, history });
   const startMs = clock.monotonicMs();

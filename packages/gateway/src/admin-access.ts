@@ -18,7 +18,7 @@ export function openAdminAccess(
   view: ClusterView,
 ): ClusterAccess | null {
   const { clusterId, metadataPeers, addressMap, adminTlsDirectory: directory } = config;
-  const { nodeHost, clock } = runtime;
+  const { nodeHost, network, clock } = runtime;
   const identity = directory === undefined ? nodeHost.admin?.tls : loadTlsMaterial(directory);
   if (identity === undefined) return null;
   const tls = { ...identity, addressMap };
@@ -35,6 +35,7 @@ export function openAdminAccess(
     metadata,
     view,
     identities: () => view.identities(),
+    network,
     clock,
     storage,
     metadataPeers,

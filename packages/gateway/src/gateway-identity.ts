@@ -8,7 +8,7 @@ import {
 import { Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
-import type { Clock, Logger, Random, Siblings } from '@azimuth/common';
+import type { Clock, Logger, Network, Random, Siblings } from '@azimuth/common';
 import { ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import {
   fetchProviderDocument,
@@ -26,6 +26,7 @@ import { REVOCATION } from '@azimuth/records';
 import type { GatewayConfig } from './gateway-config';
 
 export interface IdentityParts {
+  readonly network: Network;
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
   readonly clock: Clock;

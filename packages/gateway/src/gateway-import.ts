@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 
 import { assert, required } from '@azimuth/common';
-import type { Logger, OnClose } from '@azimuth/common';
+import type { Logger, Network, OnClose } from '@azimuth/common';
 import { Importer, ReadThrough } from '@azimuth/import';
 import type { Configure } from '@azimuth/import';
 import { parseRequestHead } from '@azimuth/messages';
@@ -16,16 +16,21 @@ import { NO_BODY } from './s3/request';
 export function startImport(
   context: OperationContext,
   { nodeId }: { readonly nodeId: string },
-  { logger, boundary }: { readonly logger: Logger; readonly boundary: ErrorBoundary },
+  {
+    network,
+    logger,
+    boundary,
+  }: { readonly network: Network; readonly logger: Logger; readonly boundary: ErrorBoundary },
   onClose: OnClose,
 ): OperationContext {
-  const importer = new Importer(context, {
+  const importContext = { ...context, network };
+  const importer = new Importer(importContext, {
     nodeId,
     logger: limitedWarnings(logger, context.clock),
     configure: configureThrough(context),
     onBug: (error) => boundary.report('background', error),
   });
-  const importSource = new ReadThrough(context);
+  const importSource = new ReadThrough(importContext);
   onClose(() => importer.close());
   onClose(() => importSource.close());
   return { ...context, importSource };

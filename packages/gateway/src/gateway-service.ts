@@ -68,7 +68,7 @@ export interface GatewayService extends Service {
   reload(): void;
 }
 
-type SharedOptions = PipelineOptions & Pick<GatewayParts, 'listen'>;
+type SharedOptions = PipelineOptions & Pick<GatewayParts, 'network' | 'listen'>;
 
 /** Every bucket is also a subdomain of this domain, so clients on the same machine need no DNS. */
 const LOCAL_DOMAIN = 'localhost';
@@ -108,7 +108,7 @@ export function startGateway(
     const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls, health });
     const { pipeline, server, ports, secured } = await startServers(
       config,
-      { ...shared, listen: parts.listen },
+      { ...shared, network: parts.network, listen: parts.listen },
       servers,
       (host) =>
         new ConsoleServer(config, { ...parts, ...host, credentials: identity.credentials, urls }),
@@ -243,7 +243,7 @@ async function startServers(
 
 function operationContextOf(
   { region, encryptByDefault, rootKey, allowLockWithoutDigest, minioCompatibility }: GatewayConfig,
-  { metadata, view, dataPath, clock, random, siblings }: GatewayParts,
+  { metadata, view, dataPath, network, clock, random, siblings }: GatewayParts,
   { accounts, authorizer, keys, committer }: GatewayIdentity,
 ): OperationContext {
   return {
@@ -254,8 +254,8 @@ function operationContextOf(
     accounts,
     authorizer,
     committer,
-    destinations: destinationInspector(rootKey ?? null, clock),
-    targets: new Targets({ metadata, view, clock, rootKey }),
+    destinations: destinationInspector(rootKey ?? null, { network, clock }),
+    targets: new Targets({ metadata, view, network, clock, rootKey }),
     tails: new EventTails({ metadata, view, clock }),
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,

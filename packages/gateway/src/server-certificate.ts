@@ -1,10 +1,10 @@
 import { readFileSync, unwatchFile, watchFile } from 'node:fs';
-import { createSecureContext } from 'node:tls';
 
 import { StoreError } from '@azimuth/common';
 
+import { checkCertificate } from './adapters/https-server';
+import type { ServerCertificate } from './adapters/https-server';
 import type { GatewayConfig } from './gateway-config';
-import type { ServerCertificate } from './http/server';
 
 /** @throws StoreError INVALID_ARGUMENT when the files are not a certificate and its key. */
 export function loadServerCertificate({
@@ -22,7 +22,7 @@ export function loadServerCertificate({
       keyPem: readFileSync(httpsKey),
     };
     // Check now, and not at the first handshake, that the key belongs to the certificate.
-    createSecureContext({ cert: certificate.certPem, key: certificate.keyPem });
+    checkCertificate(certificate);
     return certificate;
   } catch (error) {
     throw new StoreError(

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { IAM } from '@aws-sdk/client-iam';
 import { AdminClient } from '@azimuth/admin';
 import type { OperationName } from '@azimuth/admin';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 import type { StoreError } from '@azimuth/common';
 
 import { callOperation, OPERATIONS } from '../../admin/src/operations';
@@ -44,7 +44,7 @@ async function call(
 ): Promise<unknown> {
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = keys;
   const endpoint = { url: gateway.url, region: CLUSTER_REGION, accessKey, secretKey };
-  const client = new AdminClient(endpoint, clock);
+  const client = new AdminClient(endpoint, { network: systemNetwork, clock });
   return client.call(name, input).finally(() => client.close());
 }
 

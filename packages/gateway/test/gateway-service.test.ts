@@ -2,7 +2,13 @@ import { request } from 'node:http';
 
 import { IdentityTable } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { listenAlone, NO_SIBLINGS, parseConfig, seededRandom, systemClock } from '@azimuth/common';
+import {
+  NO_SIBLINGS,
+  parseConfig,
+  seededRandom,
+  systemClock,
+  systemNetwork,
+} from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { RegionState } from '@azimuth/placement';
@@ -88,7 +94,8 @@ async function start(config = configOf()): Promise<Fixture> {
     registry,
     boundary: new ErrorBoundary(logger, registry),
     siblings: NO_SIBLINGS,
-    listen: listenAlone,
+    network: systemNetwork,
+    listen: systemNetwork.listen,
   };
   return { gateway: await startGateway(config, parts), logger, view, leaders };
 }

@@ -12,7 +12,7 @@ export { translateMinioBucketPolicy } from './minio/translate-policy';
 export { isQueryRequest, QueryApi, readForm } from './query/query-api';
 export type { QueryRequest } from './query/query-api';
 export { toQueryError } from './query/query-error';
-export { fetchProviderDocument } from './sts/fetch-provider-document';
+export { fetchProviderDocument } from './adapters/fetch-provider-document';
 export { IdentityProviders, tokenIssuersSchema } from './sts/identity-providers';
 export { STS_ACTIONS, stsService } from './sts/sts-service';
 export type { IdentityImport } from './minio/plan-imported-identities';

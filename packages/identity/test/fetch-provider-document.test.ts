@@ -8,8 +8,8 @@ import { systemClock } from '@azimuth/common';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
 import type { AuthorityMaterial, TlsMaterial } from '@azimuth/rpc';
 
-import { fetchProviderDocument } from '../src/sts/fetch-provider-document';
-import type { FetchRules } from '../src/sts/fetch-provider-document';
+import { fetchProviderDocument } from '../src/adapters/fetch-provider-document';
+import type { FetchRules } from '../src/adapters/fetch-provider-document';
 import { isPublicAddress } from '../src/sts/provider-address';
 
 const TEST_RULES: FetchRules = {

@@ -3,7 +3,7 @@ import type { Authorizer } from '@azimuth/access';
 import { objectLockOf } from '@azimuth/bucket-rules';
 import type { CallOptions } from '@azimuth/clients';
 import { FairSemaphore, openSealedText, Pace } from '@azimuth/common';
-import type { ByteSource, Clock } from '@azimuth/common';
+import type { ByteSource, Clock, Network } from '@azimuth/common';
 import type { Caller, ObjectContext } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 
@@ -21,6 +21,7 @@ const STREAM_BYTES_PER_SECOND_MIN = 1024 ** 2;
 /** What a gateway gives to the import. It has no `importSource`: the import sees only the index. */
 export interface ImportContext extends ObjectContext {
   readonly authorizer: Authorizer;
+  readonly network: Network;
 }
 
 /** One piece of work on one bucket. */
@@ -81,13 +82,18 @@ export class SourceLink {
 /** @throws StoreError DECRYPTION_FAILED for another root key */
 export function openSource(
   record: SourceRecord,
-  { view, clock, rootKey }: Pick<ObjectContext, 'view' | 'clock'> & { readonly rootKey: Buffer },
+  {
+    view,
+    network,
+    clock,
+    rootKey,
+  }: Pick<ImportContext, 'view' | 'network' | 'clock'> & { readonly rootKey: Buffer },
   limits?: ConstructorParameters<typeof SourceStore>[2],
 ): SourceStore {
   const { endpoint: url, sealedSecretKey } = record;
   const secretKey = openSealedText(rootKey, sourceSecretPurpose(url), sealedSecretKey);
   const { clusterId } = view.map().settings;
-  return new SourceStore({ ...record, url, secretKey, clusterId }, clock, limits);
+  return new SourceStore({ ...record, url, secretKey, clusterId }, { network, clock }, limits);
 }
 
 /** Keeps one link, and replaces it when an operator changes the source. */

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-import { hasCode } from '@azimuth/common';
+import { hasCode, systemNetwork } from '@azimuth/common';
 import type { Clock, Service } from '@azimuth/common';
 import { loadDefinition } from '@azimuth/proto';
 import { Provisioner } from '@azimuth/s3-client';
@@ -58,7 +58,7 @@ export interface CosiOptions {
  */
 export async function startCosiDriver(options: CosiOptions): Promise<Service> {
   const { url: endpoint, region } = options.endpoint;
-  const store = new Provisioner(options.endpoint, options.clock);
+  const store = new Provisioner(options.endpoint, { network: systemNetwork, clock: options.clock });
   const services = loadDefinition('cosi/v1alpha1/cosi.proto');
   const server = new Server();
   server.addService(services['cosi.v1alpha1.Identity'] as ServiceDefinition, {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 
-import { hasCode, sendHttp, StoreError } from '@azimuth/common';
+import { hasCode, sendHttp, StoreError, systemClock, systemNetwork } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 
 import type { Pod, Resources } from './kubernetes-objects';
@@ -65,6 +65,8 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
     };
     try {
       const response = await sendHttp(origin, {
+        network: systemNetwork,
+        clock: systemClock,
         method,
         path,
         headers,

@@ -3,6 +3,6 @@ export type { Subscription } from './dispatcher';
 export { listenerLine, namesItsEvents, testMessage } from './messages';
 export { notificationConsumer, Notifier } from './notifier';
 export { PROTOCOLS } from './brokers/connect';
-export { targetPurpose, Targets } from './targets';
+export { targetPurpose, TargetRegistry, Targets } from './targets';
 export type { TargetRecord } from './targets';
 export { describeFailure } from './brokers/broker';

@@ -1,7 +1,7 @@
 import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import { openSealedText, withTimeout } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, Network } from '@azimuth/common';
 
 import { BROKER_TIMEOUT_MS } from './brokers/broker';
 import type { Broker, Message } from './brokers/broker';
@@ -28,22 +28,17 @@ export function targetPurpose(name: string): string {
 
 interface TargetsOptions extends DocumentAccess {
   readonly rootKey?: Buffer | null | undefined;
+  readonly network: Network;
   readonly clock: Clock;
   readonly connect?: typeof connectBroker;
 }
 
-/** The targets of the cluster, and the connections of this process to them. */
-export class Targets {
+/** The records of the cluster's notification targets. */
+export class TargetRegistry {
   readonly records: Documents<TargetRecord>;
-  readonly #options: TargetsOptions;
-  readonly #connections = new Map<
-    string,
-    { readonly sealedUrl: string; readonly broker: Promise<Broker> }
-  >();
 
-  constructor(options: TargetsOptions) {
-    this.#options = options;
-    this.records = new Documents(options, 'notification-target');
+  constructor(access: DocumentAccess) {
+    this.records = new Documents(access, 'notification-target');
   }
 
   /** Null when there is no such target, or the account may not use it. */
@@ -52,6 +47,20 @@ export class Targets {
     return target?.accounts.some((each) => each === '*' || each === accountId) === true
       ? target
       : null;
+  }
+}
+
+/** The targets of the cluster, and the connections of this process to them. */
+export class Targets extends TargetRegistry {
+  readonly #options: TargetsOptions;
+  readonly #connections = new Map<
+    string,
+    { readonly sealedUrl: string; readonly broker: Promise<Broker> }
+  >();
+
+  constructor(options: TargetsOptions) {
+    super(options);
+    this.#options = options;
   }
 
   /** Tries once. @throws MessageRefused, and any error of a client library */
@@ -80,10 +89,13 @@ export class Targets {
   async #connect(name: string, { sealedUrl, topic }: TargetRecord): Promise<Broker> {
     const { rootKey, connect = connectBroker } = this.#options;
     if (rootKey == null) throw new Error('the setting rootKey is missing');
-    return connect({
-      url: new URL(openSealedText(rootKey, targetPurpose(name), sealedUrl)),
-      topic,
-    });
+    return connect(
+      {
+        url: new URL(openSealedText(rootKey, targetPurpose(name), sealedUrl)),
+        topic,
+      },
+      this.#options,
+    );
   }
 
   #disconnect(name: string): void {

@@ -3,6 +3,8 @@ import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
+import { systemClock, systemNetwork } from '@azimuth/common';
+
 import { describeFailure, MessageRefused } from '../src/brokers/broker';
 import { connectBroker } from '../src/brokers/connect';
 
@@ -20,7 +22,10 @@ afterEach(() => {
 });
 
 async function outcomeAt(url: string): Promise<string> {
-  const broker = await connectBroker({ url: new URL(url), topic: '' });
+  const broker = await connectBroker(
+    { url: new URL(url), topic: '' },
+    { network: systemNetwork, clock: systemClock },
+  );
   return broker.publish({ id: 'id-1', key: 'k', body: '{}' }).then(
     () => 'delivered',
     (error: unknown) => (error instanceof MessageRefused ? 'refused' : describeFailure(error)),

@@ -1,6 +1,6 @@
 import { targetSecretPurpose } from '@azimuth/bucket-rules';
 import { invalidArgument, openSealedText, StoreError } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
+import type { Logger, NetworkContext } from '@azimuth/common';
 
 import { DestinationError } from './destination/destination';
 import type { Destination } from './destination/destination';
@@ -15,7 +15,7 @@ import type { WantedStream } from './wanted-streams';
 export function destinationOfTarget(
   { source: { bucketId, name }, target }: WantedStream,
   { region, rootKey }: ReplicationConfig,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  { network, clock, logger }: NetworkContext & { readonly logger: Logger },
 ): Destination {
   try {
     if (target === null) {
@@ -25,7 +25,7 @@ export function destinationOfTarget(
     if (rootKey === undefined) throw invalidArgument('the setting rootKey is missing');
     const purpose = targetSecretPurpose(bucketId, name);
     const secretKey = openSealedText(rootKey, purpose, target.sealedSecretKey);
-    return openDestination({ bucket: name, target, secretKey, region }, clock);
+    return openDestination({ bucket: name, target, secretKey, region }, { network, clock });
   } catch (error) {
     logger.warn({ destination: name, error }, 'cannot use the replication target');
     return lockedDestination(error);

@@ -8,7 +8,7 @@ import {
 import type { PutObjectCommandInput } from '@aws-sdk/client-s3';
 import { requestedCopies, targetSecretPurpose } from '@azimuth/bucket-rules';
 import type { RequestedCopies } from '@azimuth/bucket-rules';
-import { FairSemaphore, required, sealText, systemClock } from '@azimuth/common';
+import { FairSemaphore, required, sealText, systemClock, systemNetwork } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/records';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
@@ -56,7 +56,7 @@ export class PlainTarget {
     this.there = there;
     this.#bucketId = bucketId;
     this.#place = place;
-    this.#destination = openDestination(place, systemClock);
+    this.#destination = openDestination(place, { network: systemNetwork, clock: systemClock });
   }
 
   static async start(kind: 'azimuth' | 's3' = 's3'): Promise<PlainTarget> {
@@ -79,7 +79,10 @@ export class PlainTarget {
     await this.there.close();
     this.there = await Region.start();
     this.#place = await this.there.target(this.#place.target.kind);
-    this.#destination = openDestination(this.#place, systemClock);
+    this.#destination = openDestination(this.#place, {
+      network: systemNetwork,
+      clock: systemClock,
+    });
   }
 
   /** `azimuth replication verify --repair`. Returns the verdicts. */
@@ -98,7 +101,11 @@ export class PlainTarget {
     const cluster = { metadata, view, rootKey: TEST_ROOT_KEY, clock: systemClock };
     const repair = new CopyRepair(cluster, bucket, BUCKET);
     const verdicts: string[] = [];
-    for await (const found of verifyCopies(cluster, bucket, BUCKET)) {
+    for await (const found of verifyCopies(
+      { ...cluster, network: systemNetwork },
+      bucket,
+      BUCKET,
+    )) {
       verdicts.push(found.verdict);
       await repair.add(found);
     }

@@ -1,6 +1,6 @@
 import { accountDirectory, PolicyAuthorizer } from '@azimuth/access';
 import { scanSnapshot } from '@azimuth/clients';
-import { silentLogger, throwUncaught } from '@azimuth/common';
+import { silentLogger, systemNetwork, throwUncaught } from '@azimuth/common';
 import { parseRequestHead } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
 
@@ -33,7 +33,12 @@ export async function openReports() {
   const authorizer = new PolicyAuthorizer({ view, accounts, region });
   const counts = { delivered: 0, failed: 0, dropped: 0 };
   const reports: ReportContext = {
-    context: { ...store.context, accounts, authorizer, targets: new Targets(store.context) },
+    context: {
+      ...store.context,
+      accounts,
+      authorizer,
+      targets: new Targets({ ...store.context, network: systemNetwork }),
+    },
     nodeId: 'gateway',
     hostId: 'HOST',
     logger: silentLogger,

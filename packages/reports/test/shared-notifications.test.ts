@@ -1,5 +1,5 @@
 import { indexGroupsOf, EventConsumer } from '@azimuth/clients';
-import { sealText } from '@azimuth/common';
+import { sealText, systemNetwork } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { notificationConsumer, targetPurpose, Targets } from '@azimuth/notifications';
 import type { TargetRecord } from '@azimuth/notifications';
@@ -42,8 +42,8 @@ async function openGateways(withWrongKey = '') {
     const connect = () => Promise.resolve({ publish, close: () => Promise.resolve() });
     const rootKey = nodeId === withWrongKey ? Buffer.alloc(32, 77) : TEST_ROOT_KEY;
     const own = {
-      targets: new Targets({ ...store.context, rootKey, connect }),
-      keys: new ObjectKeys({ rootKey }, store.context),
+      targets: new Targets({ network: systemNetwork, ...store.context, rootKey, connect }),
+      keys: new ObjectKeys({ rootKey }, { ...store.context, network: systemNetwork }),
     };
     const parts = { ...reports, nodeId, context: { ...reports.context, ...own } };
     gateways.set(

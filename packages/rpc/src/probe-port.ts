@@ -1,6 +1,4 @@
-import { connect } from 'node:net';
-
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 
 import type { Address } from './address-map';
 
@@ -18,9 +16,13 @@ const WAIT_STEPS = 5;
  * Opens a connection, ends it, and waits until the peer ends it too. The kernel accepts connections
  * for a frozen process, but only the process can end them. Never rejects.
  */
-export function probePort(address: Address, timeoutMs: number, clock: Clock): Promise<PortState> {
+export function probePort(
+  address: Address,
+  timeoutMs: number,
+  { network, clock }: NetworkContext,
+): Promise<PortState> {
   return new Promise((resolve) => {
-    const socket = connect(address).unref();
+    const socket = network.connect(address).unref();
     let cancelWait: () => void;
     const finish = (state: PortState): void => {
       cancelWait();

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { probePort } from '../src/probe-port';
 
@@ -15,14 +15,18 @@ async function listen(allowHalfOpen = false) {
 describe('a probe of a port', () => {
   it('tells a running process from one that has ended', async () => {
     const { server, address } = await listen();
-    expect(await probePort(address, 60_000, systemClock)).toBe('answers');
+    expect(await probePort(address, 60_000, { network: systemNetwork, clock: systemClock })).toBe(
+      'answers',
+    );
     await once(server.close(), 'close');
-    expect(await probePort(address, 60_000, systemClock)).toBe('refuses');
+    expect(await probePort(address, 60_000, { network: systemNetwork, clock: systemClock })).toBe(
+      'refuses',
+    );
   });
 
   it('does not take an accepted connection for an answer', async () => {
     const { server, address } = await listen(true);
-    const state = probePort(address, 200, systemClock);
+    const state = probePort(address, 200, { network: systemNetwork, clock: systemClock });
     const [socket] = (await once(server, 'connection')) as [Socket];
     await once(socket, 'end');
     expect(await state).toBe('silent');

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 
 import { textOf } from './element-text';
 import { S3Session } from './s3-session';
@@ -31,10 +31,10 @@ export class Provisioner {
   readonly #s3: S3Session;
   readonly #iam: S3Session;
 
-  constructor(endpoint: S3Endpoint, clock: Clock) {
+  constructor(endpoint: S3Endpoint, context: NetworkContext) {
     const limits = { silentMsMax: SILENT_MS_MAX };
-    this.#s3 = new S3Session(endpoint, clock, limits);
-    this.#iam = new S3Session({ ...endpoint, region: IAM_REGION, service: 'iam' }, clock, limits);
+    this.#s3 = new S3Session(endpoint, context, limits);
+    this.#iam = new S3Session({ ...endpoint, region: IAM_REGION, service: 'iam' }, context, limits);
   }
 
   async createBucket(

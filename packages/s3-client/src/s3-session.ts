@@ -1,9 +1,15 @@
 import { hash } from 'node:crypto';
-import { Agent as HttpAgent } from 'node:http';
-import { Agent as HttpsAgent } from 'node:https';
+import type { Agent } from 'node:http';
 
 import { sendHttp } from '@azimuth/common';
-import type { ByteSink, Clock, HttpAnswer, StreamedBody } from '@azimuth/common';
+import type {
+  ByteSink,
+  Clock,
+  HttpAnswer,
+  Network,
+  NetworkContext,
+  StreamedBody,
+} from '@azimuth/common';
 
 import { S3RequestSigner } from './s3-request-signer';
 import type { S3Credentials } from './s3-request-signer';
@@ -47,19 +53,19 @@ export interface S3SessionLimits {
 export class S3Session {
   readonly #url: URL;
   readonly #signer: S3RequestSigner;
+  readonly #network: Network;
   readonly #clock: Clock;
   readonly #silentMsMax: number;
-  readonly #agent: HttpAgent;
+  readonly #agent: Agent;
 
-  constructor(endpoint: S3Endpoint, clock: Clock, limits: S3SessionLimits) {
+  constructor(endpoint: S3Endpoint, { network, clock }: NetworkContext, limits: S3SessionLimits) {
     const { silentMsMax, socketsMax = 4, ca } = limits;
     this.#url = new URL(endpoint.url);
     this.#signer = new S3RequestSigner(endpoint);
+    this.#network = network;
     this.#clock = clock;
     this.#silentMsMax = silentMsMax;
-    const options = { keepAlive: true, maxSockets: socketsMax };
-    this.#agent =
-      this.#url.protocol === 'https:' ? new HttpsAgent({ ...options, ca }) : new HttpAgent(options);
+    this.#agent = network.createAgent(this.#url, { maxSockets: socketsMax, ca });
   }
 
   /** @throws the errors of `sendHttp` */
@@ -76,6 +82,7 @@ export class S3Session {
       connection: { agent: this.#agent },
       timeoutMs: this.#silentMsMax,
       isIdleTimeout: true,
+      network: this.#network,
       clock: this.#clock,
       signal,
     });

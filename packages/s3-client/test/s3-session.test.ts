@@ -2,6 +2,7 @@ import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
+import { systemNetwork } from '@azimuth/common';
 import type { ByteSource, StoreError } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
@@ -19,9 +20,13 @@ async function serve(listener: RequestListener, clock = new VirtualClock()): Pro
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const credentials = { region: 'us-east-1', accessKey: 'key', secretKey: 'secret' };
-  const session = new S3Session({ url, ...credentials }, clock, {
-    silentMsMax: SILENT_MS_MAX,
-  });
+  const session = new S3Session(
+    { url, ...credentials },
+    { network: systemNetwork, clock },
+    {
+      silentMsMax: SILENT_MS_MAX,
+    },
+  );
   sessions.push(session);
   return session;
 }

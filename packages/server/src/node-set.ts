@@ -53,7 +53,9 @@ export class NodeSet {
         const listen = { host: listenHostOf(config), port: config.adminPort };
         const registry = this.#registryOf(() => [endpoints]);
         const own =
-          listen.port === 0 ? null : await startAdminServer({ ...endpoints, registry }, listen);
+          listen.port === 0
+            ? null
+            : await startAdminServer({ ...endpoints, registry }, listen, this.#host);
         node.endpoints = endpoints;
         const close = async (): Promise<void> => {
           node.endpoints = null;

@@ -7,7 +7,7 @@ import {
   startService,
   StoreError,
 } from '@azimuth/common';
-import type { ConfigSources, Service } from '@azimuth/common';
+import type { ConfigSources, Network, Service } from '@azimuth/common';
 import type { Host } from '@azimuth/host';
 
 import { adoptRootKey } from './adopt-root-key';
@@ -62,7 +62,7 @@ export async function runServer(
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
   const variables = await checkSettingNames(sources);
   await requireBucketNames(sources);
-  await requireFreePorts(config);
+  await requireFreePorts(host.network, config);
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
   const { requireApplyVersion } = await import('@azimuth/metadata-raft');
   requireApplyVersion(readState(config.data)?.applyVersion);
@@ -81,7 +81,7 @@ export async function runServer(
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
   return startService(async (onClose) => {
-    const admin = await startAdminServer({ ...endpoints, conditions }, listen);
+    const admin = await startAdminServer({ ...endpoints, conditions }, listen, host);
     onClose(() => admin.close());
     onClose(() => nodes.close());
     if (state.current.cluster === null) await findCluster(context);
@@ -128,9 +128,12 @@ function openContext(
 }
 
 /** Checks all ports before anything is written, also those that the server needs only later. */
-async function requireFreePorts({ listenHost, port }: ServerConfig): Promise<void> {
+async function requireFreePorts(
+  network: Network,
+  { listenHost, port }: ServerConfig,
+): Promise<void> {
   for (const offset of Object.values(PORT_OFFSETS)) {
-    if (await isPortFree(listenHost, port + offset)) continue;
+    if (await isPortFree(network, listenHost, port + offset)) continue;
     throw new StoreError('UNAVAILABLE', {
       reason: `cannot listen on ${formatAddress({ host: listenHost, port: port + offset })}`,
       hint: `a server needs the ports ${port} to ${port + PORT_OFFSETS.console}; see --port and --host`,

@@ -14,7 +14,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
-import { listenAlone, NO_SIBLINGS, seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import {
+  NO_SIBLINGS,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemNetwork,
+} from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { storageService } from '@azimuth/proto';
@@ -84,7 +90,7 @@ async function start(changes: Partial<StorageConfig> = {}) {
       nodeHost: ownProcess(),
       faults: null,
       siblings: NO_SIBLINGS,
-      listen: listenAlone,
+      listen: systemNetwork.listen,
     },
     openDiskGroup,
   );
@@ -115,6 +121,7 @@ function clientOf(role: Role, bulkMode: 'crc' | 'secure') {
   const tls = certificates.get(role) as TlsMaterial;
   return createStorageClient({
     rpc: systemRpc,
+    network: systemNetwork,
     tls,
     clusterId,
     bulkMode,

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 
-import { sendHttp, systemClock } from '@azimuth/common';
+import { sendHttp, systemClock, systemNetwork } from '@azimuth/common';
 
 import { PROGRAM, readStatus } from './dev-cluster';
 import type { DevStatus } from './dev-cluster';
@@ -74,7 +74,11 @@ export class ServerProcess {
     const deadlineMs = performance.now() + READY_TIMEOUT_MS;
     while (child.exitCode === null && child.signalCode === null && performance.now() < deadlineMs) {
       const url = `http://127.0.0.1:${this.port + 4}/readyz`;
-      const answer = await sendHttp(url, { timeoutMs: READY_TIMEOUT_MS }).catch(() => null);
+      const answer = await sendHttp(url, {
+        network: systemNetwork,
+        clock: systemClock,
+        timeoutMs: READY_TIMEOUT_MS,
+      }).catch(() => null);
       if (answer?.body.toString() === 'ok\n') return;
       await systemClock.sleep(POLL_MS);
     }

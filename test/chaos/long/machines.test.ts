@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { sendHttp, systemRandom } from '@azimuth/common';
+import { sendHttp, systemClock, systemNetwork, systemRandom } from '@azimuth/common';
 
 import { Site, ZONES } from '../../slips/site';
 import type { Zone } from '../../slips/site';
@@ -59,7 +59,11 @@ it.each([
   await site.client('b').putBucketPolicy({ Bucket, Policy });
   for (const zone of ZONES) {
     const list = (host: string) =>
-      sendHttp(`http://${host}:${site.server(zone).port}/${Bucket}`, { timeoutMs: PATIENCE_MS });
+      sendHttp(`http://${host}:${site.server(zone).port}/${Bucket}`, {
+        network: systemNetwork,
+        clock: systemClock,
+        timeoutMs: PATIENCE_MS,
+      });
     await soon(PATIENCE_MS, async () => {
       const responses = await Promise.all(['127.0.0.1', '[::1]'].map(list));
       expect(responses.map(({ status }) => status)).toEqual(expected);

@@ -1,6 +1,6 @@
 import { EventTails } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
-import { silentLogger, StoreError } from '@azimuth/common';
+import { silentLogger, StoreError, systemNetwork } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
@@ -63,11 +63,11 @@ export class LocalGateway {
         random,
         dataPath: this.dataPath,
         region: 'here',
-        keys: new ObjectKeys({}, options),
+        keys: new ObjectKeys({}, { ...options, network: systemNetwork }),
         encryptByDefault: false,
       }),
       authorizer: { isAllowed: () => true },
-      targets: new Targets({ metadata, view, clock }),
+      targets: new Targets({ network: systemNetwork, metadata, view, clock }),
       tails: new EventTails({ metadata, view, clock }),
       bulkDeletes: bulkDeleteSlots(),
       accounts: accountDirectory(view, OWNER),

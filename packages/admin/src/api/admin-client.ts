@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 
 import { invalidArgument, refusalError, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
@@ -18,9 +18,9 @@ export class AdminClient {
   readonly #url: string;
 
   /** @param ca PEM certificates to trust instead of those of the system */
-  constructor(endpoint: S3Endpoint, clock: Clock, ca?: string) {
+  constructor(endpoint: S3Endpoint, context: NetworkContext, ca?: string) {
     this.#url = endpoint.url;
-    this.#session = new S3Session(endpoint, clock, { silentMsMax: 3 * HEARTBEAT_MS, ca });
+    this.#session = new S3Session(endpoint, context, { silentMsMax: 3 * HEARTBEAT_MS, ca });
   }
 
   /** @throws StoreError of the operation; UNAVAILABLE or TIMEOUT when its outcome is unknown */

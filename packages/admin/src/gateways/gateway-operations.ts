@@ -53,10 +53,10 @@ export const GATEWAY_OPERATIONS = {
   ControlZone: withoutQuorum(
     writes(
       { action: z.enum(['kill', 'start']), zone: z.string().regex(/^[a-z0-9-]{1,31}$/) },
-      async ({ gameDayUrl, clock }, { action, zone }) => {
+      async ({ gameDayUrl, network, clock }, { action, zone }) => {
         if (gameDayUrl === undefined)
           throw invalidArgument('only the gateways of a development cluster can kill a zone');
-        const request = { method: 'POST', timeoutMs: ANSWER_TIMEOUT_MS, clock };
+        const request = { method: 'POST', timeoutMs: ANSWER_TIMEOUT_MS, network, clock };
         const { status, body } = await sendHttp(`${gameDayUrl}/${action}/${zone}`, request);
         if (status !== 202) throw invalidArgument(body.toString());
       },

@@ -105,7 +105,7 @@ export function askGateways<Kind extends Question['kind']>(
 }
 
 async function ask(
-  { rootKey, clock }: ClusterAccess,
+  { rootKey, network, clock }: ClusterAccess,
   { host, port }: GatewayAddress,
   question: Question,
 ): Promise<unknown> {
@@ -120,6 +120,7 @@ async function ask(
     body: Buffer.from(sealText(rootKey, QUESTION, JSON.stringify(envelope))),
     timeoutMs: ANSWER_TIMEOUT_MS,
     answerBytesMax: ANSWER_BYTES_MAX,
+    network,
     clock,
   }).catch((error: unknown) => {
     if (error instanceof StoreError) return null;

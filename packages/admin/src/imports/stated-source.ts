@@ -31,10 +31,7 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
   const endpoint = parseEndpoint(stated.endpoint);
   const { clusterId } = call.view.map().settings;
   const open = (isMinio: boolean): SourceStore =>
-    new SourceStore(
-      { url: endpoint, region, accessKey, secretKey, isMinio, clusterId },
-      call.clock,
-    );
+    new SourceStore({ url: endpoint, region, accessKey, secretKey, isMinio, clusterId }, call);
   // A proxy may replace the header `server`, but the refusal of a HEAD also has one of MinIO's own.
   const headers = await using(open(false), (source) => source.probe(call.signal));
   const isMinio =

@@ -20,7 +20,7 @@ const SILENT_MS_MAX = 30_000;
  *   the root key is missing; the errors of the metadata client and of `remoteVersions`
  */
 export async function* verifyCopies(
-  cluster: ViewedCluster & Pick<ClusterAccess, 'clock' | 'rootKey'>,
+  cluster: ViewedCluster & Pick<ClusterAccess, 'network' | 'clock' | 'rootKey'>,
   bucket: BucketRecord,
   destination: string,
 ): AsyncGenerator<VersionVerdict> {
@@ -43,7 +43,7 @@ export async function* verifyCopies(
     accessKey: target.accessKey,
     secretKey: openSealedText(rootKey, purpose, target.sealedSecretKey),
   };
-  const session = new S3Session(endpoint, clock, { silentMsMax: SILENT_MS_MAX });
+  const session = new S3Session(endpoint, cluster, { silentMsMax: SILENT_MS_MAX });
   try {
     const remote = { bucket: destination, send: (call: S3Call) => session.send(call), clock };
     const here = versionsHere(cluster, bucket);

@@ -89,8 +89,14 @@ export function planRequest(input: PlanInput, hardware = DEFAULT_HARDWARE): Plan
   };
 }
 
-async function measure({ curatorUrls, clock }: Call, seconds: number): Promise<number | null> {
+async function measure(
+  { curatorUrls, network, clock }: Call,
+  seconds: number,
+): Promise<number | null> {
   const urls = seconds === 0 ? [] : curatorUrls();
   if (urls.length === 0) return null;
-  return measureRepairSpeed(urls, seconds, { clock, readMetrics: fetchMetrics });
+  return measureRepairSpeed(urls, seconds, {
+    clock,
+    readMetrics: (url) => fetchMetrics(url, { network, clock }),
+  });
 }

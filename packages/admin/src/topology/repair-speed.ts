@@ -1,5 +1,5 @@
 import { sendHttp } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, NetworkContext } from '@azimuth/common';
 
 const SCRAPE_TIMEOUT_MS = 3_000;
 const REBUILT_BYTES = /^azimuth_curator_bytes_rebuilt_total(?:\{[^}]*\})? (\S+)$/m;
@@ -49,8 +49,11 @@ async function rebuiltBytes(
 }
 
 /** Reads the metrics over HTTP, like Prometheus. */
-export const fetchMetrics: ReadMetrics = async (adminUrl) => {
-  const limits = { timeoutMs: SCRAPE_TIMEOUT_MS };
+export async function fetchMetrics(
+  adminUrl: string,
+  { network, clock }: NetworkContext,
+): Promise<string | null> {
+  const limits = { timeoutMs: SCRAPE_TIMEOUT_MS, network, clock };
   const answer = await sendHttp(`${adminUrl}/metrics`, limits).catch(() => null);
   return answer?.status === 200 ? answer.body.toString() : null;
-};
+}

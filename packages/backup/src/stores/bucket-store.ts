@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, NetworkContext } from '@azimuth/common';
 import { encodeKey, listBucket, S3Session, textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
@@ -26,7 +26,11 @@ export class BucketStore implements BackupStore {
    * @param env has the endpoint and the credentials, in the variables of the AWS tools
    * @throws StoreError INVALID_ARGUMENT
    */
-  constructor(location: string, env: Readonly<Record<string, string | undefined>>, clock: Clock) {
+  constructor(
+    location: string,
+    env: Readonly<Record<string, string | undefined>>,
+    context: NetworkContext,
+  ) {
     const [, bucket, prefix = ''] = /^s3:\/\/([a-z0-9.-]+)(?:\/(.*?)\/?)?$/.exec(location) ?? [];
     if (bucket === undefined) throw invalidArgument(`${location} is not s3://BUCKET/PREFIX`);
     const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = env;
@@ -42,9 +46,9 @@ export class BucketStore implements BackupStore {
     this.name = location;
     this.#bucket = bucket;
     this.#prefix = prefix === '' ? '' : `${prefix}/`;
-    this.#clock = clock;
+    this.#clock = context.clock;
     this.#headers = token === undefined ? {} : { 'x-amz-security-token': token };
-    this.#session = new S3Session({ url, region, accessKey, secretKey }, clock, {
+    this.#session = new S3Session({ url, region, accessKey, secretKey }, context, {
       silentMsMax: SILENT_MS_MAX,
       ...(caFile !== undefined && { ca: readFileSync(caFile, 'utf8') }),
     });

@@ -63,7 +63,7 @@ async function bench(command: CliCommand, chosen: BenchOptions['workloads'], fla
     print(flags.json ? JSON.stringify(result) : renderWorkload(result).join('\n'));
     if (result.operations.some(({ errors }) => errors > 0)) command.context.setExitCode(2);
   };
-  await runBench(new S3Session(endpoint, clock, limits), {
+  await runBench(new S3Session(endpoint, command.context, limits), {
     ...flags,
     workloads: chosen.length === 0 ? WORKLOADS : chosen,
     sizeBytes: flags.size ?? 1024 * 1024,

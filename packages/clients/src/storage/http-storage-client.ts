@@ -1,6 +1,3 @@
-import { connect } from 'node:net';
-import { connect as connectTls } from 'node:tls';
-
 import {
   assert,
   formatAddress,
@@ -11,13 +8,14 @@ import {
   unlessAborted,
   untilBeatMs,
 } from '@azimuth/common';
-import type { BulkMode, Clock, Logger } from '@azimuth/common';
+import type { BulkMode, Clock, Logger, Network } from '@azimuth/common';
 import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
-import { checkPeerIdentity, dialedAddress, secureContextOf } from '@azimuth/rpc';
+import { dialedAddress } from '@azimuth/rpc';
 import type { RpcAccess } from '@azimuth/rpc';
 
+import { connectShardTls } from '../adapters/connect-shard-tls';
 import type { LocalAccess, LocalShards } from '../metadata/local-nodes';
 import { BodyReceiver } from './body-receiver';
 import type { ExchangeEnd } from './body-receiver';
@@ -26,7 +24,7 @@ import type { SessionIssuer, SignedRequest } from './bulk-session';
 import { ConnectionPool } from './connection-pool';
 import { checksumTableBytes } from './page-checksums';
 import { unavailable } from './shard-connection';
-import type { InPlaceReader, ShardConnection, SocketFactory } from './shard-connection';
+import type { ShardConnection, SocketFactory } from './shard-connection';
 import { formatShardSum } from './shard-sum';
 import type { ShardSumRequest } from './shard-sum';
 import { HttpShardWriter } from './shard-writer';
@@ -45,6 +43,7 @@ import type {
 export interface StorageClientOptions extends RpcAccess {
   readonly local?: LocalAccess | undefined;
   readonly bulkMode: BulkMode;
+  readonly network: Network;
   readonly clock: Clock;
   readonly logger: Logger;
   /** A node has failed when it accepts and sends no byte for this long; default 3 s. */
@@ -318,27 +317,17 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
 
   #socketFactory({ node, diskId }: Destination): SocketFactory {
     const address = { host: currentHostOf(node), port: node.bulkPort };
-    const { host, port } = dialedAddress(this.#options.tls.addressMap, address);
-    if (this.#options.bulkMode !== 'secure') {
-      return (reader: InPlaceReader) => ({
-        socket: connect({ host, port, onread: reader }),
+    const { network, tls, clusterId, bulkMode } = this.#options;
+    const dialed = dialedAddress(tls.addressMap, address);
+    if (bulkMode !== 'secure') {
+      return (reader) => ({
+        socket: network.connect(dialed, reader),
         isInPlace: true,
         connectEvent: 'connect',
       });
     }
-    const expected = {
-      clusterId: this.#options.clusterId,
-      expectedRole: 'storage' as const,
-      expectedNodeId: node.nodeId,
-    };
     return () => ({
-      socket: connectTls({
-        host,
-        port,
-        servername: diskId,
-        secureContext: secureContextOf(this.#options.tls),
-        checkServerIdentity: (_host, certificate) => checkPeerIdentity(certificate, expected),
-      }),
+      socket: connectShardTls(dialed, tls, { clusterId, nodeId: node.nodeId, diskId }),
       isInPlace: false,
       connectEvent: 'secureConnect',
     });

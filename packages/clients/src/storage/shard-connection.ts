@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
 import { firstBytes, isStoreErrorCode, StoreError } from '@azimuth/common';
-import type { StoreErrorCode } from '@azimuth/common';
+import type { InPlaceReader, StoreErrorCode } from '@azimuth/common';
 
 /**
  * One HTTP/1.1 connection to a storage node, with one exchange at a time. We wrote our own client
@@ -36,12 +36,6 @@ export interface ResponseReceiver {
   onComplete(): void;
   /** The connection failed before the response was complete. Never called after `onComplete`. */
   onFailure(error: StoreError): void;
-}
-
-/** Lets the kernel write into the buffer that `buffer` returns (`net.connect`'s `onread`). */
-export interface InPlaceReader {
-  readonly buffer: () => Uint8Array;
-  readonly callback: (count: number, bytes: Uint8Array) => boolean;
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 
-import { systemClock } from '../adapters/system-clock';
 import type { ByteSink, ByteSource } from '../byte-source';
 import type { Clock } from '../clock';
 import { offAbort, onAbort } from '../on-abort';
@@ -34,7 +33,7 @@ export interface HttpLimits {
   readonly answerSink?: ByteSink | undefined;
   /** Gets the head of such an answer before `answerSink` gets a byte. It must not throw. */
   readonly onAnswer?: ((head: Omit<HttpAnswer, 'body'>) => void) | undefined;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -63,7 +62,7 @@ export class Exchange {
   constructor(request: ClientRequest, limits: HttpLimits) {
     this.#request = request;
     this.#limits = limits;
-    this.#clock = limits.clock ?? systemClock;
+    this.#clock = limits.clock;
     this.#answer = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     this.#sinceMs = this.#clock.monotonicMs();
     this.#cancelTimer = this.#clock.schedule(limits.timeoutMs, this.#checkTime);

@@ -1,12 +1,12 @@
-import { request as openHttp } from 'node:http';
-import { request as openHttps } from 'node:https';
 import type { RequestOptions } from 'node:https';
 
+import type { Network } from '../network';
 import { Exchange } from './exchange';
 import type { HttpAnswer, HttpLimits, StreamedBody } from './exchange';
 
 /** `path` replaces the path and query of the URL, and is sent as it is. */
 export interface HttpRequest extends HttpLimits, Pick<RequestOptions, 'method' | 'path'> {
+  readonly network: Network;
   /** With lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | StreamedBody;
@@ -29,6 +29,6 @@ export async function sendHttp(target: URL | string, request: HttpRequest): Prom
     ...request.headers,
     ...(body && { 'content-length': Buffer.isBuffer(body) ? body.length : body.sizeBytes }),
   };
-  const open = url.protocol === 'https:' ? openHttps : openHttp;
-  return new Exchange(open(url, { ...connection, method, path, headers }), request).run(body);
+  const opened = request.network.request(url, { ...connection, method, path, headers });
+  return new Exchange(opened, request).run(body);
 }

@@ -1,13 +1,11 @@
-import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 
 import type { Registry } from 'prom-client';
 
-import { systemClock } from '../adapters/system-clock';
 import { lookUp } from '../dictionary';
 import { dropHttpConnection } from '../http/drop-http-connection';
 import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections';
-import { listenOn, portOf } from '../adapters/system-network';
+import type { NetworkContext } from '../network';
 
 /** What a process answers on its admin port. */
 export interface AdminEndpoints {
@@ -32,6 +30,7 @@ export interface AdminEndpoints {
 export async function startAdminServer(
   endpoints: AdminEndpoints,
   listen: { readonly host: string; readonly port: number },
+  { network, clock }: NetworkContext,
 ): Promise<{ readonly port: number; close(): Promise<void> }> {
   const conditions: AdminEndpoints['conditions'] = {
     '/livez': () => (endpoints.isLive?.() === false ? 'a restart' : null),
@@ -39,7 +38,7 @@ export async function startAdminServer(
     ...endpoints.conditions,
   };
   // Nobody authenticates on this port, so all its connections count.
-  const connections = new PreAuthConnections(preAuthLimit('control'), systemClock);
+  const connections = new PreAuthConnections(preAuthLimit('control'), clock);
   const serve: RequestListener = (request, response) => {
     if (!request.socket.destroyed) connections.renew(request.socket);
     const path = request.url?.split('?')[0] ?? '/';
@@ -69,10 +68,11 @@ export async function startAdminServer(
     }
   };
   // Node would itself answer requests without a host or with an unknown expectation, of any number.
-  const server = createServer({ requireHostHeader: false }, serve).on('checkExpectation', serve);
+  const server = network.createHttpServer({ requireHostHeader: false });
+  server.on('request', serve).on('checkExpectation', serve);
   server.on('connection', (socket) => connections.add(socket));
-  await listenOn(server, listen);
-  return { port: portOf(server), close: () => closeServer(server) };
+  const port = await network.listen(server, listen);
+  return { port, close: () => closeServer(server) };
 }
 
 function closeServer(server: Server): Promise<void> {

@@ -1,5 +1,5 @@
 import { secretSchema, StoreError } from '@azimuth/common';
-import type { Clock, StoreErrorCode } from '@azimuth/common';
+import type { NetworkContext, StoreErrorCode } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 import * as z from 'zod';
 
@@ -24,8 +24,8 @@ const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
 ]);
 
 /** @see https://docs.aws.amazon.com/kms/latest/APIReference/API_GenerateDataKey.html */
-export function awsDriver(config: z.infer<typeof awsSchema>, clock: Clock): KeyDriver {
-  const session = new S3Session({ ...config, service: 'kms' }, clock, {
+export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkContext): KeyDriver {
+  const session = new S3Session({ ...config, service: 'kms' }, context, {
     silentMsMax: KEY_SERVER_TIMEOUT_MS,
     socketsMax: 32,
   });

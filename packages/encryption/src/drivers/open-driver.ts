@@ -1,5 +1,5 @@
 import { jsonOf, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
 import { awsDriver, awsSchema } from './aws-driver';
@@ -26,9 +26,12 @@ export type KeyServerConfig = z.infer<typeof keyServerSchema>;
 export const KEY_SERVER_SHAPE = { keyServer: jsonOf(keyServerSchema).optional() };
 
 /** Connects at the first call. Without a server, every call fails with KMS_UNAVAILABLE. */
-export function openDriver(config: KeyServerConfig | undefined, clock: Clock): KeyDriver {
+export function openDriver(
+  config: KeyServerConfig | undefined,
+  context: NetworkContext,
+): KeyDriver {
   if (config !== undefined)
-    return new CachedDriver(driverOf(config, clock), 1000 * config.cacheSeconds, clock);
+    return new CachedDriver(driverOf(config, context), 1000 * config.cacheSeconds, context.clock);
   const refuse = (): Promise<never> =>
     Promise.reject(
       new StoreError('KMS_UNAVAILABLE', { reason: 'the setting keyServer is missing' }),
@@ -36,12 +39,12 @@ export function openDriver(config: KeyServerConfig | undefined, clock: Clock): K
   return { generate: refuse, unwrap: refuse };
 }
 
-function driverOf(config: KeyServerConfig, clock: Clock): KeyDriver {
+function driverOf(config: KeyServerConfig, context: NetworkContext): KeyDriver {
   switch (config.driver) {
     case 'vault':
-      return vaultDriver(config);
+      return vaultDriver(config, context);
     case 'aws':
-      return awsDriver(config, clock);
+      return awsDriver(config, context);
     case 'pkcs11':
       return pkcs11Driver(config);
   }

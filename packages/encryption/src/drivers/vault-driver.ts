@@ -1,5 +1,5 @@
 import { secretSchema, sendHttp, StoreError } from '@azimuth/common';
-import type { Dictionary, HttpAnswer } from '@azimuth/common';
+import type { Dictionary, HttpAnswer, NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
@@ -23,7 +23,10 @@ const REDIRECTS_MAX = 5;
  *
  * @see https://developer.hashicorp.com/vault/api-docs/secret/transit
  */
-export function vaultDriver(config: z.infer<typeof vaultSchema>): KeyDriver {
+export function vaultDriver(
+  config: z.infer<typeof vaultSchema>,
+  context: NetworkContext,
+): KeyDriver {
   const { url, token, mount, namespace } = config;
   const post = async (action: string, keyName: string, input: object): Promise<unknown> => {
     const headers = {
@@ -31,7 +34,7 @@ export function vaultDriver(config: z.infer<typeof vaultSchema>): KeyDriver {
       ...(namespace !== undefined && { 'x-vault-namespace': namespace }),
     };
     const target = new URL(`/v1/${mount}/${action}/${encodeURIComponent(keyName)}`, url);
-    const { status, body } = await postToActive(target, headers, JSON.stringify(input));
+    const { status, body } = await postToActive(context, target, headers, JSON.stringify(input));
     const { data, errors } = JSON.parse(body.toString()) as { data?: unknown; errors?: unknown };
     if (status < 300) return data;
     const reason = String(errors);
@@ -56,7 +59,12 @@ export function vaultDriver(config: z.infer<typeof vaultSchema>): KeyDriver {
 }
 
 /** A standby server that does not forward requests redirects them to the active one. */
-async function postToActive(first: URL, headers: Dictionary, text: string): Promise<HttpAnswer> {
+async function postToActive(
+  { network, clock }: NetworkContext,
+  first: URL,
+  headers: Dictionary,
+  text: string,
+): Promise<HttpAnswer> {
   const body = Buffer.from(text);
   for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects += 1) {
     const answer = await sendHttp(url, {
@@ -64,6 +72,8 @@ async function postToActive(first: URL, headers: Dictionary, text: string): Prom
       headers,
       body,
       timeoutMs: KEY_SERVER_TIMEOUT_MS,
+      network,
+      clock,
     });
     const { location } = answer.headers;
     if (![307, 308].includes(answer.status) || typeof location !== 'string') return answer;

@@ -1,16 +1,15 @@
-import { createServer, STATUS_CODES } from 'node:http';
+import { STATUS_CODES } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { TLSSocket } from 'node:tls';
-import type { SecureContextOptions } from 'node:tls';
 
-import { dropHttpConnection, listenAlone, lookUp, WaitingRoom } from '@azimuth/common';
-import type { Clock, Listen, Logger } from '@azimuth/common';
+import { dropHttpConnection, lookUp, WaitingRoom } from '@azimuth/common';
+import type { Clock, Listen, Logger, Network } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/messages';
 import type { S3ErrorCode } from '@azimuth/messages';
 
+import { createHttpsServer, isTlsSocket, replaceCertificate } from '../adapters/https-server';
+import type { ServerCertificate } from '../adapters/https-server';
 import { HttpConnection, readDecrypted, readIntoOwnBuffers } from './connections/http-connection';
 import type { WireOptions } from './connections/http-connection';
 import { lingeringEnd } from './connections/lingering-end';
@@ -27,6 +26,8 @@ export interface ServerOptions {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
+  readonly network: Network;
+  /** Default: that of `network`. */
   readonly listen?: Listen;
   /** Time limit for the whole header section of a request, from its first byte. */
   readonly headersTimeoutMs: number;
@@ -39,12 +40,6 @@ export interface ServerOptions {
   readonly boundary: ErrorBoundary;
   /** The server uses HTTPS with this certificate, and plain HTTP without one. */
   readonly certificate?: ServerCertificate;
-}
-
-/** PEM texts: the certificate, followed by those of its issuers, and its key. */
-export interface ServerCertificate {
-  readonly certPem: Buffer;
-  readonly keyPem: Buffer;
 }
 
 /** Handles the requests of a server: the pipeline of S3, or the website endpoint. */
@@ -91,7 +86,7 @@ const ABORT_GRACE_MS = 500;
 
 /** Listens for S3 requests and hands them to the handler. */
 export async function startGatewayServer(handler: RequestHandler, options: ServerOptions) {
-  const { clock, certificate, boundary, connections: open } = options;
+  const { network, clock, certificate, boundary, connections: open } = options;
   const server = createHttpServer(options);
   let isDraining = false;
   let closing: Promise<void> | null = null;
@@ -127,18 +122,18 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     stayMsMax: LINGERING_MS_MAX,
     clock,
   });
-  const wire = { clock, lingering, boundary };
+  const wire = { network, clock, lingering, boundary, buffers: open.bodyBuffers };
   const repair = repairOf(server, open, wire);
   server.on('clientError', (error: ParserError, socket: Socket) => {
     if (!repair(error, socket)) refuseMalformed(error, socket, open.of(socket), options);
   });
-  server.on('secureConnection', (socket: TLSSocket) => {
+  server.on('secureConnection', (socket: Socket) => {
     socket.destroySoon = () => lingeringEnd(socket, lingering);
   });
   // TLS decrypts into its own buffers.
   const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
-  const port = await (options.listen ?? listenAlone)(server, options);
+  const port = await (options.listen ?? network.listen)(server, options);
   boundary.guardEvents(server, destroyStreams);
 
   return {
@@ -155,7 +150,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     closeIdle: () => open.closeIdle(),
     /** Applies to new connections. @throws when key and certificate do not fit. */
     setCertificate(renewed: ServerCertificate) {
-      if (server instanceof TlsServer) server.setSecureContext(tlsOptions(renewed));
+      replaceCertificate(server, renewed);
     },
     /** Accepts nothing new, gives requests in flight `drainMs` to end, then cuts them off. */
     close() {
@@ -175,7 +170,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
  * `PIPELINED_MAX` bounds the queued responses instead, and reading the request resumes the socket.
  */
 function keepParsing(socket: Socket): void {
-  if (socket instanceof TLSSocket) (socket as { _paused?: boolean })._paused = false;
+  if (isTlsSocket(socket)) (socket as { _paused?: boolean })._paused = false;
 }
 
 /** A bug in the handler, or in a listener of its request, ends only this connection. */
@@ -219,7 +214,7 @@ function repairOf(
     if (connection === undefined || connection.isRefused) return false;
     if (socket instanceof HttpConnection) return socket.repair(error);
     const request = repairedRequest(error, null);
-    if (request === null || !(socket instanceof TLSSocket)) return false;
+    if (request === null || !isTlsSocket(socket)) return false;
     repaired.add(socket);
     const last = [...connection.answers].at(-1) ?? null;
     readDecrypted(socket, request, last, { ...options, serve });
@@ -231,6 +226,7 @@ function createHttpServer({
   headersTimeoutMs,
   keepAliveTimeoutMs,
   certificate,
+  network,
 }: ServerOptions): Server {
   const httpOptions = {
     highWaterMark: SOCKET_BUFFER_BYTES,
@@ -247,12 +243,8 @@ function createHttpServer({
   };
   const server: Server =
     certificate === undefined
-      ? createServer(httpOptions)
-      : createTlsServer({
-          ...httpOptions,
-          ...tlsOptions(certificate),
-          handshakeTimeout: headersTimeoutMs,
-        });
+      ? network.createHttpServer(httpOptions)
+      : createHttpsServer(httpOptions, certificate);
   // A limit here would silently drop headers, even signed ones.
   server.maxHeadersCount = 0;
   return server;
@@ -272,10 +264,6 @@ function limitConnections(server: Server, open: OpenConnections): void {
     }
     for (const listener of listeners) listener.call(server, socket);
   });
-}
-
-function tlsOptions({ certPem, keyPem }: ServerCertificate): SecureContextOptions {
-  return { cert: certPem, key: keyPem, minVersion: 'TLSv1.2' };
 }
 
 async function drain(

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 
 import { canonicalPercent } from '@azimuth/messages';
 
+import type { ServerCertificate } from '../../src/adapters/https-server';
 import { repairedRequest } from '../../src/http/connections/raw-target';
-import type { ServerCertificate } from '../../src/http/server';
 import { dial, localhostCertificate, SCHEMES } from '../support/schemes';
 import { sha256, signHeaders } from '../support/sigv4-signer';
 import { ACCESS_KEY, REGION, SECRET_KEY, startTestGateway } from '../support/test-gateway';

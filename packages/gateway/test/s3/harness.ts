@@ -1,7 +1,7 @@
 import { accountDirectory, ANONYMOUS, PolicyAuthorizer, rootOfAccount } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
 import { EventTails } from '@azimuth/clients';
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { IdentityCommitter } from '@azimuth/identity';
@@ -111,11 +111,15 @@ export class Harness {
         clock,
         random,
         region,
-        keys: new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { metadata, view, clock }),
+        keys: new ObjectKeys(
+          { rootKey: TEST_ROOT_KEY },
+          { network: systemNetwork, metadata, view, clock },
+        ),
         encryptByDefault: true,
       }),
       authorizer: new PolicyAuthorizer({ view, accounts, region }),
       targets: new Targets({
+        network: systemNetwork,
         metadata,
         view,
         clock,

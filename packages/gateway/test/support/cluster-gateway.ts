@@ -3,12 +3,12 @@ import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import type { ClusterAccess } from '@azimuth/admin';
 import {
-  listenAlone,
-  NO_SIBLINGS,
   formatRootKey,
+  NO_SIBLINGS,
   parseConfig,
   seededRandom,
   systemClock,
+  systemNetwork,
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
@@ -127,7 +127,8 @@ export class ClusterGateway {
       boundary: new ErrorBoundary(log, registry),
       admin: adminOf(metadata),
       siblings: NO_SIBLINGS,
-      listen: listenAlone,
+      network: systemNetwork,
+      listen: systemNetwork.listen,
     });
     return new ClusterGateway(service, { metadata, dataPath }, log);
   }
@@ -153,7 +154,7 @@ export class ClusterGateway {
     const { metadata } = this;
     return new ObjectKeys(
       { rootKey: TEST_ROOT_KEY },
-      { metadata, view: metadata.view, clock: systemClock },
+      { network: systemNetwork, metadata, view: metadata.view, clock: systemClock },
     );
   }
 

@@ -6,7 +6,7 @@ import { connect as connectTls } from 'node:tls';
 import { systemClock } from '@azimuth/common';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
 
-import type { ServerCertificate } from '../../src/http/server';
+import type { ServerCertificate } from '../../src/adapters/https-server';
 
 export const SCHEMES = ['HTTP', 'HTTPS'] as const;
 export type Scheme = (typeof SCHEMES)[number];

@@ -14,13 +14,14 @@ import {
 import { RequestLog } from '@azimuth/admin';
 import { IdentityTable } from '@azimuth/clients';
 import type { ClusterView } from '@azimuth/clients';
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { QueryApi } from '@azimuth/identity';
 import { S3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
 import { Registry } from 'prom-client';
 
+import type { ServerCertificate } from '../../src/adapters/https-server';
 import { OpenConnections } from '../../src/http/connections/open-connections';
 import { ErrorBoundary } from '../../src/http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS } from '../../src/http/incoming-body';
@@ -32,7 +33,7 @@ import { Pipeline } from '../../src/http/pipeline';
 import { RequestIds } from '../../src/http/request-id';
 import { createRequestMetrics } from '../../src/http/request-metrics';
 import { startGatewayServer } from '../../src/http/server';
-import type { GatewayServer, ServerCertificate } from '../../src/http/server';
+import type { GatewayServer } from '../../src/http/server';
 import type { Operation, OperationContext } from '../../src/s3/operation';
 import { sha256, signHeaders } from './sigv4-signer';
 
@@ -200,6 +201,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     metrics: createRequestMetrics(registry),
   });
   const server = await startGatewayServer(pipeline, {
+    network: systemNetwork,
     host: '127.0.0.1',
     port: 0,
     boundary,

@@ -1,13 +1,12 @@
 import { readFileSync, statSync } from 'node:fs';
-import { rootCertificates } from 'node:tls';
 
 import type { IdentitySnapshot } from '@azimuth/clients';
-import { StoreError } from '@azimuth/common';
+import { StoreError, trustedAuthorities } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type { OidcProviderRecord } from '@azimuth/records';
 import * as z from 'zod';
 
-import type { FetchRules } from './fetch-provider-document';
+import type { FetchRules } from '../adapters/fetch-provider-document';
 import { IssuerKeys } from './issuer-keys';
 import type { IssuerKeysOptions } from './issuer-keys';
 import { parseJsonWebKeys } from './json-web-keys';
@@ -143,7 +142,7 @@ function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSetti
   const authorities =
     oidcAuthorities === undefined
       ? null
-      : naming({ oidcAuthorities }, () => [...rootCertificates, readText(oidcAuthorities)]);
+      : naming({ oidcAuthorities }, () => trustedAuthorities(readText(oidcAuthorities)));
   return { issuers, authorities };
 }
 

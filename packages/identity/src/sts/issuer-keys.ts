@@ -3,7 +3,7 @@ import { FairSemaphore, getOrAdd, StoreError } from '@azimuth/common';
 import * as z from 'zod';
 
 import { QueryError } from '../query/query-error';
-import type { FetchProviderDocument, FetchRules } from './fetch-provider-document';
+import type { FetchProviderDocument, FetchRules } from '../adapters/fetch-provider-document';
 import type { TokenKey } from './json-web-keys';
 import { parseJsonWebKeys } from './json-web-keys';
 

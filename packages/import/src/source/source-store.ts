@@ -1,5 +1,5 @@
 import { hasCode, offAbort, onAbort, readXml, StoreError } from '@azimuth/common';
-import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
+import type { ByteSink, ByteSource, NetworkContext } from '@azimuth/common';
 import { encodeKey, encodeQuery, S3Session, textOf } from '@azimuth/s3-client';
 import type { QueryParameters, S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
 
@@ -51,11 +51,11 @@ export class SourceStore {
 
   constructor(
     options: SourceOptions,
-    clock: Clock,
+    context: NetworkContext,
     { silentMsMax = 60_000, socketsMax = 128 } = {},
   ) {
     this.isMinio = options.isMinio;
-    this.#session = new S3Session(options, clock, { silentMsMax, socketsMax });
+    this.#session = new S3Session(options, context, { silentMsMax, socketsMax });
     this.#clusterId = options.clusterId;
     this.#userAgent = importUserAgent(options.clusterId);
   }

@@ -164,7 +164,7 @@ export class MetadataNode {
       monitor,
       probe: (node) => {
         const address = { host: currentHostOf(node), port: node.bulkPort };
-        return probePort(dialedAddress(options.tls.addressMap, address), PROBE_MS, clock);
+        return probePort(dialedAddress(options.tls.addressMap, address), PROBE_MS, options);
       },
     });
   }

@@ -1,8 +1,10 @@
-import { connectAmqp } from './amqp';
+import type { NetworkContext } from '@azimuth/common';
+
+import { connectAmqp } from '../adapters/amqp';
+import { connectKafka } from '../adapters/kafka';
+import { connectNats } from '../adapters/nats';
+import { connectRedis } from '../adapters/redis';
 import type { Broker, BrokerAddress } from './broker';
-import { connectKafka } from './kafka';
-import { connectNats } from './nats';
-import { connectRedis } from './redis';
 import { connectWebhook } from './webhook';
 
 /** Each client library is loaded at its first use. */
@@ -21,9 +23,10 @@ const CONNECTORS = new Map([
 
 export const PROTOCOLS: readonly string[] = [...CONNECTORS.keys()];
 
-export function connectBroker(address: BrokerAddress): Promise<Broker> {
+export function connectBroker(address: BrokerAddress, context: NetworkContext): Promise<Broker> {
   const { protocol } = address.url;
   return (
-    CONNECTORS.get(protocol)?.(address) ?? Promise.reject(new Error(`unknown protocol ${protocol}`))
+    CONNECTORS.get(protocol)?.(address, context) ??
+    Promise.reject(new Error(`unknown protocol ${protocol}`))
   );
 }

@@ -1,4 +1,5 @@
 import { sendHttp } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 
 import { BROKER_TIMEOUT_MS, credentialsOf, MessageRefused } from './broker';
 import type { Broker, BrokerAddress } from './broker';
@@ -8,7 +9,10 @@ const FINAL_STATUSES = [400, 413, 415, 422];
 const ANSWER_BYTES_MAX = 64 * 1024;
 
 /** POSTs each message. `USER:PASSWORD@` in the URL is basic authentication, `:TOKEN@` a bearer. */
-export function connectWebhook({ url }: BrokerAddress): Promise<Broker> {
+export function connectWebhook(
+  { url }: BrokerAddress,
+  { network, clock }: NetworkContext,
+): Promise<Broker> {
   const { username, password } = credentialsOf(url);
   const authorization =
     username === ''
@@ -27,6 +31,8 @@ export function connectWebhook({ url }: BrokerAddress): Promise<Broker> {
       timeoutMs: BROKER_TIMEOUT_MS,
       answerBytesMax: ANSWER_BYTES_MAX,
       ignoresAnswerBody: true,
+      network,
+      clock,
     });
     if (status >= 200 && status < 300) return;
     const reason = `the webhook answered ${status}`;

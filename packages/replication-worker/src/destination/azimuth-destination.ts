@@ -1,6 +1,6 @@
 import { hasLock } from '@azimuth/bucket-rules';
 import { horizonReason } from '@azimuth/clients';
-import type { Clock } from '@azimuth/common';
+import type { Clock, NetworkContext } from '@azimuth/common';
 import {
   encodeReplicaHeader,
   encryptedSize,
@@ -45,10 +45,10 @@ export class AzimuthDestination implements Destination {
   /** True after a version with a lock was sent. `check` then asks for Object Lock too. */
   #needsLock = false;
 
-  constructor(place: DestinationPlace, clock: Clock, sizes = DEFAULT_SIZES) {
+  constructor(place: DestinationPlace, context: NetworkContext, sizes = DEFAULT_SIZES) {
     this.#sizes = sizes;
-    this.#clock = clock;
-    this.#bucket = new RemoteBucket(place, clock);
+    this.#clock = context.clock;
+    this.#bucket = new RemoteBucket(place, context);
     this.#region = place.region;
   }
 

@@ -1,4 +1,4 @@
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 
 import { AzimuthDestination } from './azimuth-destination';
 import type { Destination } from './destination';
@@ -6,8 +6,8 @@ import type { DestinationPlace } from './remote-bucket';
 import { S3Destination } from './s3-destination';
 
 /** Opens the destination that a target describes. It connects with the first call. */
-export function openDestination(place: DestinationPlace, clock: Clock): Destination {
+export function openDestination(place: DestinationPlace, context: NetworkContext): Destination {
   return place.target.kind === 'azimuth'
-    ? new AzimuthDestination(place, clock)
-    : new S3Destination(place, clock);
+    ? new AzimuthDestination(place, context)
+    : new S3Destination(place, context);
 }

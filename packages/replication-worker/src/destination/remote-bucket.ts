@@ -1,6 +1,6 @@
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import { TAKES_REPLICAS_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/records';
 import { encodeKey, S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
@@ -48,13 +48,13 @@ export class RemoteBucket {
   /** True when the last answer came from an Azimuth region. */
   #isAzimuth = false;
 
-  constructor({ bucket, target, secretKey }: DestinationPlace, clock: Clock) {
+  constructor({ bucket, target, secretKey }: DestinationPlace, context: NetworkContext) {
     const { endpoint: url, region, accessKey } = target;
     this.#path = `/${bucket}`;
     this.#url = new URL(url);
     this.#mustBeAzimuth = target.kind === 'azimuth';
     const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: SOCKETS_MAX };
-    this.#session = new S3Session({ url, region, accessKey, secretKey }, clock, limits);
+    this.#session = new S3Session({ url, region, accessKey, secretKey }, context, limits);
   }
 
   /** @throws DestinationError when no answer came, or one from a store of the wrong kind */

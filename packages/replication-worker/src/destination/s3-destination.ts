@@ -8,7 +8,7 @@ import {
   retainUntilMs,
 } from '@azimuth/bucket-rules';
 import { hasCode, lookUp, required } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, NetworkContext } from '@azimuth/common';
 import { eventHoldHeaders, eventHoldIn } from '@azimuth/messages';
 import { isName, RETENTION_MODES, usesKms } from '@azimuth/records';
 import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
@@ -56,10 +56,10 @@ export class S3Destination implements Destination {
   readonly #name: string;
   readonly #clock: Clock;
 
-  constructor(place: DestinationPlace, clock: Clock) {
-    this.#bucket = new RemoteBucket(place, clock);
+  constructor(place: DestinationPlace, context: NetworkContext) {
+    this.#bucket = new RemoteBucket(place, context);
     this.#name = place.bucket;
-    this.#clock = clock;
+    this.#clock = context.clock;
   }
 
   async putVersion(

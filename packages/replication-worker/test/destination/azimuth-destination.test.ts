@@ -5,7 +5,7 @@ import {
   PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3';
 import type { PutObjectCommandInput } from '@aws-sdk/client-s3';
-import { seededRandom, systemClock } from '@azimuth/common';
+import { seededRandom, systemClock, systemNetwork } from '@azimuth/common';
 
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
 import { BUCKET, expectCopy, Region } from './region';
@@ -20,7 +20,10 @@ let destination: AzimuthDestination;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
-  destination = new AzimuthDestination(await two.target('azimuth'), systemClock);
+  destination = new AzimuthDestination(await two.target('azimuth'), {
+    network: systemNetwork,
+    clock: systemClock,
+  });
 });
 
 afterEach(async () => {

@@ -12,7 +12,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import type { CreateMultipartUploadRequest, GetObjectRequest } from '@aws-sdk/client-s3';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { refusalOf } from '../../../gateway/test/support/cluster-gateway';
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
@@ -36,7 +36,11 @@ beforeEach(async () => {
 afterEach(() => Promise.all([one.close(), two.close()]));
 
 async function copy(
-  destination: Destination = new AzimuthDestination(place, systemClock, SIZES),
+  destination: Destination = new AzimuthDestination(
+    place,
+    { network: systemNetwork, clock: systemClock },
+    SIZES,
+  ),
 ): Promise<void> {
   const version = await one.version(AT.Key);
   await destination
@@ -155,14 +159,17 @@ describe('R-25: a version with SSE-C', () => {
   });
 
   it.each<[string, () => Promise<unknown>]>([
-    ['DstCannotTakeSseC', () => copy(new S3Destination(place, systemClock))],
+    [
+      'DstCannotTakeSseC',
+      () => copy(new S3Destination(place, { network: systemNetwork, clock: systemClock })),
+    ],
     [
       'DstNeedsHttps',
       () =>
         copy(
           new AzimuthDestination(
             { ...place, target: { ...place.target, endpoint: 'http://s3.example' } },
-            systemClock,
+            { network: systemNetwork, clock: systemClock },
           ),
         ),
     ],

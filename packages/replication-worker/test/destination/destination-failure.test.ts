@@ -1,5 +1,5 @@
 import { DeleteBucketCommand } from '@aws-sdk/client-s3';
-import { StoreError, systemClock } from '@azimuth/common';
+import { StoreError, systemClock, systemNetwork } from '@azimuth/common';
 
 import { allow } from '../../../gateway/test/support/cluster-gateway';
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
@@ -52,7 +52,10 @@ describe('the check of a destination', () => {
   afterEach(() => two.close());
 
   async function check(place: DestinationPlace): Promise<unknown> {
-    const destination = new AzimuthDestination(place, systemClock);
+    const destination = new AzimuthDestination(place, {
+      network: systemNetwork,
+      clock: systemClock,
+    });
     try {
       await destination.check(signal);
       return null;

@@ -1,5 +1,5 @@
 import { PutBucketEncryptionCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
 import type { DestinationPlace } from '../../src/destination/remote-bucket';
@@ -35,7 +35,7 @@ async function copy(
   const content = await one.openContent({ head, body }, kmsKeyId, mayDecrypt);
   const destination = new AzimuthDestination(
     { ...place, target: { ...place.target, endpoint } },
-    systemClock,
+    { network: systemNetwork, clock: systemClock },
   );
   await destination.putVersion(head, content, signal).finally(() => destination.close());
 }

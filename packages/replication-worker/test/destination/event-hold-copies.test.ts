@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
 import { changeRetention, DAY_MS } from '@azimuth/bucket-rules';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 import { plainAttributes } from '@azimuth/records';
 import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
 import { textOf } from '@azimuth/s3-client';
@@ -57,7 +57,7 @@ beforeAll(async () => {
   } as const;
   destination = openDestination(
     { bucket: 'photos', target, secretKey: 's', region: 'here' },
-    systemClock,
+    { network: systemNetwork, clock: systemClock },
   );
 });
 

@@ -5,7 +5,7 @@ import {
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
 import { isHeld } from '@azimuth/bucket-rules';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { allow } from '../../../gateway/test/support/cluster-gateway';
 import type { Destination } from '../../src/destination/destination';
@@ -41,7 +41,10 @@ describe.each(['azimuth', 's3'] as const)(
 
     beforeEach(async () => {
       [one, two] = [await Region.start(), await Region.start()];
-      destination = openDestination(await two.target(kind), systemClock);
+      destination = openDestination(await two.target(kind), {
+        network: systemNetwork,
+        clock: systemClock,
+      });
       await enableLock(one);
       await one.s3.send(
         new PutObjectCommand({ ...AT, Body: 'text', ObjectLockLegalHoldStatus: 'ON' }),

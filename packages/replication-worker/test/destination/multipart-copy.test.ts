@@ -5,7 +5,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import type { ChecksumAlgorithm } from '@aws-sdk/client-s3';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
 import type { VersionContent } from '../../src/destination/destination';
@@ -23,7 +23,11 @@ let destination: AzimuthDestination;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
-  destination = new AzimuthDestination(await two.target('azimuth'), systemClock, SIZES);
+  destination = new AzimuthDestination(
+    await two.target('azimuth'),
+    { network: systemNetwork, clock: systemClock },
+    SIZES,
+  );
 });
 
 afterEach(async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 import { plainAttributes, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import type { VersionHead } from '@azimuth/records';
 
@@ -44,7 +44,7 @@ function open(kind: 'azimuth' | 's3'): void {
   const endpoint = `http://127.0.0.1:${(store.address() as AddressInfo).port}`;
   const target = { endpoint, region: 'there', kind, accessKey: 'a', sealedSecretKey: '' };
   const place = { bucket: 'photos', target, secretKey: 's', region: 'here' };
-  destination = openDestination(place, systemClock);
+  destination = openDestination(place, { network: systemNetwork, clock: systemClock });
 }
 
 function headOf(key: string, userMetadata = {}): VersionHead {

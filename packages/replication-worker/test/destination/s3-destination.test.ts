@@ -6,7 +6,7 @@ import {
   PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3';
 import type { HeadObjectCommandOutput } from '@aws-sdk/client-s3';
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemNetwork } from '@azimuth/common';
 
 import type { Destination } from '../../src/destination/destination';
 import { openDestination } from '../../src/destination/open-destination';
@@ -22,7 +22,10 @@ let destination: Destination;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
-  destination = openDestination(await two.target('s3'), systemClock);
+  destination = openDestination(await two.target('s3'), {
+    network: systemNetwork,
+    clock: systemClock,
+  });
 });
 
 afterEach(async () => {

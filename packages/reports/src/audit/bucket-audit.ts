@@ -21,7 +21,7 @@ import { Documents, IdentityTable, indexGroupsOf, readUsage } from '@azimuth/cli
 import type { DocumentAccess, IdentitySnapshot } from '@azimuth/clients';
 import { countEach, hasCode, required, TimeSlicer } from '@azimuth/common';
 import { Keyring } from '@azimuth/encryption';
-import { Targets } from '@azimuth/notifications';
+import { TargetRegistry } from '@azimuth/notifications';
 import { describeLosses, survivalClasses, weakestLosses } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
@@ -100,7 +100,7 @@ export async function* auditBuckets(
   const slicer = new TimeSlicer(clock, 'operator', signal);
   const reach = new BucketReach(identities, accounts, slicer);
   const keyring = new Keyring(access);
-  const targets = new Targets(access);
+  const targets = new TargetRegistry(access);
   const durability = await durabilityOf(access);
   const buckets = [...chosen].sort((a, b) => (a.name < b.name ? -1 : 1));
   const counts = countEach(buckets.map(({ owner }) => owner));

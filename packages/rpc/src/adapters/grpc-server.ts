@@ -1,7 +1,7 @@
 import type { Http2Session } from 'node:http2';
 import { createServer } from 'node:net';
 
-import { listenAlone, PreAuthConnections, preAuthLimit, systemClock } from '@azimuth/common';
+import { PreAuthConnections, preAuthLimit, systemClock, systemNetwork } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 
@@ -52,7 +52,7 @@ export async function listen(
     preAuth.add(socket);
     injector.injectConnection(socket);
   });
-  const port = await listenAlone(listener, options);
+  const port = await systemNetwork.listen(listener, options);
   return {
     port,
     close: () => {

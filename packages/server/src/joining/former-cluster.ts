@@ -32,7 +32,9 @@ export async function tellStranger(context: ServerContext, { host, port }: Addre
   if (context.config.secretKey === undefined) return;
   const adminPort = port - PORT_OFFSETS.metadata + PORT_OFFSETS.admin;
   const url = `http://${formatAddress({ host, port: adminPort })}${pathOf(context)}`;
-  await sendHttp(url, { timeoutMs: CALL_TIMEOUT_MS, answerBytesMax: 0 }).catch(() => undefined);
+  const { network, clock } = context;
+  const request = { network, clock, timeoutMs: CALL_TIMEOUT_MS, answerBytesMax: 0 };
+  await sendHttp(url, request).catch(() => undefined);
 }
 
 function pathOf({ keys }: ServerContext): string {

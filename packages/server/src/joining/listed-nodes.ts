@@ -27,7 +27,7 @@ export async function runListedNodes(
   const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
   checkProcessor();
   const nodes = new NodeSet(systemHost);
-  const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort });
+  const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort }, systemHost);
   for (const role of ROLES) {
     for (const { config } of listed.filter((node) => node.role === role)) {
       await nodes.start(config, role, {}, (node) => startRole(role, { file: config, env }, node));

@@ -1,6 +1,13 @@
 /** What a command on the files of a stopped server asks the network first. */
 import { StorageStubs } from '@azimuth/clients';
-import { formatAddress, hasCode, isPortFree, mapLimited, StoreError } from '@azimuth/common';
+import {
+  formatAddress,
+  hasCode,
+  isPortFree,
+  mapLimited,
+  StoreError,
+  systemNetwork,
+} from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import { askIdentity } from '@azimuth/rpc';
 import type { Address, PeerIdentity, RpcAccess } from '@azimuth/rpc';
@@ -29,7 +36,11 @@ export async function requireStopped(state: ServerState | null): Promise<void> {
   const { host, port } = state?.address ?? {};
   if (host === undefined || port === undefined) return;
   // The first check fails for an address of another machine, and the second one for a busy port.
-  if (!(await isPortFree(host, 0)) || (await isPortFree(host, port + PORT_OFFSETS.admin))) return;
+  if (
+    !(await isPortFree(systemNetwork, host, 0)) ||
+    (await isPortFree(systemNetwork, host, port + PORT_OFFSETS.admin))
+  )
+    return;
   throw new StoreError('UNAVAILABLE', { reason: 'the server is running', hint: 'stop it first' });
 }
 

@@ -49,7 +49,7 @@ export function rootKeyOf(sources: ConfigSources): Buffer {
 
 /** Opens a place to write to: a directory or `s3://BUCKET/PREFIX`. */
 export function openPlace(place: string, { env = {} }: ConfigSources): BackupStore {
-  if (place.startsWith('s3://')) return new BucketStore(place, env, systemClock);
+  if (place.startsWith('s3://')) return new BucketStore(place, env, systemHost);
   if (place === '' || place.includes('://'))
     throw invalidArgument(`"${place}" is neither a directory nor s3://BUCKET/PREFIX`);
   return new DirectoryStore(resolve(place));

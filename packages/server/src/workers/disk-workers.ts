@@ -1,6 +1,13 @@
 import type { Socket } from 'node:net';
 
-import { offAbort, onAbort, preAuthLimit, StoreError, WaitingRoom } from '@azimuth/common';
+import {
+  offAbort,
+  onAbort,
+  preAuthLimit,
+  StoreError,
+  systemNetwork,
+  WaitingRoom,
+} from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
 
 import type { Worker } from './worker';
@@ -28,7 +35,7 @@ export async function openDisksInWorkers(
       accepted.destroy();
       return;
     }
-    const named = await readDiskId(accepted, unnamed);
+    const named = await readDiskId(systemNetwork, accepted, unnamed);
     if (named === null) return;
     const connection = { ...named, nth: 0 };
     const owner = pool.workers.find((worker) => hasDisk(worker, named.diskId));

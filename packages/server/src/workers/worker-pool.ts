@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
 import type { LocalNodes, NodeEndpoints } from '@azimuth/clients';
-import { clientNetworkOf, getOrAdd, listenAlone, withTimeout } from '@azimuth/common';
+import { clientNetworkOf, getOrAdd, systemNetwork, withTimeout } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
 
@@ -182,7 +182,7 @@ export class WorkerPool implements NodeEndpoints {
     });
     // Such as EMFILE. The next connection may find a descriptor.
     server.on('error', (error) => logger.warn({ ...address, error }, 'cannot accept connections'));
-    return { server, port: listenAlone(server, address) };
+    return { server, port: systemNetwork.listen(server, address) };
   }
 
   /** The metadata node judges each step of the history. The others need only its recoveries. */

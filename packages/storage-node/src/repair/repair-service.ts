@@ -37,8 +37,8 @@ export class RepairService {
 
   constructor(options: RepairServiceOptions) {
     const { repairBytesPerSecond, repairOperationsPerSecond } = options;
-    const { rpc, tls, clusterId, bulkMode, clock, logger } = options;
-    this.#storage = createStorageClient({ rpc, tls, clusterId, bulkMode, clock, logger });
+    const { network, rpc, tls, clusterId, bulkMode, clock, logger } = options;
+    this.#storage = createStorageClient({ network, rpc, tls, clusterId, bulkMode, clock, logger });
     this.#reader = new TermReader({ ...options, storage: this.#storage });
     this.#codec = createCodec({ arenaBytes: options.repairArenaBytes });
     this.clientLoad = new ClientLoad(clock);

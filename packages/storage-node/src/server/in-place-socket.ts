@@ -1,6 +1,6 @@
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 
-import type { InPlaceReader } from '@azimuth/clients';
+import type { InPlaceReader, Network } from '@azimuth/common';
 
 /**
  * A connection. `isInPlace` tells whether its bytes arrive through the reader or as `data` events.
@@ -10,20 +10,14 @@ export interface OpenedSocket {
   readonly isInPlace: boolean;
 }
 
-/**
- * Gives an `onread` to a socket that a server has just accepted (`pauseOnConnect`). `net` offers
- * `onread` only to clients, so we move the socket's handle into a new socket. The constructor
- * option `handle` is internal to `net` and `child_process`, but exists in every Node since 0.10. If
- * the accepted socket has no handle, bytes arrive as its `data` events, which costs more CPU time.
- */
-export function readInPlace(accepted: Socket, reader: InPlaceReader): OpenedSocket {
-  const owner = accepted as unknown as { _handle: object | null };
-  const handle = owner._handle;
-  if (handle == null) return { socket: accepted, isInPlace: false };
-  owner._handle = null;
-  const options = { handle, onread: reader };
-  const socket = new Socket(options as ConstructorParameters<typeof Socket>[0]);
+/** Replaces a socket that was just accepted (`pauseOnConnect`) with one that reads in place. */
+export function readInPlace(
+  network: Network,
+  accepted: Socket,
+  reader: InPlaceReader,
+): OpenedSocket {
+  const socket = network.readInPlace(accepted, reader);
   // Without its handle, destroying the old socket only corrects the server's connection count.
-  accepted.destroy();
+  if (socket !== accepted) accepted.destroy();
   return { socket, isInPlace: true };
 }

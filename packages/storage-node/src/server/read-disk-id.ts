@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import type { WaitingRoom } from '@azimuth/common';
+import type { Network, WaitingRoom } from '@azimuth/common';
 
 import { readInPlace } from './in-place-socket';
 
@@ -24,12 +24,16 @@ export interface NamedConnection {
  *
  * @param accepted from a server with `pauseOnConnect`
  */
-export function readDiskId(accepted: Socket, room: WaitingRoom): Promise<NamedConnection | null> {
+export function readDiskId(
+  network: Network,
+  accepted: Socket,
+  room: WaitingRoom,
+): Promise<NamedConnection | null> {
   return new Promise((resolve) => {
     const address = accepted.remoteAddress ?? '';
     const bytes = Buffer.alloc(FIRST_BYTES_MAX);
     let filled = 0;
-    const { socket } = readInPlace(accepted, {
+    const { socket } = readInPlace(network, accepted, {
       buffer: () => bytes.subarray(filled),
       callback: (count) => {
         filled += count;

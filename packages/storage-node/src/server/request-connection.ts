@@ -1,8 +1,8 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 
-import type { InPlaceReader } from '@azimuth/clients';
 import { assert, firstBytes, invalidArgument, StoreError } from '@azimuth/common';
+import type { InPlaceReader } from '@azimuth/common';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import type { BodySink, ShardReader } from '../store/shard-store';

@@ -1,20 +1,16 @@
-import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import { createServer as createSecureServer } from 'node:tls';
 
-import type { InPlaceReader } from '@azimuth/clients';
 import {
   BEAT_MS,
-  listenAlone,
   PreAuthConnections,
   preAuthLimit,
   untilBeatMs,
   WaitingRoom,
 } from '@azimuth/common';
-import type { BulkMode, Clock, Listen } from '@azimuth/common';
-import { identityOfCertificate } from '@azimuth/rpc';
+import type { BulkMode, Clock, InPlaceReader, Listen, Network } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 
+import { createShardTlsServer } from '../adapters/shard-tls-server';
 import { readInPlace } from './in-place-socket';
 import type { OpenedSocket } from './in-place-socket';
 import { RequestConnection } from './request-connection';
@@ -27,12 +23,13 @@ export interface ShardListenerOptions {
   readonly host: string;
   /** 0 selects a free port. */
   readonly port: number;
+  readonly network: Network;
+  /** Default: that of `network`. */
   readonly listen?: Listen;
   readonly clock: Clock;
   readonly onExchange: (exchange: ShardExchange) => void;
 }
 
-const HANDSHAKE_TIMEOUT_MS = 10_000;
 /**
  * Limit for open connections; more are refused. Each has a buffer of 16 KiB. Each upload that a
  * gateway has admitted keeps one for each of its shards.
@@ -71,7 +68,7 @@ export class ShardListener {
 
   static async start(options: ShardListenerOptions): Promise<ShardListener> {
     const listener = new ShardListener(options);
-    listener.port = await (options.listen ?? listenAlone)(listener.#server, options);
+    listener.port = await (options.listen ?? options.network.listen)(listener.#server, options);
     listener.#scheduleSweep();
     return listener;
   }
@@ -87,14 +84,15 @@ export class ShardListener {
   }
 
   #plainServer(): Server {
-    return createServer({ pauseOnConnect: true }, (accepted) => {
+    const { network } = this.#options;
+    return network.createServer({ pauseOnConnect: true }).on('connection', (accepted) => {
       // The process that has passed the connection to this worker has read some of it.
       const firstBytes =
         accepted.readableLength > 0
           ? (accepted.read(accepted.readableLength) as Buffer)
           : undefined;
       this.#open(accepted, { identity: null, firstBytes }, (reader) =>
-        readInPlace(accepted, reader),
+        readInPlace(network, accepted, reader),
       );
     });
   }
@@ -102,25 +100,11 @@ export class ShardListener {
   #secureServer(): Server {
     const { tls, clock } = this.#options;
     const handshakes = new PreAuthConnections(preAuthLimit('shards'), clock);
-    const server = createSecureServer(
-      {
-        ca: tls.caPem,
-        cert: tls.certPem,
-        key: tls.keyPem,
-        requestCert: true,
-        rejectUnauthorized: true,
-        minVersion: 'TLSv1.3',
-        handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
-      },
-      (socket) => {
-        handshakes.release(socket);
-        // Read the certificate once: it cannot change during a connection.
-        const identity = identityOfCertificate(socket.getPeerCertificate());
-        this.#open(socket, { identity }, () => ({ socket, isInPlace: false }));
-      },
-    );
+    const server = createShardTlsServer(tls, (socket, identity) => {
+      handshakes.release(socket);
+      this.#open(socket, { identity }, () => ({ socket, isInPlace: false }));
+    });
     server.on('connection', (socket: Socket) => handshakes.add(socket));
-    server.on('tlsClientError', (_error, socket) => socket.destroy());
     return server;
   }
 

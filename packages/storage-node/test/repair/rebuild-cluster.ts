@@ -1,5 +1,5 @@
 import { PageChecksums } from '@azimuth/clients';
-import { Pace, seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { Pace, seededRandom, silentLogger, systemClock, systemNetwork } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
 import type { Profile } from '@azimuth/placement';
@@ -126,6 +126,7 @@ export class RebuildCluster {
     const shared = { tls, clock: systemClock, random, logger: silentLogger };
     const repair = new RepairService({
       rpc: systemRpc,
+      network: systemNetwork,
       ...shared,
       repairBytesPerSecond: 1e12,
       repairOperationsPerSecond: 1e9,
@@ -141,6 +142,7 @@ export class RebuildCluster {
     const hooks = { beforeSum: () => undefined, distort: () => undefined };
     const full: Omit<RebuildNode, 'server'> = { ...node, ...hooks };
     const server = await startShardServer({
+      network: systemNetwork,
       seen: { recoveryEpoch: 0 },
       ...shared,
       stores,

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 
 import { createStorageClient, ownProcess } from '@azimuth/clients';
 import {
-  listenAlone,
   NO_SIBLINGS,
   seededRandom,
   silentLogger,
   systemClock,
+  systemNetwork,
   systemRandom,
 } from '@azimuth/common';
 import type { BulkMode } from '@azimuth/common';
@@ -90,7 +90,7 @@ async function start(bulkMode: BulkMode): Promise<void> {
     nodes.push(
       await startStorageNode(
         settings,
-        { ...systemHost, ...wiring, siblings: NO_SIBLINGS, listen: listenAlone },
+        { ...systemHost, ...wiring, siblings: NO_SIBLINGS, listen: systemNetwork.listen },
         openDiskGroup,
       ),
     );
@@ -182,6 +182,7 @@ describe('RebuildShard', () => {
       const tls = await certificateOf('storage', 's0');
       const client = createStorageClient({
         rpc: systemRpc,
+        network: systemNetwork,
         tls,
         clusterId,
         bulkMode,

@@ -1,8 +1,8 @@
-import type { InPlaceReader } from '@azimuth/clients';
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 
 import { StoreError } from '@azimuth/common';
+import type { InPlaceReader } from '@azimuth/common';
 
 import { RequestConnection } from '../../src/server/request-connection';
 import type { ShardExchange } from '../../src/server/request-connection';

@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-import { listenAlone, WaitingRoom } from '@azimuth/common';
+import { systemNetwork, WaitingRoom } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { readDiskId } from '../../src/server/read-disk-id';
@@ -24,9 +24,13 @@ it.each<[string, (port: number) => Socket, string | undefined | null]>([
   ['a probe', sending(''), null],
 ])('finds the disk of %s', async (_, open, diskId) => {
   const server = createServer({ pauseOnConnect: true });
-  const client = open(await listenAlone(server, { host, port: 0 })).on('error', () => undefined);
+  const client = open(await systemNetwork.listen(server, { host, port: 0 })).on(
+    'error',
+    () => undefined,
+  );
   const [accepted] = (await once(server, 'connection')) as [Socket];
   const named = await readDiskId(
+    systemNetwork,
     accepted,
     new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() }),
   );
@@ -39,13 +43,13 @@ it.each<[string, (port: number) => Socket, string | undefined | null]>([
 
 it('lets a new connection displace one that names no disk', async () => {
   const server = createServer({ pauseOnConnect: true });
-  const port = await listenAlone(server, { host, port: 0 });
+  const port = await systemNetwork.listen(server, { host, port: 0 });
   const room = new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() });
   const open = async (text: string) => {
     const client = connect(port, host).on('error', () => undefined);
     client.write(text);
     const [accepted] = (await once(server, 'connection')) as [Socket];
-    return { client, named: readDiskId(accepted, room) };
+    return { client, named: readDiskId(systemNetwork, accepted, room) };
   };
   const [slow, quick] = [await open('G'), await open(`GET /shards/${DISK}`)];
   expect([await slow.named, (await quick.named)?.diskId]).toEqual([null, DISK]);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 
-import { StoreError } from '@azimuth/common';
+import { StoreError, systemNetwork } from '@azimuth/common';
 import fc from 'fast-check';
 
 import { readInPlace } from '../../src/server/in-place-socket';
@@ -72,7 +72,7 @@ async function openPeer(
       new RequestConnection(
         (reader) => {
           const opened = canReadInPlace
-            ? readInPlace(socket, reader)
+            ? readInPlace(systemNetwork, socket, reader)
             : { socket, isInPlace: false };
           isInPlace.push(opened.isInPlace);
           return opened;

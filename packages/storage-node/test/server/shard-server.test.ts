@@ -4,7 +4,14 @@ import { request as httpRequest } from 'node:http';
 
 import { createStorageClient, PAGE_BYTES } from '@azimuth/clients';
 import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
-import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import {
+  Pace,
+  seededRandom,
+  silentLogger,
+  StoreError,
+  systemClock,
+  systemNetwork,
+} from '@azimuth/common';
 import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { systemRpc } from '@azimuth/rpc';
@@ -56,6 +63,7 @@ beforeEach(async () => {
   };
   client = createStorageClient({
     rpc: systemRpc,
+    network: systemNetwork,
     tls,
     clusterId: OWNER.clusterId,
     bulkMode: 'crc',
@@ -77,6 +85,7 @@ function startServer(
   others: readonly SegmentStore[] = [],
 ): Promise<ShardServer> {
   return startShardServer({
+    network: systemNetwork,
     stores: new Map([store, ...others].map((each) => [each.diskId, each])),
     sessions,
     seen,

@@ -6,6 +6,7 @@ import {
   invalidArgument,
   SECRET_KEY_LENGTH_MIN,
   StoreError,
+  systemNetwork,
 } from '@azimuth/common';
 import {
   DevCluster,
@@ -267,7 +268,7 @@ async function pair(data: string, context: CliContext): Promise<void> {
   }));
   if (one === undefined || two === undefined) return;
   try {
-    await pairRegions([one, two], clock);
+    await pairRegions([one, two], { network: systemNetwork, clock });
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     print(`the bucket ${PAIRED_BUCKET} is not copied between the regions:`);

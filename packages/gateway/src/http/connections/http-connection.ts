@@ -1,30 +1,21 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 
 import { assert } from '@azimuth/common';
-import type { Clock, WaitingRoom } from '@azimuth/common';
+import type { Clock, Network, WaitingRoom } from '@azimuth/common';
 
+import { isTlsSocket } from '../../adapters/https-server';
 import type { ErrorBoundary } from '../error-boundary';
+import type { BodyBuffers } from './body-buffers';
 import { repairedRequest } from './raw-target';
 import type { ParserError } from './raw-target';
 import { WireBody } from './wire-body';
 
 /** Size of one read of a request head, or of a body that goes through the HTTP parser. */
 const HEAD_BUFFER_BYTES = 64 * 1024;
-/**
- * Size of one read of a body that bypasses the parser. The connection keeps the buffer until the
- * answer is sent.
- */
-const BODY_BUFFER_BYTES = 64 * 1024;
-/**
- * Each read has a fixed cost, and cuts a signed chunk in two. So the first uploads get larger
- * buffers, which we keep for later ones.
- */
-const LARGE_BUFFER_BYTES = 256 * 1024;
-const LARGE_BUFFERS_MAX = 32;
 /** Smaller bodies stay in the parser, because most of them arrive with their heads. */
 const WIRE_BODY_BYTES_MIN = 128 * 1024;
 const STREAM_BUFFER_BYTES = 64 * 1024;
@@ -33,16 +24,6 @@ const PROBE_INTERVAL_MS = 500;
 
 /** One buffer serves every connection, because heads are copied out before the next read. */
 const headBuffer = Buffer.allocUnsafeSlow(HEAD_BUFFER_BYTES);
-const idleBuffers: Buffer[] = [];
-let largeBufferCount = 0;
-
-function takeBodyBuffer(): Buffer {
-  const idle = idleBuffers.pop();
-  if (idle !== undefined) return idle;
-  if (largeBufferCount === LARGE_BUFFERS_MAX) return Buffer.allocUnsafeSlow(BODY_BUFFER_BYTES);
-  largeBufferCount += 1;
-  return Buffer.allocUnsafeSlow(LARGE_BUFFER_BYTES);
-}
 
 /**
  * Where the bytes of a connection go.
@@ -78,6 +59,8 @@ interface BodyPhase {
 }
 
 export interface WireOptions {
+  readonly network: Network;
+  readonly buffers: BodyBuffers;
   readonly clock: Clock;
   readonly boundary: ErrorBoundary;
   /** Holds connections that we have ended while the client may still be sending. */
@@ -112,7 +95,8 @@ export class WireConnection {
   /** A body that may leave the parser. Its head has been parsed. */
   #candidate: WireBody | null = null;
   #isStopped = false;
-  #hasLargeBuffer = false;
+  /** Held until the response to its body is sent. */
+  #bodyBuffer: Buffer | null = null;
   #cancelProbe = (): void => undefined;
 
   /**
@@ -132,10 +116,9 @@ export class WireConnection {
       }
       return !this.#isStopped;
     };
-    this.#socket =
-      accepted instanceof TLSSocket
-        ? takeFromParser(accepted, callback)
-        : takeOver(accepted, { buffer: () => this.#nextBuffer(), callback });
+    this.#socket = isTlsSocket(accepted)
+      ? takeFromParser(accepted, callback)
+      : options.network.readInPlace(accepted, { buffer: () => this.#nextBuffer(), callback });
     options.boundary.guardEvents(this.#socket, () => this.#socket.destroy());
     this.#socket.on('error', (error) => this.#end((http) => http.destroy(error)));
     this.#socket.on('drain', () => this.#end((http) => http.emit('drain')));
@@ -143,9 +126,8 @@ export class WireConnection {
     this.#socket.on('timeout', () => this.#end((http) => http.emit('timeout')));
     this.#socket.on('close', () => {
       this.#cancelProbe();
-      // The request may still read its buffer, so that is not used again.
-      if (this.#hasLargeBuffer) largeBufferCount -= 1;
-      this.#hasLargeBuffer = false;
+      if (this.#bodyBuffer !== null) options.buffers.discard(this.#bodyBuffer);
+      this.#bodyBuffer = null;
       this.#end((http) => http.destroy());
       accepted.destroy();
     });
@@ -198,7 +180,7 @@ export class WireConnection {
   /** Announces the body of a new request. It may leave the parser. */
   announce(body: WireBody): void {
     // TLS decrypts into its own buffers.
-    if (!(this.#socket instanceof TLSSocket)) this.#candidate = body;
+    if (!isTlsSocket(this.#socket)) this.#candidate = body;
   }
 
   /** Continues to read, unless the current body is paused. */
@@ -221,8 +203,8 @@ export class WireConnection {
     const phase = this.#phase;
     if (!('body' in phase) || phase.body !== body) return true;
     if (phase.kind === 'body') return false;
-    if (this.#hasLargeBuffer) idleBuffers.push(phase.buffer);
-    this.#hasLargeBuffer = false;
+    if (this.#bodyBuffer !== null) this.#options.buffers.release(this.#bodyBuffer);
+    this.#bodyBuffer = null;
     if (phase.isHalfClosed) return false;
     phase.http.retire();
     this.#phase = { kind: 'idle' };
@@ -290,8 +272,8 @@ export class WireConnection {
     if (http.readableLength > 0) return null;
     this.#candidate = null;
     if (!body.leaveParser()) return null;
-    const buffer = takeBodyBuffer();
-    this.#hasLargeBuffer = buffer.length === LARGE_BUFFER_BYTES;
+    const buffer = this.#options.buffers.take();
+    this.#bodyBuffer = buffer;
     this.#phase = { kind: 'body', http, body, buffer };
     body.passOn();
     return body.isFlowing;
@@ -374,15 +356,15 @@ export class HttpConnection extends Duplex {
 
   /** True and a version such as `TLSv1.3`, as for a `TLSSocket`, when a TLS connection is below. */
   get encrypted(): boolean {
-    return this.#socket instanceof TLSSocket;
+    return isTlsSocket(this.#socket);
   }
 
   getCipher(): { readonly name?: string } {
-    return this.#socket instanceof TLSSocket ? this.#socket.getCipher() : {};
+    return isTlsSocket(this.#socket) ? this.#socket.getCipher() : {};
   }
 
   getProtocol(): string | null {
-    return this.#socket instanceof TLSSocket ? this.#socket.getProtocol() : null;
+    return isTlsSocket(this.#socket) ? this.#socket.getProtocol() : null;
   }
 
   /** Call this when a request was emitted. Its answer is the current one until `endAnswer`. */
@@ -542,6 +524,8 @@ export function readIntoOwnBuffers(
   const connections = new Set<WireConnection>();
   server.removeAllListeners('connection');
   server.on('connection', (accepted: Socket) => {
+    // A socket that a worker gets from its main process does not have the server's options.
+    accepted.allowHalfOpen = true;
     const serve = (http: HttpConnection): void => serveHttp.call(server, http);
     const connection = new WireConnection(accepted, { ...options, serve });
     connections.add(connection);
@@ -577,23 +561,6 @@ export function bodyStreamOf(
     if (!wire.endBody(body)) connection.destroy();
   });
   return body;
-}
-
-/** Returns a socket for the same connection that reads into our buffers. */
-function takeOver(
-  accepted: Socket,
-  onread: {
-    readonly buffer: () => Uint8Array;
-    readonly callback: (count: number, bytes: Uint8Array) => boolean;
-  },
-): Socket {
-  // Node does the same to hand a socket to a child process. There is no public API for it.
-  const owner = accepted as unknown as { _handle: object | null };
-  const handle = owner._handle;
-  assert(handle !== null, 'accepted a socket without a handle');
-  owner._handle = null;
-  const options = { handle, onread, allowHalfOpen: true };
-  return new Socket(options);
 }
 
 /** Reads a TLS connection that Node's parser has read until now. */

@@ -5,6 +5,8 @@ import type { IpRanges } from '@azimuth/access';
 import { clientNetworkOf, normalizedIp, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
+import { BodyBuffers } from './body-buffers';
+
 export interface ConnectionLimits {
   readonly connectionsMax: number;
   /**
@@ -40,6 +42,7 @@ export interface OpenConnection {
  * answer.
  */
 export class OpenConnections {
+  readonly bodyBuffers = new BodyBuffers();
   readonly #limits: ConnectionLimits;
   readonly #byPeer = new Map<string, OpenConnection>();
   readonly #bySocket = new WeakMap<Peer, OpenConnection>();

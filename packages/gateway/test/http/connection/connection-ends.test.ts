@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 
 import { formatTimestamp } from '@azimuth/access';
 
-import type { ServerCertificate } from '../../../src/http/server';
+import type { ServerCertificate } from '../../../src/adapters/https-server';
 import { dial, localhostCertificate, SCHEMES } from '../../support/schemes';
 import { signHeaders } from '../../support/sigv4-signer';
 import {

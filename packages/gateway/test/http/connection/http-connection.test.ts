@@ -5,11 +5,18 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
-import { seededRandom, silentLogger, systemClock, WaitingRoom } from '@azimuth/common';
+import {
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemNetwork,
+  WaitingRoom,
+} from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import fc from 'fast-check';
 import { Registry } from 'prom-client';
 
+import { BodyBuffers } from '../../../src/http/connections/body-buffers';
 import { bodyStreamOf, readIntoOwnBuffers } from '../../../src/http/connections/http-connection';
 import type { HttpConnection } from '../../../src/http/connections/http-connection';
 import { WireBody } from '../../../src/http/connections/wire-body';
@@ -46,7 +53,13 @@ async function open(pauseEvery = 0): Promise<Subject> {
   };
   const lingering = new WaitingRoom({ placesMax: 10, stayMsMax: 10_000, clock: systemClock });
   const boundary = new ErrorBoundary(silentLogger, new Registry());
-  const connections = readIntoOwnBuffers(server, { clock: systemClock, lingering, boundary });
+  const connections = readIntoOwnBuffers(server, {
+    network: systemNetwork,
+    clock: systemClock,
+    lingering,
+    boundary,
+    buffers: new BodyBuffers(),
+  });
   server.on('request', (request, response) => {
     void answer(subject, { request, response, pauseEvery });
   });

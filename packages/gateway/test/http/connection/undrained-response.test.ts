@@ -5,7 +5,12 @@ import { buffer } from 'node:stream/consumers';
 import { Registry } from 'prom-client';
 
 import { IpRanges } from '@azimuth/access';
-import { seededRandom, silentLogger as logger, systemClock as clock } from '@azimuth/common';
+import {
+  seededRandom,
+  silentLogger as logger,
+  systemClock as clock,
+  systemNetwork,
+} from '@azimuth/common';
 
 import { OpenConnections } from '../../../src/http/connections/open-connections';
 import { ErrorBoundary } from '../../../src/http/error-boundary';
@@ -29,6 +34,7 @@ it.each(SCHEMES)(
     const server = await startGatewayServer(
       { serve, abortAll: () => undefined },
       {
+        network: systemNetwork,
         ...{ logger, clock, host: '127.0.0.1', port: 0, hostId: 'host' },
         ...{ headersTimeoutMs: 20_000, keepAliveTimeoutMs: 20_000, drainMs: 0 },
         connections: new OpenConnections({ ...limits, trustedProxies: new IpRanges([]), logger }),

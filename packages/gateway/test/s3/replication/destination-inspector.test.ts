@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { IncomingHttpHeaders, RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { sealText, systemClock, systemRandom } from '@azimuth/common';
+import { sealText, systemClock, systemNetwork, systemRandom } from '@azimuth/common';
 import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 
 import { destinationInspector } from '../../../src/s3/configuration/replication/destination-inspector';
@@ -47,7 +47,10 @@ describe('a bucket in another region is asked about its versioning', () => {
     } as const;
     const destination = { bucket: 'copy', accountId, target, secretPurpose: PURPOSE };
     const { signal } = new AbortController();
-    return destinationInspector(rootKey, systemClock).inspect(destination, signal);
+    return destinationInspector(rootKey, { network: systemNetwork, clock: systemClock }).inspect(
+      destination,
+      signal,
+    );
   };
 
   it.each<[number, string, DestinationState]>([

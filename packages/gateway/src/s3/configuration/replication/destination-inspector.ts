@@ -1,6 +1,6 @@
 import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { openSealedText, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 import { childText, parseXml, S3Error } from '@azimuth/messages';
 import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import { S3Session } from '@azimuth/s3-client';
@@ -39,7 +39,10 @@ export interface DestinationInspector {
 const SILENT_MS_MAX = 5_000;
 
 /** @param rootKey null when the gateway has none. */
-export function destinationInspector(rootKey: Buffer | null, clock: Clock): DestinationInspector {
+export function destinationInspector(
+  rootKey: Buffer | null,
+  context: NetworkContext,
+): DestinationInspector {
   return {
     async inspect({ bucket, accountId, target, secretPurpose, needsLock = false }, signal) {
       if (rootKey === null) {
@@ -48,7 +51,7 @@ export function destinationInspector(rootKey: Buffer | null, clock: Clock): Dest
       const { endpoint: url, region, accessKey, sealedSecretKey } = target;
       const secretKey = openSealedText(rootKey, secretPurpose, sealedSecretKey);
       const endpoint = { url, region, accessKey, secretKey };
-      const session = new S3Session(endpoint, clock, { silentMsMax: SILENT_MS_MAX });
+      const session = new S3Session(endpoint, context, { silentMsMax: SILENT_MS_MAX });
       const ask = (
         headers: Readonly<Record<string, string>>,
         query = 'versioning=',

@@ -1,8 +1,8 @@
 import { parseAddress } from '@azimuth/common';
 import * as z from 'zod';
 
-import { credentialsOf, ipAddressOf } from './broker';
-import type { Broker, BrokerAddress } from './broker';
+import { credentialsOf, ipAddressOf } from '../brokers/broker';
+import type { Broker, BrokerAddress } from '../brokers/broker';
 
 const DEFAULT_PORT = 9092;
 const mechanismSchema = z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);

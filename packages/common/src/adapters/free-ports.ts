@@ -3,7 +3,7 @@ import type { Server } from 'node:net';
 
 import type { Random } from '../random';
 import { StoreError } from '../store-error';
-import { listenOn } from '../adapters/system-network';
+import { listenOn } from './system-network';
 
 /**
  * Below the ephemeral port range of Linux, so that outgoing connections cannot take these ports.
@@ -34,12 +34,6 @@ export async function findFreePorts(count: number, search: PortSearch): Promise<
     if (ports !== null) return ports;
   }
   throw new StoreError('OVERLOADED', { reason: `cannot find ${count} free ports` });
-}
-
-export async function isPortFree(host: string, port: number): Promise<boolean> {
-  const server = await listen(host, port);
-  server?.close();
-  return server !== null;
 }
 
 /** Returns null when one of the ports is taken. */

@@ -1,4 +1,4 @@
-import type { Broker, BrokerAddress } from './broker';
+import type { Broker, BrokerAddress } from '../brokers/broker';
 
 /** Appends to a Redis stream, with the fields `id`, `key` and `body`. */
 export async function connectRedis({ url, topic }: BrokerAddress): Promise<Broker> {

@@ -6,9 +6,16 @@ import type { LookupFunction } from 'node:net';
 import { connect } from 'node:tls';
 import type { DetailedPeerCertificate, SecureContextOptions } from 'node:tls';
 
-import { hasCode, sendHttp, StoreError, systemClock, withTimeout } from '@azimuth/common';
+import {
+  hasCode,
+  sendHttp,
+  StoreError,
+  systemClock,
+  systemNetwork,
+  withTimeout,
+} from '@azimuth/common';
 
-import { isLoopbackAddress } from './provider-address';
+import { isLoopbackAddress } from '../sts/provider-address';
 
 /** Time limit for one document, from the connection to the last byte. */
 const FETCH_TIMEOUT_MS = 5_000;
@@ -97,6 +104,8 @@ async function get(
     connection: { ...connection, agent: false },
     timeoutMs,
     answerBytesMax: DOCUMENT_BYTES_MAX,
+    network: systemNetwork,
+    clock: systemClock,
   });
   if (status !== 200) throw unusable(`status ${status}`);
   try {

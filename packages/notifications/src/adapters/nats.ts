@@ -1,5 +1,5 @@
-import { BROKER_TIMEOUT_MS, credentialsOf, ipAddressOf } from './broker';
-import type { Broker, BrokerAddress } from './broker';
+import { BROKER_TIMEOUT_MS, credentialsOf, ipAddressOf } from '../brokers/broker';
+import type { Broker, BrokerAddress } from '../brokers/broker';
 
 /** Publishes to JetStream. A stream must cover the subject; it drops repetitions by their id. */
 export async function connectNats({ url, topic }: BrokerAddress): Promise<Broker> {

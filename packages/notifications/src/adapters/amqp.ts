@@ -1,5 +1,5 @@
-import { BROKER_TIMEOUT_MS } from './broker';
-import type { Broker, BrokerAddress } from './broker';
+import { BROKER_TIMEOUT_MS } from '../brokers/broker';
+import type { Broker, BrokerAddress } from '../brokers/broker';
 
 /** AMQP 0-9-1 with persistent messages and publisher confirms. */
 export async function connectAmqp({ url, topic }: BrokerAddress): Promise<Broker> {

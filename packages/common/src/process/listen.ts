@@ -1,3 +1,0 @@
-import { systemNetwork } from '../adapters/system-network';
-
-export const listenAlone = systemNetwork.listen;

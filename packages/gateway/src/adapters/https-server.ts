@@ -1,0 +1,35 @@
+import type { Server, ServerOptions } from 'node:http';
+import { createServer, Server as HttpsServer } from 'node:https';
+import type { Socket } from 'node:net';
+import { createSecureContext, TLSSocket } from 'node:tls';
+import type { SecureContextOptions } from 'node:tls';
+
+/** PEM texts: the certificate, followed by those of its issuers, and its key. */
+export interface ServerCertificate {
+  readonly certPem: Buffer;
+  readonly keyPem: Buffer;
+}
+
+/** Creates an HTTPS server. A TLS handshake may take as long as a request head. */
+export function createHttpsServer(options: ServerOptions, certificate: ServerCertificate): Server {
+  const handshakeTimeout = options.headersTimeout;
+  return createServer({ ...options, ...tlsOptions(certificate), handshakeTimeout });
+}
+
+/** Sets the certificate for new connections. Does nothing for a plain HTTP server. */
+export function replaceCertificate(server: Server, certificate: ServerCertificate): void {
+  if (server instanceof HttpsServer) server.setSecureContext(tlsOptions(certificate));
+}
+
+/** @throws Error of OpenSSL unless the texts are a certificate and its key */
+export function checkCertificate(certificate: ServerCertificate): void {
+  createSecureContext(tlsOptions(certificate));
+}
+
+export function isTlsSocket(socket: Socket): socket is TLSSocket {
+  return socket instanceof TLSSocket;
+}
+
+function tlsOptions({ certPem, keyPem }: ServerCertificate): SecureContextOptions {
+  return { cert: certPem, key: keyPem, minVersion: 'TLSv1.2' };
+}

@@ -1,0 +1,34 @@
+import { Buffer } from 'node:buffer';
+
+const BUFFER_BYTES = 64 * 1024;
+/**
+ * Each read has a fixed cost, and cuts a signed chunk in two. So the first uploads get larger
+ * buffers, which we keep for later ones.
+ */
+const LARGE_BUFFER_BYTES = 256 * 1024;
+const LARGE_BUFFERS_MAX = 32;
+
+/** A pool of read buffers for the request bodies that bypass the HTTP parser. */
+export class BodyBuffers {
+  readonly #idle: Buffer[] = [];
+  #largeCount = 0;
+
+  /** Returns a buffer, which must later go to `release` or `discard`. */
+  take(): Buffer {
+    const idle = this.#idle.pop();
+    if (idle !== undefined) return idle;
+    if (this.#largeCount === LARGE_BUFFERS_MAX) return Buffer.allocUnsafeSlow(BUFFER_BYTES);
+    this.#largeCount += 1;
+    return Buffer.allocUnsafeSlow(LARGE_BUFFER_BYTES);
+  }
+
+  /** Takes back a buffer for reuse. */
+  release(buffer: Buffer): void {
+    if (buffer.length === LARGE_BUFFER_BYTES) this.#idle.push(buffer);
+  }
+
+  /** Writes off a buffer that a request may still read. */
+  discard(buffer: Buffer): void {
+    if (buffer.length === LARGE_BUFFER_BYTES) this.#largeCount -= 1;
+  }
+}
