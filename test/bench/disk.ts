@@ -12,11 +12,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { seededRandom, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import {
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemFiles,
+  systemRandom,
+} from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
 import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
-import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { encodeEntry } from '../../packages/metadata-raft/src/state-machine/entry-codec';
 import { GroupStateMachine } from '../../packages/metadata-raft/src/state-machine/group-state-machine';
@@ -37,8 +44,12 @@ const SAMPLES = 500;
 const NOISE_BYTES = 8 * MIB;
 
 async function open(directory: string) {
-  const level = await LevelKeyValueStore.open(join(directory, 'state', GROUP), () => undefined);
-  const values = await openFileLogDisk(join(directory, 'values', GROUP));
+  const level = await DiskKeyValueStore.open(
+    systemHost,
+    join(directory, 'state', GROUP),
+    () => undefined,
+  );
+  const values = await openFileLogDisk(systemFiles, join(directory, 'values', GROUP));
   const machine = await GroupStateMachine.open(
     await SeparatedStore.open({ base: level, disk: values }),
     (records, counters) => new IndexCommandSet(records, counters),
@@ -48,8 +59,8 @@ async function open(directory: string) {
     voters: ['n1'],
     whenEmpty: 'bootstrap',
     isStateWhole: false,
-    disk: await openFileLogDisk(join(directory, 'log')),
-    openSnapshotDisk: (name) => openFileLogDisk(join(directory, 'snapshots', name)),
+    disk: await openFileLogDisk(systemFiles, join(directory, 'log')),
+    openSnapshotDisk: (name) => openFileLogDisk(systemFiles, join(directory, 'snapshots', name)),
     transport: new MemoryTransportHub().transport('n1'),
     clock: systemClock,
     random: systemRandom,

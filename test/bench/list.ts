@@ -12,7 +12,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { decodeListRows, decodeRecord, encodeRecord, indexSlotOfKey } from '@azimuth/records';
 import type { SessionResponse } from '@azimuth/records';
 
@@ -20,7 +21,7 @@ import { mergePages, shareOfGroup } from '../../packages/gateway/src/s3/object/l
 import { contentsElements } from '../../packages/gateway/src/s3/object/list/listing-elements';
 import { xmlDocument } from '../../packages/messages/src/xml/xml-writer';
 import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
-import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { queryIndex } from '../../packages/metadata-raft/src/state-machine/index/index-queries';
 import {
@@ -42,8 +43,8 @@ const EMPTY = { inline: Buffer.alloc(0), blobs: [], missing: [] };
 type Page = Awaited<ReturnType<typeof readPart>>;
 
 async function open(directory: string): Promise<IndexMachine> {
-  const level = await LevelKeyValueStore.open(join(directory, 'state'), () => undefined);
-  const values = await openFileLogDisk(join(directory, 'values'));
+  const level = await DiskKeyValueStore.open(systemHost, join(directory, 'state'), () => undefined);
+  const values = await openFileLogDisk(systemFiles, join(directory, 'values'));
   return openIndex(await SeparatedStore.open({ base: level, disk: values }));
 }
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 
-import { required, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import { required, silentLogger, systemRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { openMachine } from '../../packages/metadata-raft/src/server/node-storage';
 import type { CheckedStore } from '../../packages/metadata-raft/src/state-machine/engine/checked-store';
@@ -31,7 +32,7 @@ export async function seedObjects(
   const options = {
     ...{ dataDirectory: join(data, 'metadata') },
     ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity, room: 'ample' as const } },
-    ...{ clock: systemClock, logger: silentLogger, faults: null },
+    ...{ ...systemHost, logger: silentLogger, faults: null },
   };
   const root = await openMachine(
     options,

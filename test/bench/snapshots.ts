@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { required, sumOf } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { openSnapshots } from '../../packages/metadata-raft/src/server/node-storage';
@@ -68,7 +69,7 @@ async function measureCatchUp([other, second, follower]: Servers, objects: numbe
   const metadata = join(follower.data, 'metadata');
   await runProgram(['server', 'declare-lost', metadata, '--data', follower.data], ROOT);
   const start = (): Promise<void> => follower.start([], memberOf(other));
-  const snapshots = await openSnapshots(join(other.data, 'metadata'), 'index-0');
+  const snapshots = await openSnapshots(systemHost, join(other.data, 'metadata'), 'index-0');
   const stateBytes = sumOf(
     required(snapshots.newest, 'snapshot').files.map((file) => file.sizeBytes),
   );

@@ -12,11 +12,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { mapLimited, silentLogger, systemClock, systemRandom } from '@azimuth/common';
+import { mapLimited, silentLogger, systemClock, systemFiles, systemRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { newBlobId } from '@azimuth/records';
 import {
   FileDisk,
-  LevelIndexBackend,
+  indexBackendAt,
   openDiskIdentity,
   SegmentStore,
   silentObserver,
@@ -43,11 +44,11 @@ const sizeBytes = Number(values.bytes);
 const tailShards = TAIL_SHARDS[values.own ? 'own' : 'shared'];
 
 async function open(directory: string): Promise<SegmentStore> {
-  const disk = new FileDisk(directory);
+  const disk = new FileDisk(systemFiles, directory);
   return SegmentStore.open({
     disk,
     identity: await openDiskIdentity(disk, OWNER, systemRandom),
-    indexBackend: new LevelIndexBackend(join(directory, 'index')),
+    indexBackend: indexBackendAt(systemHost, join(directory, 'index')),
     clock: systemClock,
     random: systemRandom,
     logger: silentLogger,

@@ -5,16 +5,17 @@ import { join } from 'node:path';
 
 // In a process of its own, because LevelDB starts its thread only once.
 const SCRIPT = `
-  const { LevelKeyValueStore } = require('./metadata-raft/src/state-machine/engine/level-key-value-store.ts');
-  const { LevelIndexBackend } = require('./storage-node/src/index/index-backend.ts');
+  const { DiskKeyValueStore } = require('./metadata-raft/src/state-machine/engine/disk-key-value-store.ts');
+  const { indexBackendAt } = require('./storage-node/src/index/index-backend.ts');
+  const { systemHost } = require('./host/src/index.ts');
   const threads = () => fs.readdirSync('/proc/self/task').map((id) => os.getPriority(Number(id)));
   fs.promises.stat('.').then(async () => {
     // A server that joins opens its disks side by side, and gets its replica later.
-    const disks = ['1', '2'].map((name) => new LevelIndexBackend(path.join(process.argv[1], name)));
+    const disks = ['1', '2'].map((name) => indexBackendAt(systemHost, path.join(process.argv[1], name)));
     if (process.argv[2] === 'disks')
       await Promise.all(disks.map((disk) => disk.open().then(() => disk.sync())));
     for (const name of ['root', 'index-0'])
-      await LevelKeyValueStore.open(path.join(process.argv[1], name), () => undefined);
+      await DiskKeyValueStore.open(systemHost, path.join(process.argv[1], name), () => undefined);
     console.log(JSON.stringify(threads().filter((priority) => priority !== os.getPriority())));
   });`;
 

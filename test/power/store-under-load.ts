@@ -1,10 +1,18 @@
 import { join } from 'node:path';
 
 import type { Random } from '@azimuth/common';
-import { hasCode, required, seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import {
+  hasCode,
+  required,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemFiles,
+} from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import {
   FileDisk,
-  LevelIndexBackend,
+  indexBackendAt,
   openDiskIdentity,
   SegmentStore,
   silentObserver,
@@ -55,13 +63,13 @@ export class StoreUnderLoad {
   }
 
   async open(): Promise<void> {
-    const disk = new FileDisk(this.#directory);
+    const disk = new FileDisk(systemFiles, this.#directory);
     this.#hasFailed = false;
     this.#hasSmallPutsAlone = !this.#hasSmallPutsAlone;
     this.#store = await SegmentStore.open({
       disk,
       identity: await openDiskIdentity(disk, OWNER, this.#random),
-      indexBackend: new LevelIndexBackend(join(this.#directory, 'index')),
+      indexBackend: indexBackendAt(systemHost, join(this.#directory, 'index')),
       clock: systemClock,
       random: this.#random,
       logger: silentLogger,

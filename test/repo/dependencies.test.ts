@@ -39,12 +39,13 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   identity: ['fflate', 'jose', 'zod'],
   import: [],
   jobs: ['prom-client'],
+  kv: ['@node-rs/crc32', 'level'],
   messages: [],
   objects: [],
   reports: ['hyparquet-writer', 'prom-client', 'zod'],
   proto: ['@grpc/grpc-js', '@grpc/proto-loader'],
   records: ['msgpackr', 'zod'],
-  'metadata-raft': ['@node-rs/crc32', 'level', 'prom-client', 'zod'],
+  'metadata-raft': ['@node-rs/crc32', 'prom-client', 'zod'],
   kubernetes: ['@grpc/grpc-js', 'zod'],
   encryption: ['koffi', 'zod'],
   notifications: [
@@ -59,8 +60,9 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   'replication-worker': ['prom-client', 'zod'],
   rpc: ['@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata'],
   's3-client': [],
-  'storage-node': ['@node-rs/crc32', 'abstract-level', 'level', 'prom-client', 'zod'],
-  testkit: ['memory-level'],
+  'storage-node': ['@node-rs/crc32', 'prom-client', 'zod'],
+  simulator: ['@node-rs/crc32'],
+  testkit: [],
 };
 
 describe('dependencies', () => {

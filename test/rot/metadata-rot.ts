@@ -2,8 +2,9 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, systemFiles } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../packages/metadata-raft/src/core/config';
@@ -16,7 +17,7 @@ import {
   integrityOf,
   membershipOf,
 } from '../../packages/metadata-raft/src/server/integrity/integrity-guard';
-import { LevelKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { GroupStateMachine } from '../../packages/metadata-raft/src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
@@ -115,10 +116,15 @@ export class MetadataRot {
   async #start(id: string): Promise<void> {
     const root = join(this.#directory, id);
     mkdirSync(root, { recursive: true });
-    const level = await LevelKeyValueStore.open(join(root, 'state', GROUP), () => undefined, {
-      minBytes: 65_536,
-    });
-    const values = await openFileLogDisk(join(root, 'values', GROUP));
+    const level = await DiskKeyValueStore.open(
+      systemHost,
+      join(root, 'state', GROUP),
+      () => undefined,
+      {
+        minBytes: 65_536,
+      },
+    );
+    const values = await openFileLogDisk(systemFiles, join(root, 'values', GROUP));
     const machine = await GroupStateMachine.open(
       await SeparatedStore.open({ base: level, disk: values }),
       (records, counters) => new IndexCommandSet(records, counters),
@@ -129,8 +135,8 @@ export class MetadataRot {
     const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
-      disk: await openFileLogDisk(join(root, 'log')),
-      openSnapshotDisk: (name) => openFileLogDisk(join(root, 'snapshots', name)),
+      disk: await openFileLogDisk(systemFiles, join(root, 'log')),
+      openSnapshotDisk: (name) => openFileLogDisk(systemFiles, join(root, 'snapshots', name)),
       whenEmpty: 'bootstrap',
       isStateWhole: id !== VICTIM || this.#isStateWhole,
       transport: this.#hub.transport(id),

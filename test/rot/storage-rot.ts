@@ -1,14 +1,15 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { hasCode, silentLogger, systemClock } from '@azimuth/common';
+import { hasCode, silentLogger, systemClock, systemFiles } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import { openDiskIdentity } from '../../packages/storage-node/src/disk/disk-identity';
 import { FileDisk } from '../../packages/storage-node/src/disk/file-disk';
-import { LevelIndexBackend } from '../../packages/storage-node/src/index/index-backend';
+import { indexBackendAt } from '../../packages/storage-node/src/index/index-backend';
 import { SegmentStore } from '../../packages/storage-node/src/store/segment-store';
 import { silentObserver } from '../../packages/storage-node/src/store/store-observer';
 import type { RotOutcome } from './flipped-byte';
@@ -98,11 +99,11 @@ export class StorageRot {
 
   /** As a node opens a large disk: the audit runs after the start, and may ask for a rebuild. */
   async #open(isIndexDamaged = false): Promise<SegmentStore> {
-    const disk = new FileDisk(this.#directory);
+    const disk = new FileDisk(systemFiles, this.#directory);
     this.#store = await SegmentStore.open({
       disk,
       identity: await openDiskIdentity(disk, OWNER, this.#random),
-      indexBackend: new LevelIndexBackend(join(this.#directory, 'index')),
+      indexBackend: indexBackendAt(systemHost, join(this.#directory, 'index')),
       clock: systemClock,
       random: this.#random,
       logger: silentLogger,

@@ -31,12 +31,12 @@ export { mapLimited, tryAll } from './limits/map-limited';
 export { offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
-export { readLevelPage } from './files/read-level-page';
 export {
   hasSpareDescriptors,
   isResourceExhaustion,
   waitForDescriptors,
 } from './process/resource-exhaustion';
+export { existing } from './files/existing';
 export { isOutOfSpace } from './files/out-of-space';
 export { collectProcessMetrics, metricsIn } from './process/metrics';
 export { seededRandom } from './random';
@@ -86,11 +86,6 @@ export {
   requireStrongCredentials,
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
-export { isLevelCorruption } from './files/level-corruption';
-export { openLevel } from './files/open-level';
-export { ALL_LEVEL_KEYS, levelLogs, syncLevel } from './files/sync-level';
-export { WriteBuffer } from './files/write-buffer';
-export type { WriteBufferLimits } from './files/write-buffer';
 export { Tally } from './limits/tally';
 export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
 export { descriptorBudget } from './process/descriptor-budget';

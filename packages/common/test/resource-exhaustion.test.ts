@@ -3,8 +3,8 @@ import { isResourceExhaustion } from '../src';
 it.each([
   [{ code: 'EMFILE', syscall: 'open' }, true],
   [{ code: 'DISK_FENCED', cause: { code: 'ENFILE', syscall: 'open' } }, true],
-  [{ cause: { message: 'IO error: /d/LOCK: Too many open files' } }, true],
-  [{ message: 'IO error: /d/000005.ldb: Cannot allocate memory' }, true],
+  [{ cause: { code: 'EMFILE' } }, true],
+  [{ code: 'ENOMEM' }, true],
   [{ code: 'ENOMEM', syscall: 'fdatasync' }, false],
   [{ code: 'EIO', syscall: 'open' }, false],
   [{ message: 'no such key: Too many open files' }, false],

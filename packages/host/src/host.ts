@@ -1,4 +1,5 @@
 import type { Clock, FileSystem, Network, Process, Random } from '@azimuth/common';
+import type { KvEngine } from '@azimuth/kv';
 import type { RpcTransport } from '@azimuth/rpc';
 
 /**
@@ -10,6 +11,7 @@ export interface Host {
   readonly random: Random;
   readonly process: Process;
   readonly files: FileSystem;
+  readonly kv: KvEngine;
   readonly network: Network;
   readonly rpc: RpcTransport;
 }

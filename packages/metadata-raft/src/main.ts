@@ -42,7 +42,7 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
     else process.exit(1);
   };
   const reserve = await VolumeReserve.open({
-    volume: openFileVolume(config.dataDirectory, faults),
+    volume: openFileVolume(runtime.files, config.dataDirectory, faults),
     reserveBytes: config.reserveBytes,
     snapshotBytes: () => node?.snapshotBytes ?? 0,
     clock,

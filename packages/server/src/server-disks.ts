@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { invalidArgument, StoreError, systemClock } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
@@ -31,7 +32,7 @@ export interface ServerDisks {
 export async function readDisks(paths: readonly string[]): Promise<ServerDisks> {
   if (paths.length === 0) return { found: [], unread: new Map() };
   const { surveyDisks } = await import('@azimuth/storage-node');
-  const { found, unread } = await surveyDisks(paths, systemClock);
+  const { found, unread } = await surveyDisks(paths, systemHost);
   return {
     found: [...found].map(([path, identity]) => ({ ...identity, path: resolve(path) })),
     unread: new Map([...unread].map(([path, error]) => [resolve(path), error])),

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/clients';
-import { seededRandom, SET_ASIDE, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, SET_ASIDE, silentLogger, systemClock, systemFiles } from '@azimuth/common';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 import { FileDisk, openDiskIdentity } from '@azimuth/storage-node';
@@ -68,7 +68,7 @@ describe('a restore with the disk of the server x in zone b', () => {
     const path = join(data(), 'mount');
     mkdirSync(path);
     const owner = { clusterId: CLUSTER.clusterId, nodeId: 'x', zone: 'b' };
-    await openDiskIdentity(new FileDisk(path), owner, seededRandom(1));
+    await openDiskIdentity(new FileDisk(systemFiles, path), owner, seededRandom(1));
     return { flags: { ...sources().flags, disks: [path], ...flags } };
   }
 

@@ -1,12 +1,12 @@
 import type { NodeRuntime } from '@azimuth/clients';
 import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
+import { isLockedError } from '@azimuth/kv';
 import type { Registry } from 'prom-client';
 
 import { DiskKeeper } from './disk-keeper';
 import type { DiskReport, Opening } from './disk-keeper';
 import { isWrongDisk } from './disk/disk-identity';
-import { isLockedError } from './index/index-backend';
 import { openDisk } from './open-disk';
 import type { DiskParts } from './open-disk';
 import { RepairService } from './repair/repair-service';
@@ -41,9 +41,6 @@ export interface DiskGroup extends Service {
 const OPEN_WAIT_MS = 10_000;
 /** A stop waits this long for a disk. After a stop without it, its next start reads the tail. */
 const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
-
-/** By path, the keepers of this process that a stop has left behind. They may hold the index. */
-const closing = new Map<string, Promise<void>>();
 
 /**
  * Opens `diskPaths` in this process, side by side. It goes on without a disk that fails or hangs.
@@ -99,12 +96,13 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
 }
 
 async function keepDisks(
-  parts: DiskParts,
+  parts: DiskParts & Pick<DiskWiring, 'nodeHost'>,
   onClose: (close: () => Promise<unknown>) => void,
 ): Promise<(readonly [path: string, DiskKeeper])[]> {
   const { settings, clock, logger } = parts;
+  const { closingDisks } = parts.nodeHost.local;
   const keepers = settings.diskPaths.map((path) => {
-    const earlier = closing.get(path);
+    const earlier = closingDisks.get(path);
     const open = async (opening: Opening) => {
       await earlier;
       return openDisk(path, parts, opening);
@@ -116,7 +114,7 @@ async function keepDisks(
     const closed = keeper.close();
     await withPatience(closed, waitMs, clock).catch(() => {
       logger.error({ path }, 'a disk does not close; going on without it');
-      closing.set(path, closed);
+      closingDisks.set(path, closed);
     });
   };
   onClose(() => Promise.all(keepers.map(close)));

@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
@@ -14,7 +13,7 @@ import { DiskQueue } from './disk/disk-queue';
 import type { DiskSpaceOptions } from './disk/disk-space';
 import { FileDisk } from './disk/file-disk';
 import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
-import { LevelIndexBackend } from './index/index-backend';
+import { indexBackendAt } from './index/index-backend';
 import { Scrubber } from './scrubber/scrubber';
 import { openFilesMaxOf } from './segment/segment-table';
 import type { ServedDisk } from './server/storage-service';
@@ -27,7 +26,10 @@ const MAINTENANCE_INTERVAL_MS = 1000;
 const MOUNT_CHECK_INTERVAL_MS = 10_000;
 const LOW_SPACE = { share: 1 / 1000, bytesMin: 256 * 1024 * 1024 };
 
-export interface DiskParts extends Pick<NodeRuntime, 'clock' | 'random' | 'logger' | 'faults'> {
+export interface DiskParts extends Pick<
+  NodeRuntime,
+  'clock' | 'random' | 'files' | 'kv' | 'logger' | 'faults'
+> {
   readonly settings: StorageConfig;
   readonly metrics: StorageMetrics;
   /** Lets requests reach the disk, until the returned function is called. */
@@ -38,8 +40,8 @@ export interface DiskParts extends Pick<NodeRuntime, 'clock' | 'random' | 'logge
 export function openDisk(path: string, parts: DiskParts, opening: Opening): Promise<OpenDisk> {
   const { settings, metrics, clock, logger, faults } = parts;
   const queue = new DiskQueue();
-  const files = new FileDisk(path);
-  const raw = limitedDisk(faults === null ? files : faultyDisk(files, { faults, clock }), queue);
+  const plain = new FileDisk(parts.files, path);
+  const raw = limitedDisk(faults === null ? plain : faultyDisk(plain, { faults, clock }), queue);
   return startService(async (onClose) => {
     const identity = await identityOf(path, raw, parts, opening);
     const { diskId } = identity;
@@ -61,7 +63,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
       queue,
       identity,
       openFilesMax: openFilesMaxOf(descriptorLimit(), settings.diskPaths.length),
-      indexBackend: new LevelIndexBackend(join(path, 'index')),
+      indexBackend: indexBackendAt(parts, join(path, 'index')),
       observer: metrics.observerOf(diskId),
       space: { ...space, otherBytes: () => backups.usedBytes },
     };
@@ -69,7 +71,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
     // An I/O error is no reason to close the disk.
-    const isPresent = () => isMounted(limitedDisk(files, queue), diskId).catch(() => true);
+    const isPresent = () => isMounted(limitedDisk(plain, queue), diskId).catch(() => true);
     // A checkpoint goes by paths, which may lead to another disk now.
     onClose(async () => store.close(await isPresent()));
     const pace = {
@@ -107,11 +109,11 @@ async function spaceOf(
 async function identityOf(
   path: string,
   disk: Disk,
-  { settings, random }: DiskParts,
+  { settings, files, random }: DiskParts,
   { isFirst }: Opening,
 ): Promise<DiskIdentity> {
   if (isFirst && !settings.usedDiskPaths.includes(path)) {
-    await mkdir(path, { recursive: true });
+    await files.mkdir(path, { recursive: true });
     return openDiskIdentity(disk, settings, random);
   }
   return openDiskIdentity(disk, settings, null);

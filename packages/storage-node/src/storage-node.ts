@@ -35,7 +35,7 @@ export function startStorageNode<Group extends DiskGroup>(
   const newIncarnation = (): string => random.bytes(8).toString('hex');
   let membership: NodeMembership | null = null;
   return startService(async (onClose) => {
-    const { found, unread, sharers } = await surveyDisks(settings.diskPaths, clock);
+    const { found, unread, sharers } = await surveyDisks(settings.diskPaths, wiring);
     const usedDiskPaths = [
       ...new Set([...settings.usedDiskPaths, ...found.keys(), ...unread.keys()]),
     ];

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
-import { seededRandom, silentLogger } from '@azimuth/common';
+import { seededRandom, silentLogger, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { DiskKeeper } from '../src/disk-keeper';
@@ -25,6 +26,7 @@ function keep(path: string, seed: number) {
   const metadataPeers = [{ nodeId: 'm', zone: OWNER.zone, host: '127.0.0.1', port: 1 }];
   const address = { host: '127.0.0.1', rpcPort: 0, bulkPort: 0, adminPort: 0, metadataPeers };
   const parts: DiskParts = {
+    ...systemHost,
     settings: storageConfigSchema.parse({
       ...OWNER,
       ...address,
@@ -80,12 +82,12 @@ it.each([
   ['another file', false],
 ])('a directory with only a rotten %s counts as mounted: %s', async (name, expected) => {
   await writeFile(join(root, name), 'rot');
-  expect(await isMounted(new FileDisk(root), 'ours')).toBe(expected);
+  expect(await isMounted(new FileDisk(systemFiles, root), 'ours')).toBe(expected);
 });
 
 it('allows no new directory while an I/O error hides whether the disk is mounted', async () => {
   await mkdir(join(root, 'disk.json'));
-  await expect(requireMounted(new FileDisk(root), 'ours')).rejects.toThrow('EISDIR');
+  await expect(requireMounted(new FileDisk(systemFiles, root), 'ours')).rejects.toThrow('EISDIR');
 });
 
 it('writes no last checkpoint onto another disk that has taken the path', async () => {

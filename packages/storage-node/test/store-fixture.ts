@@ -2,14 +2,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { Pace, seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
+import {
+  Pace,
+  seededRandom,
+  silentLogger,
+  StoreError,
+  systemClock,
+  systemFiles,
+} from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { MemoryIndexBackend, SimDisk } from '@azimuth/testkit';
 import type { ShardStoreHarness } from '@azimuth/testkit';
 
 import type { Disk } from '../src/disk/disk';
 import { openDiskIdentity } from '../src/disk/disk-identity';
 import { FileDisk } from '../src/disk/file-disk';
-import { LevelIndexBackend } from '../src/index/index-backend';
+import { indexBackendAt } from '../src/index/index-backend';
 import type { IndexBackend } from '../src/index/index-backend';
 import { ClientLoad } from '../src/repair/client-load';
 import { SegmentStore } from '../src/store/segment-store';
@@ -81,8 +89,8 @@ export function simMachine(seed: number, capacityBytes = 256 * MIB): SimMachine 
 export async function fileMachine(): Promise<Machine & { remove(): Promise<void> }> {
   const root = await mkdtemp(join(tmpdir(), 'azimuth-store-'));
   return {
-    disk: new FileDisk(root),
-    indexBackend: new LevelIndexBackend(join(root, 'index')),
+    disk: new FileDisk(systemFiles, root),
+    indexBackend: indexBackendAt(systemHost, join(root, 'index')),
     remove: () => rm(root, { recursive: true, force: true }),
   };
 }

@@ -1,12 +1,8 @@
+import { required } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import type { IndexBackend, IndexDatabase } from '@azimuth/storage-node';
-import { MemoryLevel } from 'memory-level';
-
-interface Change {
-  readonly key: string;
-  /** Null deletes the key. */
-  readonly value: Buffer | null;
-}
+import { MemoryDatabase, OrderedMap } from '@azimuth/kv';
+import type { KvDatabase, KvOperation } from '@azimuth/kv';
+import type { IndexBackend } from '@azimuth/storage-node';
 
 /**
  * An index in memory that survives the store that opened it, like a file. After a kill, the same
@@ -15,77 +11,42 @@ interface Change {
  * log and continues after them.
  */
 export class MemoryIndexBackend implements IndexBackend {
-  #database = newDatabase();
-  #durable = new Map<string, Buffer>();
-  #unsynced: (readonly Change[])[] = [];
-  #isRestored = true;
+  #content = new OrderedMap();
+  #durable = new OrderedMap();
+  #unsynced: (readonly KvOperation[])[] = [];
+  #database: KvDatabase | null = null;
 
-  async open(): Promise<IndexDatabase> {
-    const database = this.#database;
-    await database.open();
-    if (!this.#isRestored) {
-      this.#isRestored = true;
-      for (const [key, value] of this.#durable) await database.put(Buffer.from(key, 'hex'), value);
-    }
+  async open(): Promise<KvDatabase> {
     await this.sync();
-    database.removeAllListeners('write');
-    database.on('write', (operations: readonly WrittenOperation[]) => {
-      this.#unsynced.push(
-        operations.map((operation) => ({
-          key: operation.key.toString('hex'),
-          value: operation.type === 'put' ? operation.value : null,
-        })),
-      );
-    });
-    return database;
+    const database = new MemoryDatabase(this.#content);
+    const write = database.write.bind(database);
+    database.write = async (operations) => {
+      await write(operations);
+      this.#unsynced.push(operations);
+    };
+    return (this.#database = database);
   }
 
   sync(): Promise<void> {
-    for (const write of this.#unsynced.splice(0)) apply(this.#durable, write);
+    this.#durable = this.#content.clone();
+    this.#unsynced = [];
     return Promise.resolve();
   }
 
   async destroy(): Promise<void> {
-    await this.#database.close();
-    this.#forget();
+    this.#content = new OrderedMap();
+    await Promise.all([this.sync(), this.#database?.close()]);
   }
 
-  /**
-   * Simulates a power loss of the disk, with or without a restart of the machine. The store must be
-   * closed.
-   */
+  /** Simulates a power loss of the disk. The store must be closed. */
   powerLoss(random: Random): void {
-    const survivors = new Map(this.#durable);
-    for (const write of this.#unsynced) if (random.below(2) === 0) apply(survivors, write);
-    this.#forget();
-    this.#durable = survivors;
-    this.#isRestored = false;
+    for (const write of this.#unsynced.splice(0))
+      if (random.below(2) === 0) this.#durable.apply(write);
+    this.#content = this.#durable.clone();
   }
 
   /** For tests that damage the index. */
-  get database(): IndexDatabase {
-    return this.#database;
+  get database(): KvDatabase {
+    return required(this.#database, 'open database');
   }
-
-  #forget(): void {
-    this.#database = newDatabase();
-    this.#durable = new Map();
-    this.#unsynced = [];
-    this.#isRestored = true;
-  }
-}
-
-type WrittenOperation =
-  | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
-  | { readonly type: 'del'; readonly key: Buffer };
-
-function apply(content: Map<string, Buffer>, write: readonly Change[]): void {
-  for (const { key, value } of write) {
-    if (value === null) content.delete(key);
-    else content.set(key, value);
-  }
-}
-
-function newDatabase(): MemoryLevel<Buffer, Buffer> {
-  return new MemoryLevel<Buffer, Buffer>({ keyEncoding: 'buffer', valueEncoding: 'buffer' });
 }

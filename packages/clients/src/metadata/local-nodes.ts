@@ -26,6 +26,8 @@ export interface Staleness {
 export class LocalNodes {
   readonly metadata = new Map<string, SessionHandler>();
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
+  /** By path, the disks that a stopped storage node is still closing. They may hold their index. */
+  readonly closingDisks = new Map<string, Promise<void>>();
   readonly silentPeers = new SilentPeers();
   readonly seen = new SeenHistory();
   readonly watch = new SharedWatch();

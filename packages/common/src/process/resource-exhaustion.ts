@@ -4,9 +4,6 @@ import { devNull } from 'node:os';
 import type { Clock } from '../clock';
 
 const CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS'];
-/** LevelDB reports only the text of `strerror`: that of glibc and macOS, or that of musl. */
-const LEVEL_TEXT =
-  /^IO error: .*: (Too many open files( in system)?|No file descriptors available|Cannot allocate memory|Out of memory)$/;
 /** Enough to reopen a disk, or a small metadata node. */
 const SPARE_DESCRIPTORS = 32;
 const POLL_MS = 1_000;
@@ -17,9 +14,9 @@ const POLL_MS = 1_000;
  * fsync never counts, because the kernel may have dropped the dirty pages.
  */
 export function isResourceExhaustion(error: unknown): boolean {
-  const { code, message, syscall, cause } = Object(error) as Partial<Record<string, unknown>>;
+  const { code, syscall, cause } = Object(error) as Partial<Record<string, unknown>>;
   if (syscall === 'fsync' || syscall === 'fdatasync') return false;
-  if (CODES.includes(code) || LEVEL_TEXT.test(String(message))) return true;
+  if (CODES.includes(code)) return true;
   return cause !== undefined && isResourceExhaustion(cause);
 }
 

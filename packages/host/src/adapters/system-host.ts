@@ -5,6 +5,7 @@ import {
   systemProcess,
   systemRandom,
 } from '@azimuth/common';
+import { systemKv } from '@azimuth/kv';
 import { systemRpc } from '@azimuth/rpc';
 
 import type { Host } from '../host';
@@ -15,6 +16,7 @@ export const systemHost: Host = {
   random: systemRandom,
   process: systemProcess,
   files: systemFiles,
+  kv: systemKv,
   network: systemNetwork,
   rpc: systemRpc,
 };

@@ -1,72 +1,66 @@
-import { existsSync, readSync, fstatSync } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
-import { constants, link, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import { isOutOfSpace, StoreError } from '@azimuth/common';
+import { existing, isOutOfSpace, StoreError } from '@azimuth/common';
+import type { FileSystem, OpenFile } from '@azimuth/common';
 
 import type { LogDisk, LogFile } from './log-disk';
 
 /** A {@link LogDisk} in a directory. Creates the directory durably when it does not exist. */
-export async function openFileLogDisk(directory: string): Promise<LogDisk> {
-  const created = await mkdir(directory, { recursive: true });
+export async function openFileLogDisk(files: FileSystem, directory: string): Promise<LogDisk> {
+  const created = await files.mkdir(directory, { recursive: true });
   if (created !== undefined) {
     // Each new directory must be durable in its parent (pitfall 7).
     for (let at = directory; at.length >= created.length; at = dirname(at)) {
-      await syncDirectoryAt(dirname(at));
+      await syncDirectoryAt(files, dirname(at));
     }
   }
-  return diskAt(directory);
+  return diskAt(files, directory);
 }
 
 /** For a caller that only reads. It creates nothing, so the volume may be mounted read-only. */
-export function readFileLogDisk(directory: string): LogDisk {
+export function readFileLogDisk(files: FileSystem, directory: string): LogDisk {
   return {
-    ...diskAt(directory),
-    list: async () => (existsSync(directory) ? readdir(directory) : []),
-    open: async (name) => new FileLogFile(await existing(open(join(directory, name), 'r'))),
+    ...diskAt(files, directory),
+    list: async () => (files.existsSync(directory) ? files.readdir(directory) : []),
+    open: async (name) => logFileOf(await existing(files.open(join(directory, name), 'read'))),
   };
 }
 
-function diskAt(directory: string): LogDisk {
+function diskAt(files: FileSystem, directory: string): LogDisk {
   return {
-    list: () => readdir(directory),
-    open: async (name) => new FileLogFile(await fitting(openForUpdate(join(directory, name)))),
-    remove: (name) => rm(join(directory, name), { force: true }),
-    rename: (source, target) => fitting(rename(join(directory, source), join(directory, target))),
-    syncDirectory: () => syncDirectoryAt(directory),
+    list: () => files.readdir(directory),
+    open: async (name) =>
+      logFileOf(await fitting(files.open(join(directory, name), 'write-or-create'))),
+    remove: (name) => files.rm(join(directory, name), { force: true }),
+    rename: (source, target) =>
+      fitting(files.rename(join(directory, source), join(directory, target))),
+    syncDirectory: () => syncDirectoryAt(files, directory),
     addressOf: (name) => join(directory, name),
-    link: (source, name) => fitting(existing(link(source as string, join(directory, name)))),
+    link: (source, name) => fitting(existing(files.link(source as string, join(directory, name)))),
     isLink: async (source, name) => {
       const paths = [source as string, join(directory, name)];
-      const [a, b] = await Promise.all(
-        paths.map((path) => stat(path, { bigint: true }).catch(() => null)),
-      );
-      return a != null && a.ino === b?.ino && a.dev === b.dev;
+      const [a, b] = await Promise.all(paths.map((path) => files.stat(path).catch(() => null)));
+      return a != null && a.inode === b?.inode && a.device === b.device;
     },
   };
 }
 
-/** @throws StoreError NOT_FOUND when a file of `work` does not exist. */
-export async function existing<T>(work: Promise<T>): Promise<T> {
+async function syncDirectoryAt(files: FileSystem, path: string): Promise<void> {
   try {
-    return await work;
+    await files.syncDirectory(path);
   } catch (error) {
-    const { code, path = '' } = error as NodeJS.ErrnoException;
-    throw code === 'ENOENT' ? new StoreError('NOT_FOUND', { path }, error) : error;
+    // A directory that did not even open has lost nothing.
+    if ((error as NodeJS.ErrnoException).syscall === 'open') throw error;
+    throw new StoreError('DISK_FENCED', {}, error);
   }
 }
 
-function openForUpdate(path: string): Promise<FileHandle> {
-  return open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
-}
-
-async function syncDirectoryAt(path: string): Promise<void> {
-  const handle = await open(path, 'r');
+async function logFileOf(handle: OpenFile): Promise<LogFile> {
   try {
-    await fencing(handle.sync());
-  } finally {
+    return new FileLogFile(handle, await handle.size());
+  } catch (error) {
     await handle.close();
+    throw error;
   }
 }
 
@@ -89,12 +83,12 @@ async function fitting<T>(work: Promise<T>): Promise<T> {
 }
 
 class FileLogFile implements LogFile {
-  readonly #handle: FileHandle;
+  readonly #handle: OpenFile;
   #sizeBytes: number;
 
-  constructor(handle: FileHandle) {
+  constructor(handle: OpenFile, sizeBytes: number) {
     this.#handle = handle;
-    this.#sizeBytes = fstatSync(handle.fd).size;
+    this.#sizeBytes = sizeBytes;
   }
 
   get sizeBytes(): number {
@@ -102,13 +96,7 @@ class FileLogFile implements LogFile {
   }
 
   async write(offset: number, bytes: Buffer): Promise<void> {
-    let written = 0;
-    while (written < bytes.length) {
-      const result = await fitting(
-        this.#handle.write(bytes, written, bytes.length - written, offset + written),
-      );
-      written += result.bytesWritten;
-    }
+    await fitting(this.#handle.write([bytes], offset));
     this.#sizeBytes = Math.max(this.#sizeBytes, offset + bytes.length);
   }
 
@@ -118,30 +106,11 @@ class FileLogFile implements LogFile {
 
   read(offset: number, lengthBytes: number): Buffer {
     const target = Buffer.allocUnsafe(Math.max(0, Math.min(lengthBytes, this.#sizeBytes - offset)));
-    let filled = 0;
-    while (filled < target.length) {
-      const count = readSync(
-        this.#handle.fd,
-        target,
-        filled,
-        target.length - filled,
-        offset + filled,
-      );
-      if (count === 0) break;
-      filled += count;
-    }
-    return target.subarray(0, filled);
+    return target.subarray(0, this.#handle.readSync(target, offset));
   }
 
   async readInto(offset: number, target: Buffer): Promise<Buffer> {
-    let filled = 0;
-    while (filled < target.length) {
-      const rest = target.subarray(filled);
-      const { bytesRead } = await this.#handle.read(rest, 0, rest.length, offset + filled);
-      if (bytesRead === 0) break;
-      filled += bytesRead;
-    }
-    return target.subarray(0, filled);
+    return target.subarray(0, await this.#handle.read(target, offset));
   }
 
   async truncate(sizeBytes: number): Promise<void> {

@@ -120,7 +120,7 @@ export class MetadataNode {
     this.#driver = driver;
     this.#network = network;
     this.#starts = starts;
-    this.#groupCount = readGroupCount(options.dataDirectory) || 0;
+    this.#groupCount = readGroupCount(options.files, options.dataDirectory) || 0;
     const { client } = network;
     this.time = new ClusterClock({ ...options, client, driver, root: () => this.root });
     this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
@@ -207,7 +207,7 @@ export class MetadataNode {
     await this.#driver.dropGroup(group);
     this.#machines.delete(group);
     await machine.close();
-    await removeGroupFiles(this.#options.dataDirectory, group);
+    await removeGroupFiles(this.#options.files, this.#options.dataDirectory, group);
     this.#options.logger.info({ group }, 'deleted a replica that has moved to another node');
   }
 
@@ -265,9 +265,9 @@ export class MetadataNode {
     onFailure: OnClose,
   ): Promise<MetadataNode> {
     const { dataDirectory } = options;
-    requireOwnStates(dataDirectory);
+    requireOwnStates(options.files, dataDirectory);
     if (isStateSuspected) markStatesDamaged(options);
-    const isStateWhole = takeStateClosed(dataDirectory);
+    const isStateWhole = takeStateClosed(options.files, dataDirectory);
     const root = await openMachine(
       options,
       'root',
@@ -275,7 +275,7 @@ export class MetadataNode {
     );
     let node: MetadataNode | null = null;
     onFailure(() => (node === null ? root.close().catch(() => undefined) : node.#closeState()));
-    const book = new PeerBook(dataDirectory, options.peers);
+    const book = new PeerBook(options.files, dataDirectory, options.peers);
     const gate = gateOf(() => required(node, 'node').#history);
     const onUnreachable = (peer: Address): void => options.local.nodes.onUnreachable(peer);
     const transport = createRpcTransport({ ...options, gate, onUnreachable, peers: book.peers });
@@ -323,8 +323,9 @@ export class MetadataNode {
     const { nodeId, zone, host, listenHost, rpcPort, local, dataDirectory } = this.#options;
     this.#history.holdVotes();
     // A crash may have interrupted a deletion.
-    for (const group of groupsIn(dataDirectory, 'snapshots')) {
-      if (this.#driver.isDropped(group)) await removeGroupFiles(dataDirectory, group);
+    for (const group of groupsIn(this.#options.files, dataDirectory, 'snapshots')) {
+      if (this.#driver.isDropped(group))
+        await removeGroupFiles(this.#options.files, dataDirectory, group);
     }
     this.#server = await startRpcServer({ ...this.#options, host: listenHost, port: rpcPort }, [
       this.#serviceRegistration(),
@@ -415,7 +416,7 @@ export class MetadataNode {
     try {
       await Promise.all(closings);
       // After a failed startup, some states may not have been recovered yet.
-      if (this.#server !== null) markStateClosed(dataDirectory);
+      if (this.#server !== null) markStateClosed(this.#options.files, dataDirectory);
     } catch (error) {
       logger.warn({ error }, 'state could not be made durable; the next start rebuilds it');
     }
@@ -454,7 +455,8 @@ export class MetadataNode {
     const count = nodes.some(({ groups }) => groups !== undefined)
       ? this.#recordedGroups().length
       : 0;
-    if (count > this.#groupCount) writeGroupCount(this.#options.dataDirectory, count);
+    if (count > this.#groupCount)
+      writeGroupCount(this.#options.files, this.#options.dataDirectory, count);
     this.#groupCount = Math.max(this.#groupCount, count);
     watchLog.onChange(() => {
       this.#controller.wake();

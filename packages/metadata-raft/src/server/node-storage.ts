@@ -1,6 +1,4 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
 import {
@@ -9,12 +7,12 @@ import {
   makeSetAside,
   ReserveFile,
   StoreError,
-  systemFiles,
-  systemRandom,
   usableMachine,
   writeDurably,
 } from '@azimuth/common';
-import type { WriteBufferLimits } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import { CURRENT_NAME } from '@azimuth/kv';
+import type { WriteBufferLimits } from '@azimuth/kv';
 
 import type { LogIndex } from '../core/message';
 import { faultyLogDisk } from '../disk/faulty-log-disk';
@@ -24,10 +22,7 @@ import type { VolumeReserve } from '../disk/volume-reserve';
 import { STATE_FILE_NAME } from '../log/state-storage';
 import { SnapshotStore } from '../snapshot/snapshot-store';
 import type { KeyValueStore } from '../state-machine/engine/key-value-store';
-import {
-  LevelKeyValueStore,
-  markStoreDamaged,
-} from '../state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore, markStoreDamaged } from '../state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../state-machine/engine/separated-store';
 import { GroupStateMachine } from '../state-machine/group-state-machine';
 import type { CommandSet, CommandSetFactory } from '../state-machine/group-state-machine';
@@ -56,7 +51,10 @@ const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
  */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
-export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger' | 'faults'> {
+export interface NodeStorageOptions extends Pick<
+  NodeRuntime,
+  'clock' | 'random' | 'files' | 'kv' | 'logger' | 'faults'
+> {
   readonly dataDirectory: string;
   readonly scrubPeriodMs: number;
   readonly reserve: Pick<VolumeReserve, 'reserveBytes' | 'room'>;
@@ -65,9 +63,9 @@ export interface NodeStorageOptions extends Pick<NodeRuntime, 'clock' | 'logger'
 /** Opens a directory of this node. The disk fails when the faults of the process say so. */
 export async function openNodeDisk(
   directory: string,
-  { faults, clock }: Pick<NodeStorageOptions, 'faults' | 'clock'>,
+  { files, faults, clock }: Pick<NodeStorageOptions, 'files' | 'faults' | 'clock'>,
 ): Promise<LogDisk> {
-  const disk = await openFileLogDisk(directory);
+  const disk = await openFileLogDisk(files, directory);
   return faults === null ? disk : faultyLogDisk(disk, { faults, clock });
 }
 
@@ -75,10 +73,10 @@ export async function openNodeDisk(
  * Marks the state of all groups as damaged, because it is unknown which store ended the process.
  * Each state is rebuilt from this disk.
  */
-export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions): void {
+export function markStatesDamaged({ files, dataDirectory, logger }: NodeStorageOptions): void {
   logger.warn({}, 'crash loop detected; all state is rebuilt as a precaution');
-  for (const group of groupsIn(dataDirectory, 'state')) {
-    markStoreDamaged(stateDirectory(dataDirectory, group));
+  for (const group of groupsIn(files, dataDirectory, 'state')) {
+    markStoreDamaged(files, stateDirectory(dataDirectory, group));
   }
 }
 
@@ -88,20 +86,24 @@ export function markStatesDamaged({ dataDirectory, logger }: NodeStorageOptions)
  * while this process has `root` open.
  */
 export async function removeUnclosedState(
-  { dataDirectory, logger }: NodeStorageOptions,
+  { files, random, dataDirectory, logger }: NodeStorageOptions,
   group: string,
   logStart: LogIndex,
 ): Promise<void> {
-  const { newest } = await openSnapshots(dataDirectory, group);
+  const { newest } = await openSnapshots({ files, random }, dataDirectory, group);
   if (newest === null || newest.index < logStart) return;
   logger.info({ group, reason: 'it was not closed' }, 'rebuilding the state of a group');
-  await rm(stateDirectory(dataDirectory, group), { recursive: true, force: true });
+  await files.rm(stateDirectory(dataDirectory, group), { recursive: true, force: true });
 }
 
 /** The groups that have a directory in this folder. */
-export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[number]): string[] {
+export function groupsIn(
+  files: FileSystem,
+  dataDirectory: string,
+  folder: (typeof GROUP_FOLDERS)[number],
+): string[] {
   const path = join(dataDirectory, folder);
-  const names = existsSync(path) ? readdirSync(path) : [];
+  const names = files.existsSync(path) ? files.readdirSync(path) : [];
   return names.filter((name) => /^(root|index-\d+)$/.test(name));
 }
 
@@ -111,15 +113,15 @@ export function groupsIn(dataDirectory: string, folder: (typeof GROUP_FOLDERS)[n
  *
  * @throws StoreError INVALID_ARGUMENT
  */
-export function requireOwnStates(dataDirectory: string): void {
+export function requireOwnStates(files: FileSystem, dataDirectory: string): void {
   const directories = (['state', 'snapshots'] as const).flatMap((folder) =>
-    groupsIn(dataDirectory, folder).map((group) => join(dataDirectory, folder, group)),
+    groupsIn(files, dataDirectory, folder).map((group) => join(dataDirectory, folder, group)),
   );
   for (const directory of directories) {
     const group = basename(directory);
-    const other = readdirSync(directory).find(
-      (name) => name.endsWith(NAME_SUFFIX) && name !== group + NAME_SUFFIX,
-    );
+    const other = files
+      .readdirSync(directory)
+      .find((name) => name.endsWith(NAME_SUFFIX) && name !== group + NAME_SUFFIX);
     if (other === undefined) continue;
     throw invalidArgument(
       `${directory} has the state of ${basename(other, NAME_SUFFIX)}`,
@@ -129,25 +131,39 @@ export function requireOwnStates(dataDirectory: string): void {
 }
 
 /** Writes the file that `requireOwnStates` checks. A full volume must not stop the startup. */
-async function labelDirectory(directory: string, group: string): Promise<void> {
-  await writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
+async function labelDirectory(files: FileSystem, directory: string, group: string): Promise<void> {
+  await files.writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
 }
 
 /** Deletes the files of a replica whose log is dropped. The snapshots go last. */
-export async function removeGroupFiles(dataDirectory: string, group: string): Promise<void> {
+export async function removeGroupFiles(
+  files: FileSystem,
+  dataDirectory: string,
+  group: string,
+): Promise<void> {
   for (const folder of GROUP_FOLDERS) {
-    await rm(join(dataDirectory, folder, group), { recursive: true, force: true, maxRetries: 3 });
+    await files.rm(join(dataDirectory, folder, group), {
+      recursive: true,
+      force: true,
+      maxRetries: 3,
+    });
   }
 }
 
 /** 0 while every node holds all groups. NaN for a damaged file. */
-export function readGroupCount(dataDirectory: string): number {
+export function readGroupCount(files: FileSystem, dataDirectory: string): number {
   const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
-  return existsSync(path) ? Number(/^\d\d?$/m.exec(readFileSync(path, 'utf8'))?.[0]) : 0;
+  return files.existsSync(path)
+    ? Number(/^\d\d?$/m.exec(files.readFileSync(path).toString())?.[0])
+    : 0;
 }
 
-export function writeGroupCount(dataDirectory: string, indexGroups: number): void {
-  writeDurably(systemFiles, join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
+export function writeGroupCount(
+  files: FileSystem,
+  dataDirectory: string,
+  indexGroups: number,
+): void {
+  writeDurably(files, join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
 }
 
 /**
@@ -155,22 +171,24 @@ export function writeGroupCount(dataDirectory: string, indexGroups: number): voi
  * peers may be the ones that are wrong. Hard links make this fast at any size.
  */
 export function keepCopyOfReplica({
+  files,
   dataDirectory,
   clock,
   logger,
-}: Pick<NodeStorageOptions, 'dataDirectory' | 'clock' | 'logger'>): void {
-  const folder = makeSetAside(systemFiles, dataDirectory, clock.wallMs());
-  const files = ['log', 'snapshots']
-    .map((name) => join(dataDirectory, name))
-    .filter((path) => existsSync(path))
-    .flatMap((path) => readdirSync(path, { recursive: true, withFileTypes: true }));
-  for (const { parentPath, name } of files.filter((file) => file.isFile())) {
-    const from = join(parentPath, name);
-    const to = join(folder, relative(dataDirectory, from));
-    mkdirSync(dirname(to), { recursive: true });
+}: Pick<NodeStorageOptions, 'files' | 'dataDirectory' | 'clock' | 'logger'>): void {
+  const folder = makeSetAside(files, dataDirectory, clock.wallMs());
+  const keep = (path: string): void => {
+    const [from, to] = [join(dataDirectory, path), join(folder, path)];
+    const { kind } = files.statSync(from);
+    if (kind === 'directory') for (const name of files.readdirSync(from)) keep(join(path, name));
+    if (kind !== 'file') return;
+    files.mkdirSync(dirname(to), { recursive: true });
     // Only the file with the votes is overwritten in place.
-    (name === STATE_FILE_NAME ? copyFileSync : linkSync)(from, to);
-  }
+    if (basename(path) !== STATE_FILE_NAME) files.linkSync(from, to);
+    else files.writeFileSync(to, files.readFileSync(from), { mode: 0o600 });
+  };
+  for (const name of ['log', 'snapshots'])
+    if (files.existsSync(join(dataDirectory, name))) keep(name);
   logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
 }
 
@@ -183,11 +201,11 @@ export async function openSnapshotDisk(
   options: NodeStorageOptions,
   group: string,
 ): Promise<LogDisk> {
-  const { dataDirectory } = options;
+  const { files, dataDirectory } = options;
   const disk = await openNodeDisk(snapshotDirectory(dataDirectory, group), options);
   await disk.remove(LINK_TEST);
   try {
-    await disk.link(join(stateDirectory(dataDirectory, group), 'store', 'CURRENT'), LINK_TEST);
+    await disk.link(join(stateDirectory(dataDirectory, group), 'store', CURRENT_NAME), LINK_TEST);
   } catch (error) {
     if (error instanceof StoreError || isResourceExhaustion(error)) throw error;
     throw invalidArgument(
@@ -196,7 +214,7 @@ export async function openSnapshotDisk(
     );
   }
   await disk.remove(LINK_TEST);
-  await labelDirectory(snapshotDirectory(dataDirectory, group), group);
+  await labelDirectory(files, snapshotDirectory(dataDirectory, group), group);
   return disk;
 }
 
@@ -205,9 +223,13 @@ export function snapshotDirectory(dataDirectory: string, group: string): string 
 }
 
 /** Opens the snapshots of a group while its node does not run. */
-export async function openSnapshots(dataDirectory: string, group: string): Promise<SnapshotStore> {
-  const disk = await openFileLogDisk(snapshotDirectory(dataDirectory, group));
-  return SnapshotStore.open(disk, systemRandom);
+export async function openSnapshots(
+  { files, random }: Pick<NodeStorageOptions, 'files' | 'random'>,
+  dataDirectory: string,
+  group: string,
+): Promise<SnapshotStore> {
+  const disk = await openFileLogDisk(files, snapshotDirectory(dataDirectory, group));
+  return SnapshotStore.open(disk, random);
 }
 
 function stateDirectory(dataDirectory: string, group: string): string {
@@ -225,7 +247,7 @@ export async function openMachine<T extends CommandSet>(
   create: CommandSetFactory<T>,
   indexGroups = 1,
 ): Promise<GroupStateMachine<T>> {
-  const { dataDirectory, logger, scrubPeriodMs } = options;
+  const { files, dataDirectory, logger, scrubPeriodMs } = options;
   const onDiscard = (reason: string): void => {
     logger.warn({ group, reason }, 'the state is rebuilt from snapshot and log');
   };
@@ -234,10 +256,10 @@ export async function openMachine<T extends CommandSet>(
   const limits = isRoot
     ? { minBytes: WRITE_BUFFER_BYTES_MIN }
     : writeBufferOf(options, directory, indexGroups);
-  let store: KeyValueStore = await LevelKeyValueStore.open(directory, onDiscard, limits);
+  let store: KeyValueStore = await DiskKeyValueStore.open(options, directory, onDiscard, limits);
   try {
     if (!isRoot) {
-      await labelDirectory(directory, group);
+      await labelDirectory(files, directory, group);
       const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
       store = await SeparatedStore.open({ base: store, disk });
     }
@@ -253,14 +275,14 @@ export async function openMachine<T extends CommandSet>(
  * the state, which `removeUnclosedState` deletes just before that room is needed.
  */
 export function writeBufferOf(
-  { reserve }: NodeStorageOptions,
+  { files, reserve }: NodeStorageOptions,
   directory: string,
   indexGroups: number,
 ): WriteBufferLimits {
   const sharedBytes = Math.min(INDEX_WRITE_BUFFER_BYTES, WRITE_BUFFER_SHARE * reserve.reserveBytes);
   const minBytes = Math.max(WRITE_BUFFER_BYTES_MIN, sharedBytes / indexGroups);
   const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
-  const file = new ReserveFile(systemFiles, join(directory, 'reserve'));
+  const file = new ReserveFile(files, join(directory, 'reserve'));
   const mayGrowTo = (bytes: number): boolean => {
     const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));
     return (

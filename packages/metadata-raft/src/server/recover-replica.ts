@@ -1,9 +1,8 @@
 /** Work on the replica of a stopped node. See docs/decisions/0029-recovery.md. */
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { invalidArgument, required, silentLogger, systemClock } from '@azimuth/common';
-import type { MetadataPeer, Random } from '@azimuth/common';
+import { invalidArgument, required, silentLogger } from '@azimuth/common';
+import type { Clock, FileSystem, MetadataPeer, Random } from '@azimuth/common';
 import { indexGroupNames } from '@azimuth/placement';
 import {
   COMMAND_VERSION,
@@ -46,6 +45,8 @@ export interface StoppedReplica {
   readonly others?: readonly string[];
   /** At the founding. The replica must have these, and knows the others by itself. */
   readonly indexGroups: number;
+  readonly files: FileSystem;
+  readonly clock: Clock;
   readonly random: Random;
 }
 
@@ -93,7 +94,7 @@ interface OpenDirectory {
  *   in another directory and rotten; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
-  return withLogsOf([replica.directory, ...(replica.others ?? [])], (all) =>
+  return withLogsOf(replica.files, [replica.directory, ...(replica.others ?? [])], (all) =>
     newestEnds(replica, all, true),
   );
 }
@@ -117,15 +118,17 @@ export async function recoverReplica(
   node: MetadataPeer,
   recovery: Recovery,
 ): Promise<History> {
-  const { directory, random } = replica;
-  const disk = await openFileLogDisk(join(directory, 'log'));
+  const { directory, files, random } = replica;
+  const disk = await openFileLogDisk(files, join(directory, 'log'));
   const incarnation = random.bytes(16).toString('hex');
   const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
   try {
-    await withLogsOf(replica.others ?? [], (others) => copyNewerGroups(replica, wal, others));
+    await withLogsOf(files, replica.others ?? [], (others) =>
+      copyNewerGroups(replica, wal, others),
+    );
     const groups = await newestEnds(replica, [{ directory, wal }]);
     // The state may be ahead of a damaged log, and would then pass over the new entries.
-    if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(directory);
+    if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(files, directory);
     const voter = { ...node, incarnation: wal.incarnation, state: 'voter', mayLead: true } as const;
     const writes = groups.map((end) =>
       recoveryWrite(end, { group: end.group, recovery, node: voter }, random),
@@ -133,7 +136,7 @@ export async function recoverReplica(
     await wal.write(writes);
     for (const group of await groupsToRebuild(disk)) await removeRebuildMark(disk, group);
     for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
-      rmSync(join(directory, name), { force: true });
+      files.rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
     // An epoch without an id matches the one that the node derives from these entries.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
@@ -164,13 +167,14 @@ function firstTermOf({ epoch }: Recovery): number {
 
 /** Opens the logs only to read them. */
 async function withLogsOf<Result>(
+  files: FileSystem,
   directories: readonly string[],
   work: (all: readonly OpenDirectory[]) => Promise<Result>,
 ): Promise<Result> {
   const all: OpenDirectory[] = [];
   try {
     for (const directory of directories)
-      all.push({ directory, wal: await Wal.read(readFileLogDisk(join(directory, 'log'))) });
+      all.push({ directory, wal: await Wal.read(readFileLogDisk(files, join(directory, 'log'))) });
     return await work(all);
   } finally {
     for (const { wal } of all) await wal?.close();
@@ -190,11 +194,11 @@ async function newestEnds(
   for (const each of all) {
     // Without a log, a restore has just written and verified the snapshots.
     const isRead = findsRot && each.wal !== null;
-    for (const end of await endsIn(each, replica.random))
+    for (const end of await endsIn(each, replica))
       ends.push({ ...end, isRotten: isRead && (await hasRot(end.snapshots)) });
   }
   const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isRotten);
-  const counts = all.map(({ directory }) => requireGroupCount(directory));
+  const counts = all.map(({ directory }) => requireGroupCount(replica.files, directory));
   const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
   const best = ends.toSorted((a, b) => b.term - a.term || b.index - a.index || harm(a) - harm(b));
   const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
@@ -233,21 +237,24 @@ function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
   return rival === undefined ? end : { ...end, longerIn: rival.directory };
 }
 
-function requireGroupCount(directory: string): number {
-  const count = readGroupCount(directory);
+function requireGroupCount(files: FileSystem, directory: string): number {
+  const count = readGroupCount(files, directory);
   if (!Number.isNaN(count)) return count;
   const reason = `${join(directory, GROUP_COUNT_FILE_NAME)} is damaged`;
   throw invalidArgument(reason, 'write the number of index groups into it');
 }
 
-async function endsIn({ directory, wal }: OpenDirectory, random: Random): Promise<OpenGroup[]> {
-  const marked = await groupsToRebuild(readFileLogDisk(join(directory, 'log')));
+async function endsIn(
+  { directory, wal }: OpenDirectory,
+  { files, random }: StoppedReplica,
+): Promise<OpenGroup[]> {
+  const marked = await groupsToRebuild(readFileLogDisk(files, join(directory, 'log')));
   // A dropped group has nothing here, but it exists.
   const known = wal?.groups() ?? [];
   const ends: OpenGroup[] = [];
   // After a restore, only its snapshot tells of a group.
-  for (const group of new Set([...known, ...groupsIn(directory, 'snapshots')])) {
-    const disk = readFileLogDisk(snapshotDirectory(directory, group));
+  for (const group of new Set([...known, ...groupsIn(files, directory, 'snapshots')])) {
+    const disk = readFileLogDisk(files, snapshotDirectory(directory, group));
     const snapshots = await SnapshotStore.open(disk, random);
     const newest = wal?.isDropped(group) === true ? null : snapshots.newest;
     if (newest === null && !known.includes(group)) continue;
@@ -264,29 +271,30 @@ async function copyNewerGroups(
   wal: Wal,
   others: readonly OpenDirectory[],
 ): Promise<void> {
-  const { directory } = replica;
+  const { directory, files, clock } = replica;
   const ends = await newestEnds(replica, [{ directory, wal }, ...others], others.length > 0);
   const foreign = ends.filter((end) => end.directory !== directory);
   if (foreign.length === 0) return;
-  keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
-  takeStateClosed(directory);
-  for (const end of foreign) await copyGroup(end, directory, wal);
+  keepCopyOfReplica({ dataDirectory: directory, files, clock, logger: silentLogger });
+  takeStateClosed(files, directory);
+  for (const end of foreign) await copyGroup(end, replica, wal);
 }
 
 /**
  * Replaces our replica of a group by that of another directory. After a crash, ours is older or
  * whole.
  */
-async function copyGroup(end: OpenGroup, directory: string, ours: Wal): Promise<void> {
+async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
+  const { directory, files } = replica;
   const { group, log, snapshots } = end;
   const { newest } = snapshots;
   const { index = 0, term = 0 } = newest ?? {};
   if (index < log.snapshotIndex())
     throw invalidArgument(`${end.directory} has lost the snapshot of ${group}`, 'leave it out');
   await ours.drop(group);
-  await removeGroupFiles(directory, group);
+  await removeGroupFiles(files, directory, group);
   if (newest !== null) {
-    const store = await openSnapshots(directory, group);
+    const store = await openSnapshots(replica, directory, group);
     const kept = new Map(snapshots.filesOf(newest).map((file) => [file.name, file]));
     await store.add(newest, (file) => required(kept.get(file.name), 'file').read());
   }

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemFiles } from '@azimuth/common';
 import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
 
 import { openFileLogDisk } from '../../src/disk/file-log-disk';
@@ -377,11 +377,11 @@ describe('recovery of the WAL', () => {
   it('works over real files', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'azimuth-wal-'));
     try {
-      const disk = await openFileLogDisk(join(directory, 'a', 'b'));
+      const disk = await openFileLogDisk(systemFiles, join(directory, 'a', 'b'));
       const wal = await writeBatches(disk);
       const expected = contents(wal);
       await wal.close();
-      const again = await open(await openFileLogDisk(join(directory, 'a', 'b')));
+      const again = await open(await openFileLogDisk(systemFiles, join(directory, 'a', 'b')));
       expect(contents(again)).toEqual(expected);
       await again.close();
     } finally {

@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemHost } from '@azimuth/host';
 import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { BlobWitness, SessionResponse } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import type { SessionService } from '../../src/server/sessions/session-service';
-import { LevelKeyValueStore } from '../../src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../src/state-machine/engine/disk-key-value-store';
 import {
   blobData,
   blobOf,
@@ -74,7 +75,7 @@ describe('witnesses of blobs', () => {
   it('P4: a replica that lost a record to a flipped byte differs from one that did not', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-witness-'));
     try {
-      const open = () => LevelKeyValueStore.open(directory, () => undefined);
+      const open = () => DiskKeyValueStore.open(systemHost, directory, () => undefined);
       const blobs = Array.from({ length: 40 }, (_, number) => blobOf(`key-${number}`, number));
       const healthy = await IndexDriver.open();
       const rotten = await IndexDriver.open(await open());

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
+
 import { markStateClosed, takeStateClosed } from '../../src/server/integrity/closed-state';
 
 describe('the mark of state that was closed', () => {
@@ -12,13 +14,13 @@ describe('the mark of state that was closed', () => {
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   it('holds for one start: who is killed after it has not closed anything', () => {
-    expect(takeStateClosed(directory)).toBe(false);
-    markStateClosed(directory);
-    expect(takeStateClosed(directory)).toBe(true);
-    expect(takeStateClosed(directory)).toBe(false);
+    expect(takeStateClosed(systemFiles, directory)).toBe(false);
+    markStateClosed(systemFiles, directory);
+    expect(takeStateClosed(systemFiles, directory)).toBe(true);
+    expect(takeStateClosed(systemFiles, directory)).toBe(false);
   });
 
   it('is absent where there is no directory yet', () => {
-    expect(takeStateClosed(join(directory, 'new'))).toBe(false);
+    expect(takeStateClosed(systemFiles, join(directory, 'new'))).toBe(false);
   });
 });

@@ -10,8 +10,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { NO_FAULTS, silentLogger, systemClock } from '@azimuth/common';
+import { NO_FAULTS, silentLogger, systemFiles } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { VolumeRoom } from '@azimuth/records';
 
 import {
@@ -44,7 +45,7 @@ beforeEach(async () => {
   faults = NO_FAULTS;
   options = {
     ...{ dataDirectory: directory, scrubPeriodMs: 1_000_000 },
-    ...{ clock: systemClock, logger: silentLogger },
+    ...{ ...systemHost, logger: silentLogger },
     faults: { current: () => faults, close: () => undefined },
     reserve: { reserveBytes: 0, room: 'ample' },
   };
@@ -83,7 +84,7 @@ it('after a crash, deletes a state only when a snapshot can bring it back', asyn
     return machine.lastApplied();
   };
   await put('k');
-  const snapshots = await openSnapshots(directory, 'index-0');
+  const snapshots = await openSnapshots(systemHost, directory, 'index-0');
   expect(await crash()).toBe(1);
   const mark = { index: 1, term: 1, configuration: { voters: [], outgoing: null, learners: [] } };
   const manifest = await (await snapshots.freeze(mark, () => machine.listFiles()))();
@@ -110,7 +111,7 @@ it('keeps the log and the votes of a replica that is dropped', () => {
   const log = join(directory, 'log');
   for (const each of [log, join(directory, 'snapshots')]) mkdirSync(each);
   for (const name of ['raft-state', 'segment']) writeFileSync(join(log, name), name);
-  keepCopyOfReplica({ dataDirectory: directory, clock: systemClock, logger: silentLogger });
+  keepCopyOfReplica(options);
   writeFileSync(join(log, 'raft-state'), 'overwritten');
   rmSync(join(log, 'segment'));
 
@@ -122,9 +123,11 @@ it('keeps the log and the votes of a replica that is dropped', () => {
 
 it.each(['state', 'snapshots'])('refuses the %s of another group', async (folder) => {
   await openSnapshotDisk(options, 'index-0');
-  requireOwnStates(directory);
+  requireOwnStates(systemFiles, directory);
   cpSync(join(directory, folder, 'index-0'), join(directory, folder, 'index-1'), {
     recursive: true,
   });
-  expect(() => requireOwnStates(directory)).toThrow('index-1 has the state of index-0');
+  expect(() => requireOwnStates(systemFiles, directory)).toThrow(
+    'index-1 has the state of index-0',
+  );
 });

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { PeerBook } from '../../src/server/membership/peer-book';
@@ -22,10 +23,10 @@ describe('where the other metadata nodes are', () => {
   });
 
   it('is in the settings when all nodes have started at other addresses than root knows', () => {
-    const before = new PeerBook(directory, [peer('a', 1), peer('b', 2)]);
+    const before = new PeerBook(systemFiles, directory, [peer('a', 1), peer('b', 2)]);
     before.follow([entry('a', 1), entry('b', 2), entry('c', 3)], 5, false);
 
-    const after = new PeerBook(directory, [peer('a', 11), peer('b', 12)]);
+    const after = new PeerBook(systemFiles, directory, [peer('a', 11), peer('b', 12)]);
     expect(after.peers).toContainEqual(peer('a', 11));
     after.follow([entry('a', 1), entry('b', 2), entry('c', 3)], 5, false);
     // The file knows c, of which the settings have never heard.
@@ -35,13 +36,17 @@ describe('where the other metadata nodes are', () => {
   });
 
   it('keeps the voters of the own log when a peer names other nodes', () => {
-    const book = new PeerBook(directory, [peer('b', 2), peer('c', 3), peer('gone', 4)]);
+    const book = new PeerBook(systemFiles, directory, [
+      peer('b', 2),
+      peer('c', 3),
+      peer('gone', 4),
+    ]);
     book.learn([entry('a', 1)], 5, ['b', 'c']);
     expect(book.peers).toEqual([peer('b', 2), peer('c', 3), peer('a', 1)]);
   });
 
   it('is in the settings while root replays the addresses of earlier starts', () => {
-    const book = new PeerBook(directory, [peer('a', 31), peer('b', 32)]);
+    const book = new PeerBook(systemFiles, directory, [peer('a', 31), peer('b', 32)]);
     for (const start of [1, 2]) {
       book.follow([entry('a', 10 * start + 1), entry('b', 2)], 10 * start, true);
       book.follow([entry('a', 10 * start + 1), entry('b', 10 * start + 2)], 10 * start + 1, true);
@@ -55,7 +60,7 @@ describe('where the other metadata nodes are', () => {
   });
 
   it('is where root says once that changes', () => {
-    const book = new PeerBook(directory, [peer('a', 1), peer('b', 2)]);
+    const book = new PeerBook(systemFiles, directory, [peer('a', 1), peer('b', 2)]);
     book.follow([entry('a', 1), entry('b', 2)], 5, false);
     expect(book.follow([entry('a', 7), entry('b', 2)], 6, false)).toBe(true);
     expect(book.peers).toEqual([peer('a', 7), peer('b', 2)]);
@@ -63,7 +68,8 @@ describe('where the other metadata nodes are', () => {
   });
 
   it('is not where an old snapshot of root says, with nodes that have been replaced since', () => {
-    const open = () => new PeerBook(directory, [peer('a', 1), peer('b', 2), peer('c', 3)]);
+    const open = () =>
+      new PeerBook(systemFiles, directory, [peer('a', 1), peer('b', 2), peer('c', 3)]);
     const namesOf = (book: PeerBook) => book.peers.map(({ nodeId }) => nodeId).sort();
     const before = open();
     expect(before.follow([entry('a', 1), entry('d', 4), entry('e', 5)], 90, false)).toBe(true);
@@ -81,6 +87,6 @@ describe('where the other metadata nodes are', () => {
 
   it.each(['', '[]', '{}'])('falls back to the settings when the file holds %j', (text) => {
     writeFileSync(join(directory, 'peers.json'), text);
-    expect(new PeerBook(directory, [peer('a', 1)]).peers).toEqual([peer('a', 1)]);
+    expect(new PeerBook(systemFiles, directory, [peer('a', 1)]).peers).toEqual([peer('a', 1)]);
   });
 });

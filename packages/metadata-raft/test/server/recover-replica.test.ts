@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import {
   checkCommand,
   decodeRecord,
@@ -90,7 +91,7 @@ let replica: StoppedReplica;
 
 beforeEach(async () => {
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
-  replica = { directory, indexGroups: 1, random: seededRandom(1) };
+  replica = { ...systemHost, directory, indexGroups: 1, random: seededRandom(1) };
   const writes = Object.entries(LOGS).map(([group, commands]) => ({
     group,
     hardState: { ...INITIAL_HARD_STATE, currentTerm: 1, repairIndex: group === 'root' ? 0 : 9 },
@@ -108,7 +109,7 @@ async function withWal<T>(
   work: (wal: Wal) => T | Promise<T>,
   directory = replica.directory,
 ): Promise<T> {
-  const disk = await openFileLogDisk(join(directory, 'log'));
+  const disk = await openFileLogDisk(systemFiles, join(directory, 'log'));
   const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap', incarnation: 'ours' });
   return Promise.resolve(work(wal)).finally(() => wal.close());
 }
@@ -157,10 +158,10 @@ it('takes each group from the directory in which it is newest, and names a group
     );
     await wal.drop('index-2');
   }, other);
-  replica = { ...replica, others: [other] };
-  writeGroupCount(other, 4);
+  replica = { ...systemHost, ...replica, others: [other] };
+  writeGroupCount(systemFiles, other, 4);
   await expect(recover(1)).rejects.toThrow('nothing of the group index-2, index-3');
-  writeGroupCount(other, 0);
+  writeGroupCount(systemFiles, other, 0);
   await expect(recover(1)).rejects.toThrow('nothing of the group index-2');
 
   await withWal((wal) => wal.write([{ group: 'index-2', hardState, snapshot, entries }]), other);
@@ -210,7 +211,7 @@ it.each<[string, (bytes: Buffer) => Buffer, boolean]>([
     writeFileSync(segment, spoil(readFileSync(segment)));
     const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
     cpSync(directory, other, { recursive: true });
-    replica = { ...replica, others: [other, join(other, 'without-a-log')] };
+    replica = { ...systemHost, ...replica, others: [other, join(other, 'without-a-log')] };
     const [ours, theirs] = [filesIn(directory), filesIn(other)];
 
     expect((await inspectReplica(replica))[0]).toMatchObject({ index: 4, isDamaged });
@@ -231,7 +232,7 @@ it.each<[string, (path: string) => void, boolean]>([
     const bytes = Buffer.from('table');
     const file = { id: 'a'.repeat(24), name: '1.ldb', sizeBytes: 5, checksum: crc32c(bytes) };
     const configuration = configurationRecord(staticConfiguration(['x']));
-    const store = await openSnapshots(replica.directory, 'root');
+    const store = await openSnapshots(systemHost, replica.directory, 'root');
     await store.add({ index: 2, term: 1, configuration, files: [file] }, () =>
       Readable.from([bytes]),
     );
@@ -360,7 +361,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
     wal.write([{ group: 'index-0', hardState: null, snapshot: null, entries: [split] }]),
   );
   await recover(1);
-  const common = { clock: systemClock, logger: silentLogger };
+  const common = { ...systemHost, logger: silentLogger };
   const storage = {
     ...common,
     dataDirectory: replica.directory,
@@ -390,7 +391,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
       whenEmpty: 'join',
       isStateWhole: false,
     },
-    disk: await openFileLogDisk(join(replica.directory, 'log')),
+    disk: await openFileLogDisk(systemFiles, join(replica.directory, 'log')),
     openSnapshotDisk: (group) => openSnapshotDisk(storage, group),
     children: { open, onAdded },
     transport: new MemoryTransportHub().transport(NODE.nodeId),

@@ -2,12 +2,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { SnapshotManifest } from '@azimuth/records';
 
 import { openMachine, openSnapshots, snapshotDirectory } from '../../src/server/node-storage';
 import type { SnapshotStore } from '../../src/snapshot/snapshot-store';
-import { LevelKeyValueStore } from '../../src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../src/state-machine/engine/disk-key-value-store';
 import { IndexCommandSet } from '../../src/state-machine/index/index-commands';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData } from '../state-machine/index-fixture';
 import type { IndexMachine } from '../state-machine/index-fixture';
@@ -21,7 +22,7 @@ let store: SnapshotStore;
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));
-  store = await openSnapshots(directory, 'index-0');
+  store = await openSnapshots(systemHost, directory, 'index-0');
 });
 
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
@@ -35,7 +36,7 @@ describe('a snapshot of LevelDB and the value files', () => {
     const options = {
       ...{ dataDirectory: directory, settings: { indexGroups: 1 }, scrubPeriodMs: Infinity },
       ...{
-        clock: systemClock,
+        ...systemHost,
         logger: silentLogger,
         faults: null,
         reserve: { reserveBytes: 0, room: 'ample' as const },
@@ -147,7 +148,8 @@ describe('a snapshot of LevelDB and the value files', () => {
     const filterBytes = bytes.readUInt32LE(end - 5);
     const start = bytes.subarray(0, end - 5).lastIndexOf(Buffer.alloc(4)) - filterBytes;
     writeFileSync(path, bytes.fill(0, start, start + filterBytes - 1));
-    const level = await LevelKeyValueStore.open(
+    const level = await DiskKeyValueStore.open(
+      systemHost,
       join(directory, 'state', 'index-0'),
       () => undefined,
     );
@@ -167,7 +169,9 @@ describe('a snapshot of LevelDB and the value files', () => {
 it('each snapshot among compactions has exactly its records, and a restore leaves it intact', async () => {
   const random = seededRandom(1);
   const open = (name: string) =>
-    LevelKeyValueStore.open(join(directory, name), () => undefined, { minBytes: 65_536 });
+    DiskKeyValueStore.open(systemHost, join(directory, name), () => undefined, {
+      minBytes: 65_536,
+    });
   const [source, target] = [await open('source'), await open('target')];
   const configuration = { voters: [], outgoing: null, learners: [] };
   // Long keys make the records of LevelDB's manifest cross its blocks.

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, systemFiles } from '@azimuth/common';
 import { raftService } from '@azimuth/proto';
 import {
   createAuthority,
@@ -87,7 +87,7 @@ describe('raft over mutual TLS', () => {
       transport,
       whenEmpty: 'bootstrap',
       isStateWhole: true,
-      disk: await openFileLogDisk(join(directory, nodeId)),
+      disk: await openFileLogDisk(systemFiles, join(directory, nodeId)),
       clock: systemClock,
       random: seededRandom(nodeId.charCodeAt(1)),
       logger: silentLogger,

@@ -3,14 +3,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/clients';
-import {
-  createLogger,
-  invalidArgument,
-  StoreError,
-  systemClock,
-  systemRandom,
-} from '@azimuth/common';
+import { createLogger, invalidArgument, StoreError, systemClock } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { GroupEnd } from '@azimuth/metadata-raft';
 import { RECOVERY_EPOCH_MAX, recoveryEpochOf, withLostHistory } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
@@ -143,7 +138,7 @@ function requireEpoch(epoch: number): void {
 
 function replicaOf({ config, state, others = [] }: Survivor) {
   const { indexGroups } = state.cluster;
-  return { directory: metadataDirectory(config.data), others, indexGroups, random: systemRandom };
+  return { ...systemHost, directory: metadataDirectory(config.data), others, indexGroups };
 }
 
 /** A disk may be missing here, such as in a pod that has only the data volume. */

@@ -1,5 +1,6 @@
 import { findBackups, StoredBackup } from '@azimuth/backup';
 import type { ConfigSources } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';
@@ -50,7 +51,7 @@ export async function planRestore(
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');
     for (const { group, snapshot } of groups) {
-      const store = await openSnapshots(directory, group);
+      const store = await openSnapshots(systemHost, directory, group);
       await store.add(snapshot, (file) => backup.read(group, file));
     }
   };

@@ -1,8 +1,7 @@
-import { readlink, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve, sep } from 'node:path';
 
 import { countEach, invalidArgument, StoreError, withPatience } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, FileSystem } from '@azimuth/common';
 
 import { isSystemError, nullIfMissing } from './disk';
 import { isWrongDisk, readDiskIdentity } from './disk-identity';
@@ -38,7 +37,10 @@ interface Place {
  *
  * @throws StoreError INVALID_ARGUMENT with both paths; STATE_CORRUPT for a directory of other files
  */
-export async function surveyDisks(paths: readonly string[], clock: Clock): Promise<DiskSurvey> {
+export async function surveyDisks(
+  paths: readonly string[],
+  { files, clock }: { readonly files: FileSystem; readonly clock: Clock },
+): Promise<DiskSurvey> {
   const unread = new Map<string, unknown>();
   const read = async <T>(path: string, work: Promise<T>): Promise<T[]> => {
     try {
@@ -49,10 +51,12 @@ export async function surveyDisks(paths: readonly string[], clock: Clock): Promi
       return [];
     }
   };
-  const places = (await Promise.all(paths.map((path) => read(path, placeOf(path))))).flat();
+  const places = (await Promise.all(paths.map((path) => read(path, placeOf(files, path))))).flat();
   requireDistinct(places);
   const identities = await Promise.all(
-    places.map(({ path }) => read(path, readDiskIdentity(new FileDisk(path)).catch(nullIfMissing))),
+    places.map(({ path }) =>
+      read(path, readDiskIdentity(new FileDisk(files, path)).catch(nullIfMissing)),
+    ),
   );
   const found = new Map<string, DiskIdentity>();
   for (const [at, { path }] of places.entries()) {
@@ -84,27 +88,32 @@ function requireDistinct(places: readonly Place[]): void {
   }
 }
 
-async function placeOf(path: string): Promise<Place> {
-  const realPath = join(await realPathOf(resolve(path)), sep);
-  const found = await stat(realPath, { bigint: true }).catch(() => null);
-  const inode = found && `${found.dev}:${found.ino}`;
-  return { path, realPath, inode, device: found?.dev ?? (await deviceOf(dirname(realPath))) };
+async function placeOf(files: FileSystem, path: string): Promise<Place> {
+  const realPath = join(await realPathOf(files, resolve(path)), sep);
+  const found = await files.stat(realPath).catch(() => null);
+  const inode = found && `${found.device}:${found.inode}`;
+  return {
+    path,
+    realPath,
+    inode,
+    device: found?.device ?? (await deviceOf(files, dirname(realPath))),
+  };
 }
 
-async function deviceOf(path: string): Promise<bigint> {
-  const found = await stat(path, { bigint: true }).catch(nullIfMissing);
-  return found?.dev ?? deviceOf(dirname(path));
+async function deviceOf(files: FileSystem, path: string): Promise<bigint> {
+  const found = await files.stat(path).catch(nullIfMissing);
+  return found?.device ?? deviceOf(files, dirname(path));
 }
 
 /** Also takes a directory that the node has yet to create, and a link to one. */
-async function realPathOf(path: string, linksLeft = LINKS_MAX): Promise<string> {
+async function realPathOf(files: FileSystem, path: string, linksLeft = LINKS_MAX): Promise<string> {
   try {
-    return await realpath(path);
+    return await files.realpath(path);
   } catch (error) {
     if (!isSystemError(error, 'ENOENT')) throw error;
-    const parent = await realPathOf(dirname(path), linksLeft);
-    const target = linksLeft > 0 ? await readlink(path).catch(() => null) : null;
+    const parent = await realPathOf(files, dirname(path), linksLeft);
+    const target = linksLeft > 0 ? await files.readlink(path).catch(() => null) : null;
     if (target === null) return join(parent, basename(path));
-    return realPathOf(resolve(parent, target), linksLeft - 1);
+    return realPathOf(files, resolve(parent, target), linksLeft - 1);
   }
 }

@@ -1,17 +1,13 @@
-import {
-  hasCode,
-  isOutOfSpace,
-  isResourceExhaustion,
-  readLevelPage,
-  StoreError,
-} from '@azimuth/common';
+import { hasCode, isOutOfSpace, isResourceExhaustion, StoreError } from '@azimuth/common';
+import { isLockedError } from '@azimuth/kv';
+import type { KvDatabase, KvOperation, KvRange } from '@azimuth/kv';
 import { crc32c } from '@node-rs/crc32';
 
 import type { DiskQueue } from '../disk/disk-queue';
 import { shardName } from '../segment/shard-id';
 import type { ShardId } from '../segment/shard-id';
-import { isLockedError, throwNamed } from './index-backend';
-import type { IndexBackend, IndexDatabase } from './index-backend';
+import { throwNamed } from './index-backend';
+import type { IndexBackend } from './index-backend';
 import {
   decodeLocation,
   decodeTombstone,
@@ -62,10 +58,6 @@ export interface IndexScan {
 
 type MetaName = 'state' | 'checkpoint';
 
-type Operation =
-  | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
-  | { readonly type: 'del'; readonly key: Buffer };
-
 const NOTHING = Buffer.alloc(0);
 const PAGE_KEYS = 1000;
 /** Each costs a lookup, and a listing may want only a few. */
@@ -91,14 +83,14 @@ export class ShardIndex {
   readonly #queue: DiskQueue;
   /** The last lookups of `findToRead` by shard name. A change removes its shard. */
   readonly #recent = new Map<string, ReturnType<ShardIndex['find']>>();
-  #database: IndexDatabase;
+  #database: KvDatabase;
   #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
   #nextBatch: Promise<void> | null = null;
   /** See `IndexBackend.sync`. */
   #hasFailed = false;
 
-  private constructor(backend: IndexBackend, database: IndexDatabase, queue: DiskQueue) {
+  private constructor(backend: IndexBackend, database: KvDatabase, queue: DiskQueue) {
     this.#queue = queue;
     this.#backend = backend;
     this.#database = database;
@@ -207,7 +199,7 @@ export class ShardIndex {
 
   async #write(changes: readonly IndexChange[]): Promise<void> {
     const operations = changes.flatMap(operationsOf);
-    await this.#run(() => this.#notingFailure(this.#database.batch(operations)));
+    await this.#run(() => this.#notingFailure(this.#database.write(operations)));
     for (const change of changes) {
       if (this.#recent.size > 0) this.#recent.delete(shardName(idOf(change)));
       if (change.kind === 'put') this.totals.count(change.location, 1);
@@ -260,7 +252,7 @@ export class ShardIndex {
   async digest(query: DigestQuery): Promise<ShardDigest> {
     const keys = this.#database.keys(digestRange(query));
     try {
-      return await digestKeys(query, () => this.#run(() => keys.nextv(PAGE_KEYS)));
+      return await digestKeys(query, () => this.#run(() => keys.next(PAGE_KEYS)));
     } finally {
       await keys.close();
     }
@@ -272,7 +264,7 @@ export class ShardIndex {
     const { lt } = spaceRange(KEY_SPACES.group);
     for (;;) {
       const gte = groupKey((pgIds.at(-1) ?? 0) + 1, { blobId: '0'.repeat(32), shardIndex: 0 });
-      const { entries } = await this.#run(() => readLevelPage(this.#database, { gte, lt }, 1));
+      const { entries } = await this.#run(() => this.#database.readPage({ gte, lt }, 1));
       const [key] = entries[0] ?? [];
       if (key === undefined) return pgIds;
       pgIds.push(pgIdOfKey(key));
@@ -316,7 +308,9 @@ export class ShardIndex {
   async writeMeta(name: MetaName, content: object): Promise<void> {
     const value = Buffer.from(`0000${JSON.stringify(content)}`);
     value.writeUInt32BE(crc32c(value.subarray(4)), 0);
-    await this.#run(() => this.#notingFailure(this.#database.put(metaKey(name), value)));
+    await this.#run(() =>
+      this.#notingFailure(this.#database.write([{ key: metaKey(name), value }])),
+    );
   }
 
   /** Resolves when all earlier changes survive a power cut. `isLast` also spares the next start a replay. */
@@ -341,10 +335,10 @@ export class ShardIndex {
 
   /** It ends with the index, or after its last page. */
   scan(): IndexScan {
-    const iterator = this.#database.iterator({ highWaterMarkBytes: 1024 * 1024 } as KeyRange);
+    const iterator = this.#database.iterator({});
     return {
       next: async (keys) => {
-        const pairs = await this.#run(() => iterator.nextv(keys));
+        const pairs = await this.#run(() => iterator.next(keys));
         if (pairs.length === 0) return iterator.close().then(() => null);
         return { locations: pairs.flatMap(checkedEntry), keyCount: pairs.length };
       },
@@ -359,14 +353,13 @@ export class ShardIndex {
     return this.#queue.run(work).catch(throwNamed);
   }
 
-  async *#range(range: KeyRange): AsyncGenerator<[Buffer, Buffer]> {
+  async *#range(range: KvRange): AsyncGenerator<[Buffer, Buffer]> {
     for await (const page of this.#pages(range, PAGE_KEYS)) yield* page;
   }
 
-  async *#pages(range: KeyRange, keys: number): AsyncGenerator<[Buffer, Buffer][]> {
+  async *#pages(range: KvRange, keys: number): AsyncGenerator<[Buffer, Buffer][]> {
     for (let rest = range; ;) {
-      const options = { ...rest, highWaterMarkBytes: 1024 * 1024 };
-      const page = await this.#run(() => readLevelPage(this.#database, options, keys));
+      const page = await this.#run(() => this.#database.readPage(rest, keys));
       const [last] = page.entries.at(-1) ?? [];
       if (last === undefined) return;
       yield page.entries;
@@ -376,8 +369,6 @@ export class ShardIndex {
     }
   }
 }
-
-type KeyRange = Partial<Record<'gt' | 'gte' | 'lt' | 'lte', Buffer>>;
 
 function spaceRange(space: number): Record<'gte' | 'lt', Buffer> {
   return { gte: Buffer.from([space]), lt: Buffer.from([space + 1]) };
@@ -408,45 +399,45 @@ function throwDamaged(): never {
   throw new StoreError('STATE_CORRUPT', { store: 'shard index' });
 }
 
-function removalOf(location: ShardLocation): Operation[] {
+function removalOf(location: ShardLocation): KvOperation[] {
   if (location.segmentKind !== 'own') return [];
-  return [{ type: 'put', key: removalKey(location), value: encodeLocation(location) }];
+  return [{ key: removalKey(location), value: encodeLocation(location) }];
 }
 
 function idOf(change: IndexChange): ShardId {
   return 'location' in change ? change.location.id : change.id;
 }
 
-function operationsOf(change: IndexChange): Operation[] {
+function operationsOf(change: IndexChange): KvOperation[] {
   const id = idOf(change);
   const { shard, tombstone, finding } = KEY_SPACES;
   switch (change.kind) {
     case 'put':
       return [
-        { type: 'put', key: shardKey(shard, id), value: encodeLocation(change.location) },
-        { type: 'put', key: groupKey(change.location.attributes.pgId, id), value: NOTHING },
+        { key: shardKey(shard, id), value: encodeLocation(change.location) },
+        { key: groupKey(change.location.attributes.pgId, id), value: NOTHING },
       ];
     case 'delete':
       return [
-        { type: 'del', key: shardKey(shard, id) },
-        { type: 'del', key: groupKey(change.location.attributes.pgId, id) },
+        { key: shardKey(shard, id), value: null },
+        { key: groupKey(change.location.attributes.pgId, id), value: null },
         ...removalOf(change.location),
       ];
     case 'remove':
       return removalOf(change.location);
     case 'removed':
-      return [{ type: 'del', key: removalKey(change.location) }];
+      return [{ key: removalKey(change.location), value: null }];
     case 'deleteEntry':
-      return [{ type: 'del', key: shardKey(shard, id) }];
+      return [{ key: shardKey(shard, id), value: null }];
     case 'putTombstone': {
       const value = encodeTombstone(id, change.sequence);
-      return [{ type: 'put', key: shardKey(tombstone, id), value }];
+      return [{ key: shardKey(tombstone, id), value }];
     }
     case 'deleteTombstone':
-      return [{ type: 'del', key: shardKey(tombstone, id) }];
+      return [{ key: shardKey(tombstone, id), value: null }];
     case 'putFinding':
-      return [{ type: 'put', key: shardKey(finding, id), value: change.value }];
+      return [{ key: shardKey(finding, id), value: change.value }];
     case 'deleteFinding':
-      return [{ type: 'del', key: shardKey(finding, id) }];
+      return [{ key: shardKey(finding, id), value: null }];
   }
 }

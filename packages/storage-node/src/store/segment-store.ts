@@ -6,6 +6,7 @@ import {
   isResourceExhaustion,
   StoreError,
 } from '@azimuth/common';
+import { KvError } from '@azimuth/kv';
 import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
@@ -341,7 +342,7 @@ export class SegmentStore implements ScrubSource {
       }
       await this.#upkeep?.round().catch((error: unknown) => {
         // LevelDB keeps such an error, and the scan of the audit has ended early.
-        if (isSystemError(error, 'LEVEL_IO_ERROR') && isResourceExhaustion(error))
+        if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
       });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { NO_FAULTS, systemClock } from '@azimuth/common';
+import { NO_FAULTS, systemClock, systemFiles } from '@azimuth/common';
 import type { Clock, Faults } from '@azimuth/common';
 
 import { faultyDisk } from '../../src/disk/wrapped-disk';
@@ -19,7 +19,7 @@ describe('a disk that fails when it is told to', () => {
       return Promise.resolve();
     },
   };
-  const disk = faultyDisk(new FileDisk(directory), {
+  const disk = faultyDisk(new FileDisk(systemFiles, directory), {
     faults: { current: () => faults, close: () => undefined },
     clock,
   });

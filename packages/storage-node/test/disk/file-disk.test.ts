@@ -2,6 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
+
 import { AlignedBuffers, DIRECT_ALIGNMENT_BYTES } from '../../src/disk/aligned-buffers';
 import { FileDisk } from '../../src/disk/file-disk';
 
@@ -13,7 +15,7 @@ describe('files that bypass the page cache', () => {
 
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'azimuth-file-disk-'));
-    disk = new FileDisk(root);
+    disk = new FileDisk(systemFiles, root);
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 

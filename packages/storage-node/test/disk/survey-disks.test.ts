@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { systemClock } from '@azimuth/common';
+import { systemClock, systemFiles } from '@azimuth/common';
 
 import { surveyDisks } from '../../src/disk/survey-disks';
 
@@ -20,7 +20,7 @@ afterEach(() => rmSync(root, { recursive: true }));
 function check(names: string) {
   return surveyDisks(
     names.split(',').map((name) => `${root}/${name}`),
-    systemClock,
+    { files: systemFiles, clock: systemClock },
   );
 }
 

@@ -10,10 +10,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemHost } from '@azimuth/host';
 import { MemoryIndexBackend } from '@azimuth/testkit';
 
 import { DiskQueue } from '../../src/disk/disk-queue';
-import { LevelIndexBackend } from '../../src/index/index-backend';
+import { indexBackendAt } from '../../src/index/index-backend';
+import type { IndexBackend } from '../../src/index/index-backend';
 import { ShardIndex } from '../../src/index/shard-index';
 
 describe('the index in LevelDB', () => {
@@ -24,17 +26,17 @@ describe('the index in LevelDB', () => {
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
   /** Returns the keys that a table has after a write and a sync. */
-  async function keysInTables(sync: (backend: LevelIndexBackend) => Promise<void>) {
-    const backend = new LevelIndexBackend(directory);
+  async function keysInTables(sync: (backend: IndexBackend) => Promise<void>) {
+    const backend = indexBackendAt(systemHost, directory);
     const database = await backend.open();
-    await database.put(Buffer.from('a'), Buffer.from('1'));
+    await database.write([{ key: Buffer.from('a'), value: Buffer.from('1') }]);
     await sync(backend);
     await database.close();
     for (const name of readdirSync(directory)) {
       if (name.endsWith('.log')) rmSync(join(directory, name));
     }
     const again = await backend.open();
-    const keys = await again.keys().all();
+    const keys = await again.keys({}).next(10_000);
     await again.close();
     return keys.map(String);
   }
@@ -48,7 +50,7 @@ describe('the index in LevelDB', () => {
   });
 
   it('does not rely on a log that it cannot sync', async () => {
-    const sync = async (backend: LevelIndexBackend): Promise<void> => {
+    const sync = async (backend: IndexBackend): Promise<void> => {
       mkdirSync(join(directory, 'SYNCED.draft'));
       await backend.sync(false);
     };
@@ -74,11 +76,11 @@ describe('the index in LevelDB', () => {
     ],
     ['refuses when it cannot tell', /^SYNCED$/, flip(5), 'STATE_CORRUPT'],
   ])('G1: %s', async (_, file, change, outcome) => {
-    const backend = new LevelIndexBackend(directory);
+    const backend = indexBackendAt(systemHost, directory);
     const database = await backend.open();
     for (const key of 'abc') {
       // Each record has 24 bytes.
-      await database.put(Buffer.from(key), Buffer.from('1'));
+      await database.write([{ key: Buffer.from(key), value: Buffer.from('1') }]);
       if (key !== 'c') await backend.sync(false);
     }
     await database.close();
@@ -91,8 +93,8 @@ describe('the index in LevelDB', () => {
       async (again) =>
         (
           await again
-            .keys()
-            .all()
+            .keys({})
+            .next(10_000)
             .finally(() => again.close())
         ).map(String),
       (error: unknown) => (error as { code: string }).code,
@@ -116,9 +118,9 @@ describe('the index in LevelDB', () => {
       },
     ],
   ])('G1: refuses a log that %s', async (_, harm) => {
-    const backend = new LevelIndexBackend(directory);
+    const backend = indexBackendAt(systemHost, directory);
     const database = await backend.open();
-    await database.put(Buffer.from('a'), Buffer.from('1'));
+    await database.write([{ key: Buffer.from('a'), value: Buffer.from('1') }]);
     await backend.sync(false);
     await database.close();
     harm(
@@ -131,7 +133,7 @@ describe('the index in LevelDB', () => {
   });
 
   it('replaces a damaged index only when nobody else has it open', async () => {
-    const open = () => ShardIndex.open(new LevelIndexBackend(directory), new DiskQueue());
+    const open = () => ShardIndex.open(indexBackendAt(systemHost, directory), new DiskQueue());
     const first = await open();
     writeFileSync(join(directory, 'SYNCED'), 'rot');
     await expect(open()).rejects.toMatchObject({ code: 'UNAVAILABLE' });

@@ -345,8 +345,9 @@ describe('compaction', () => {
     const { machine, store, kept, gone } = await filled();
     const { database } = machine.indexBackend;
     const lost = kept.slice(0, 5).map(({ id }) => id.blobId);
-    for (const key of await database.keys().all()) {
-      if (lost.some((blobId) => key.toString('hex').includes(blobId))) await database.del(key);
+    for (const key of await database.keys({}).next(10_000)) {
+      if (lost.some((blobId) => key.toString('hex').includes(blobId)))
+        await database.write([{ key, value: null }]);
     }
     await compactAll(store);
     for (const shard of kept) {

@@ -149,7 +149,8 @@ describe('crash points', () => {
     machine.disk.kill();
     const database = await machine.indexBackend.open();
     const lost = Buffer.from(client.shards[0]?.id.blobId ?? '', 'hex');
-    for (const key of await database.keys().all()) if (key.includes(lost)) await database.del(key);
+    for (const key of await database.keys({}).next(10_000))
+      if (key.includes(lost)) await database.write([{ key, value: null }]);
     const reopened = await openStore(machine, SMALL);
     await check(reopened, client);
     await reopened.close();

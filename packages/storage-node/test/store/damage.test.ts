@@ -252,7 +252,7 @@ describe('recovery of damaged segments', () => {
     const { machine, store, first, second } = await twoShards();
     await store.close();
     const database = await machine.indexBackend.open();
-    await database.del(Buffer.concat([Buffer.from('b'), keyOf(first)]));
+    await database.write([{ key: Buffer.concat([Buffer.from('b'), keyOf(first)]), value: null }]);
     await database.close();
     const reopened = await openStore(machine);
     for (const shard of [first, second]) {
@@ -268,7 +268,7 @@ describe('recovery of damaged segments', () => {
     const key = Buffer.concat([Buffer.from('b'), keyOf(first)]);
     const value = Buffer.from((await database.get(key)) ?? Buffer.alloc(0));
     value.writeUInt8(value.readUInt8(8) ^ 1, 8);
-    await database.put(key, value);
+    await database.write([{ key, value }]);
     await database.close();
     const reopened = await openStore(machine);
     expect((await readShard(reopened, first.id)).equals(first.bytes)).toBe(true);
@@ -279,7 +279,7 @@ describe('recovery of damaged segments', () => {
     const { machine, store, first } = await twoShards();
     const database = await machine.indexBackend.open();
     const key = Buffer.concat([Buffer.from('b'), keyOf(first)]);
-    await database.put(key, Buffer.alloc(64, 1));
+    await database.write([{ key, value: Buffer.alloc(64, 1) }]);
     expect(await code(readShard(store, first.id))).toBe('SHARD_CORRUPT');
     await putShard(store, first);
     expect((await readShard(store, first.id)).equals(first.bytes)).toBe(true);

@@ -1,4 +1,5 @@
 import { seededRandom, StoreError } from '@azimuth/common';
+import { KvError } from '@azimuth/kv';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 
 import { ROUNDS_BEFORE_REOPENING } from '../../src/disk/disk-health';
@@ -196,9 +197,9 @@ describe('a full disk', () => {
 
 describe('a failed write of the index', () => {
   /** As classic-level 3.0.0 fails on Linux. */
-  function failIndex({ indexBackend }: SimMachine, text: string): void {
-    const error = new Error(`IO error: /disk/index/000003.log: ${text}`);
-    jest.spyOn(indexBackend.database, 'batch').mockRejectedValueOnce(error as never);
+  function failIndex({ indexBackend }: SimMachine, errorCode: KvError['code']): void {
+    const error = new KvError(errorCode, 'IO error');
+    jest.spyOn(indexBackend.database, 'write').mockRejectedValueOnce(error);
   }
 
   async function wait(store: SegmentStore): Promise<void> {
@@ -207,10 +208,7 @@ describe('a failed write of the index', () => {
 
   it('keeps an index that has no room to open', async () => {
     const machine = simMachine(9);
-    const cause = new Error('IO error: /disk/index/000005.ldb: No space left on device');
-    const error = Object.assign(new Error('Database failed to open', { cause }), {
-      code: 'LEVEL_DATABASE_NOT_OPEN',
-    });
+    const error = new KvError('ENOSPC', 'IO error');
     jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
     expect(await code(openStore(machine))).toBe('DISK_FULL');
   });
@@ -219,16 +217,14 @@ describe('a failed write of the index', () => {
     const machine = simMachine(9);
     const onSpaceFreed = jest.fn();
     const store = await openStore(machine, { onSpaceFreed });
-    failIndex(machine, 'Too many open files');
+    failIndex(machine, 'EMFILE');
     await expect(putShard(store, makeShard(random, { sizeBytes: 10 }))).rejects.toThrow(
       'descriptors',
     );
     await wait(store);
     expect(onSpaceFreed).toHaveBeenCalled();
     await store.close();
-    const error = new Error('not open', {
-      cause: new Error('IO error: /LOCK: Too many open files'),
-    });
+    const error = new KvError('EMFILE', 'IO error');
     jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
     await expect(openStore(machine)).rejects.toBe(error);
     const reopened = await openStore(machine);
@@ -239,7 +235,7 @@ describe('a failed write of the index', () => {
   it('fences the disk after an I/O error', async () => {
     const machine = simMachine(9);
     const store = await openStore(machine);
-    failIndex(machine, 'Input/output error');
+    failIndex(machine, 'KV_FAILED');
     expect(await code(putShard(store, makeShard(random, { sizeBytes: 10 })))).toBe('DISK_FENCED');
     await store.close();
   });
@@ -255,7 +251,7 @@ describe('a failed write of the index', () => {
     ];
     for (const shard of [kept, deleted]) await putShard(store, shard);
     machine.disk.replace('other', Buffer.alloc(8 * MIB - 100_000));
-    failIndex(machine, 'No space left on device');
+    failIndex(machine, 'ENOSPC');
     expect(await code(store.delete(deleted.id))).toBe('DISK_FULL');
     expect(await code(store.delete(kept.id))).toBe('DISK_FULL');
     await wait(store);

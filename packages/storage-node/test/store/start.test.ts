@@ -128,8 +128,8 @@ describe('the start of a large disk', () => {
     await audit(first);
     await first.close();
     const database = await machine.indexBackend.open();
-    const [key] = await database.keys({ gte: Buffer.from(`62${shard.id.blobId}`, 'hex') }).all();
-    await (value === null ? database.del(key as Buffer) : database.put(key as Buffer, value));
+    const [key] = await database.keys({ gte: Buffer.from(`62${shard.id.blobId}`, 'hex') }).next(1);
+    await database.write([{ key: key as Buffer, value }]);
     const onIndexDamaged = jest.fn();
     const store = await openStore(machine, { ...OPTIONS, onIndexDamaged });
     await expect(audit(store)).rejects.toMatchObject({ code: 'UNAVAILABLE' });

@@ -1,7 +1,6 @@
-import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { systemFiles } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
 
 /**
  * The file `state.closed` exists when all state machines were closed and are durable. While in use
@@ -14,18 +13,18 @@ function markPath(dataDirectory: string): string {
 }
 
 /** Creates the mark. Call this only when everything is durable. */
-export function markStateClosed(dataDirectory: string): void {
-  closeSync(openSync(markPath(dataDirectory), 'w'));
-  systemFiles.fsyncSync(dataDirectory);
+export function markStateClosed(files: FileSystem, dataDirectory: string): void {
+  files.writeFileSync(markPath(dataDirectory), '');
+  files.fsyncSync(dataDirectory);
 }
 
 /**
  * Returns true when the state was closed properly. The call also removes the mark, durably, because
  * the mark is valid only until the first write.
  */
-export function takeStateClosed(dataDirectory: string): boolean {
-  if (!existsSync(markPath(dataDirectory))) return false;
-  rmSync(markPath(dataDirectory));
-  systemFiles.fsyncSync(dataDirectory);
+export function takeStateClosed(files: FileSystem, dataDirectory: string): boolean {
+  if (!files.existsSync(markPath(dataDirectory))) return false;
+  files.rmSync(markPath(dataDirectory));
+  files.fsyncSync(dataDirectory);
   return true;
 }

@@ -1,8 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { SettingsPrecedence } from '@azimuth/clients';
-import { isResourceExhaustion, systemFiles, writeDurably } from '@azimuth/common';
+import { isResourceExhaustion, writeDurably } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import type { RaftPeer } from '../../transport/rpc-transport';
@@ -30,16 +30,18 @@ interface Kept {
  * replays them, they say nothing new.
  */
 export class PeerBook {
+  readonly #files: FileSystem;
   readonly #directory: string;
   readonly #settings: ReadonlyMap<string, RaftPeer>;
   readonly #precedence = new SettingsPrecedence();
   #index: number;
   #peers: readonly RaftPeer[];
 
-  constructor(directory: string, settings: readonly RaftPeer[]) {
+  constructor(files: FileSystem, directory: string, settings: readonly RaftPeer[]) {
+    this.#files = files;
     this.#directory = directory;
     this.#settings = byNodeId(settings);
-    const kept = readKept(join(directory, PEERS_FILE_NAME));
+    const kept = readKept(files, join(directory, PEERS_FILE_NAME));
     this.#index = kept.index;
     this.#peers = [...byNodeId([...kept.peers, ...settings]).values()];
   }
@@ -66,7 +68,7 @@ export class PeerBook {
     this.#peers = peers;
     this.#index = index;
     writeDurably(
-      systemFiles,
+      this.#files,
       join(this.#directory, PEERS_FILE_NAME),
       JSON.stringify({ index, peers } satisfies Kept),
     );
@@ -98,9 +100,9 @@ function byNodeId(peers: readonly RaftPeer[]): ReadonlyMap<string, RaftPeer> {
   return new Map(peers.map(({ nodeId, host, port }) => [nodeId, { nodeId, host, port }]));
 }
 
-function readKept(path: string): Kept {
+function readKept(files: FileSystem, path: string): Kept {
   try {
-    const { index, peers } = JSON.parse(readFileSync(path, 'utf8')) as Kept;
+    const { index, peers } = JSON.parse(files.readFileSync(path).toString()) as Kept;
     return { index, peers: [...peers] };
   } catch (error) {
     if (isResourceExhaustion(error)) throw error;

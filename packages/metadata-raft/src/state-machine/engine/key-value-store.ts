@@ -1,11 +1,10 @@
+import type { KvOperation } from '@azimuth/kv';
 import type { IndexQueries } from '@azimuth/records';
 
 import type { KeptFile, StateFile } from '../../snapshot/state-files';
 
 /** One change of an atomic write; a null value deletes the key. */
-export interface KeyValueOperation {
-  readonly key: Buffer;
-  readonly value: Buffer | null;
+export interface KeyValueOperation extends KvOperation {
   /** True when the writer has read an earlier value of the key. */
   readonly isReplacement?: boolean;
 }

@@ -2,13 +2,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import type { ListVersionsResult, VersionPosition } from '@azimuth/records';
 
 import type { KeyValueStore } from '../../../src/state-machine/engine/key-value-store';
 import {
-  LevelKeyValueStore,
+  DiskKeyValueStore,
   markStoreDamaged,
-} from '../../../src/state-machine/engine/level-key-value-store';
+} from '../../../src/state-machine/engine/disk-key-value-store';
 import { MemoryKeyValueStore } from '../../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../../src/state-machine/engine/separated-store';
 import { RamDisk } from '../../log/ram-disk';
@@ -28,7 +30,8 @@ const get = { bucketId: BUCKET_ID, versionId: null, withBody: true };
 describe('key-value stores', () => {
   let directory: string;
   const discarded: string[] = [];
-  const openLevel = () => LevelKeyValueStore.open(directory, (reason) => discarded.push(reason));
+  const openLevel = () =>
+    DiskKeyValueStore.open(systemHost, directory, (reason) => discarded.push(reason));
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'azimuth-state-'));
     discarded.length = 0;
@@ -79,7 +82,7 @@ describe('key-value stores', () => {
     const store = await openLevel();
     await store.write([{ key: a, value: Buffer.from('1') }]);
     await store.close();
-    markStoreDamaged(directory);
+    markStoreDamaged(systemFiles, directory);
     const again = await openLevel();
     expect(again.get(a)).toBeUndefined();
     expect(discarded).toEqual(['marked as damaged']);

@@ -2,7 +2,9 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { LevelKeyValueStore } from '../../../src/state-machine/engine/level-key-value-store';
+import { systemHost } from '@azimuth/host';
+
+import { DiskKeyValueStore } from '../../../src/state-machine/engine/disk-key-value-store';
 
 it.each([
   ['its count', 1, 2],
@@ -11,8 +13,8 @@ it.each([
   'a page that ends at %s fails, and skips no table that does not open',
   async (_, sizeBytes, count) => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-ranges-'));
-    const open = () => LevelKeyValueStore.open(directory, () => undefined);
-    const firstPage = async (store: LevelKeyValueStore): Promise<string> => {
+    const open = () => DiskKeyValueStore.open(systemHost, directory, () => undefined);
+    const firstPage = async (store: DiskKeyValueStore): Promise<string> => {
       const range = store.range({ from: Buffer.from('a'), to: Buffer.from('z') });
       const page = await range.next(count).finally(() => range.close());
       return page.map(([key]) => String(key)).join();

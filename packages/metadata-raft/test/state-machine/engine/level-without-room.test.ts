@@ -2,10 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemHost } from '@azimuth/host';
 import { canMountVolumes, mountSmallVolume } from '@azimuth/testkit';
 import type { SmallVolume } from '@azimuth/testkit';
 
-import { LevelKeyValueStore } from '../../../src/state-machine/engine/level-key-value-store';
+import { DiskKeyValueStore } from '../../../src/state-machine/engine/disk-key-value-store';
 
 const VALUE = Buffer.alloc(4_096, 'v');
 
@@ -14,8 +15,8 @@ const VALUE = Buffer.alloc(4_096, 'v');
   let directory: string;
   let volume: SmallVolume;
   const discarded: string[] = [];
-  const open = (): Promise<LevelKeyValueStore> =>
-    LevelKeyValueStore.open(directory, (reason) => discarded.push(reason));
+  const open = (): Promise<DiskKeyValueStore> =>
+    DiskKeyValueStore.open(systemHost, directory, (reason) => discarded.push(reason));
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'azimuth-level-'));

@@ -1,8 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 
-import { flushLevel } from './sync-level';
-
 /** A tenth of the share of another thread. With none at all, a full memory table would stop writes. */
 const NICE_STEP = 10;
 
@@ -10,22 +8,20 @@ const NICE_STEP = 10;
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**
- * Opens a LevelDB with buffers as keys, and lowers the CPU priority of its compaction thread, so
+ * Opens a LevelDB, and lowers the CPU priority of its compaction thread, so
  * that a busy machine slows compactions down, and not requests. RocksDB has
  * `LowerThreadPoolCPUPriority` for this. LevelDB has no option, but it starts the one thread of a
  * process with the first compaction of any store, and on Linux each thread has its own priority
  * (setpriority(2)). The priority stays unless exactly one thread appears.
- *
- * @param options those of `classic-level`, whose errors it throws
  */
-export async function openLevel(
-  database: { open(options: object): Promise<void> },
-  options: object,
-): Promise<void> {
-  if (earlierThreads === null) return database.open(options);
+export async function openWithLowPriority(database: {
+  open(): Promise<void>;
+  flush(): Promise<void>;
+}): Promise<void> {
+  if (earlierThreads === null) return database.open();
   earlierThreads ??= new Set(threadIds());
-  await database.open(options);
-  await flushLevel(database);
+  await database.open();
+  await database.flush();
   lowerNewThread();
 }
 

@@ -1,4 +1,4 @@
-import { WriteBuffer } from '../src/files/write-buffer';
+import { WriteBuffer } from '../src/write-buffer';
 
 /** Counts as 100 bytes. */
 const RECORD = [{ key: Buffer.alloc(18), value: Buffer.alloc(50) }];

@@ -1,5 +1,3 @@
-import { ALL_LEVEL_KEYS, flushLevel } from './sync-level';
-
 /** The buffer grows to this share of the tables. */
 const TABLES_SHARE = 1 / 4;
 /** What a record takes in LevelDB's skip list, besides its key and its value. */
@@ -8,11 +6,6 @@ const RECORD_OVERHEAD_BYTES = 32;
 const BACKSTOP_FACTOR = 1.25;
 /** It grows in steps of this share of the minimum, so that its owner can make room bit by bit. */
 const STEP_SHARE = 1 / 16;
-
-/** A method of `classic-level` that the types of `level` do not have. */
-interface SizedLevel {
-  approximateSize(from: Buffer, to: Buffer): Promise<number>;
-}
 
 /** A deletion has no value. */
 interface Operation {
@@ -51,12 +44,6 @@ export class WriteBuffer {
     this.#tables = tables;
     this.#limits = limits;
     this.#capacityBytes = limits.minBytes;
-  }
-
-  /** For a LevelDB with buffers as keys. Its owner passes each write to {@link add}. */
-  static of(database: object, limits: WriteBufferLimits): WriteBuffer {
-    const sizeBytes = () => (database as SizedLevel).approximateSize(...ALL_LEVEL_KEYS);
-    return new WriteBuffer({ sizeBytes, flush: () => flushLevel(database) }, limits);
   }
 
   /** The `writeBufferSize` for LevelDB, which cannot change while a store is open. */

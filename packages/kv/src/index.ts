@@ -1,0 +1,11 @@
+export { systemKv } from './adapters/system-kv';
+export { KvDirectory } from './kv-directory';
+export type { KvContext } from './kv-directory';
+export type { KvDatabase, KvEngine, KvOperation, KvOptions, KvRange } from './kv-engine';
+export { isCorruptionError, isLockedError, KvError } from './kv-error';
+export { CURRENT_NAME, isTable, restoreCheckpoint } from './level-files';
+export { LevelManifest } from './level-manifest';
+export { MemoryDatabase } from './memory-database';
+export { OrderedMap } from './ordered-map';
+export { WriteBuffer } from './write-buffer';
+export type { WriteBufferLimits } from './write-buffer';

@@ -1,0 +1,136 @@
+import { required, StoreError } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+
+import type { KvDatabase, KvEngine, KvOptions, KvRange } from './kv-engine';
+import { isLockedError, KvError } from './kv-error';
+import { LevelFiles, levelLogs } from './level-files';
+import type { KvFile } from './level-files';
+import { SyncedLogs } from './synced-logs';
+
+const UNUSED_KEY = Buffer.from([1]);
+const RECORDS_PER_CHECK = 1_000;
+
+/** The members of a `Host` that a database needs. */
+export interface KvContext {
+  readonly kv: KvEngine;
+  readonly files: FileSystem;
+}
+
+export interface KvDirectoryOptions extends KvOptions {
+  /** True lets `sync` rely on the log, which `open` then verifies. Otherwise each sync flushes. */
+  readonly hasDurableLog: boolean;
+}
+
+interface Opened {
+  readonly database: KvDatabase;
+  readonly levelFiles: LevelFiles;
+  readonly logs: SyncedLogs | null;
+}
+
+/**
+ * The directory of one database. It adds what the engine lacks: a reliable sync, checkpoints and
+ * verification. These apply to the database that it opened last. Methods fail with `KvError`, with
+ * StoreError STATE_CORRUPT, or with an error of the file system.
+ */
+export class KvDirectory {
+  readonly path: string;
+  readonly #context: KvContext;
+  readonly #options: KvDirectoryOptions;
+  #last: Opened | null = null;
+
+  constructor(context: KvContext, path: string, options: KvDirectoryOptions) {
+    this.#context = context;
+    this.path = path;
+    this.#options = options;
+  }
+
+  /** Opens the database, or creates an empty one. The caller closes it. */
+  async open(): Promise<KvDatabase> {
+    const { kv, files } = this.#context;
+    const logs = this.#options.hasDurableLog ? new SyncedLogs(files, this.path) : null;
+    await logs?.verify();
+    const database = await kv.open(this.path, this.#options);
+    try {
+      await logs?.verifyReplay();
+    } catch (error) {
+      await database.close();
+      throw error;
+    }
+    this.#last = { database, logs, levelFiles: new LevelFiles(files, this.path) };
+    return database;
+  }
+
+  /**
+   * Resolves when all earlier writes survive a power loss. One call at a time.
+   *
+   * @param isFlushed true leaves nothing in a log. That is needed after a failed write or sync.
+   */
+  async sync(isFlushed = false): Promise<void> {
+    const { logs } = this.#opened;
+    if (isFlushed || logs === null) await this.#flush();
+    else await logs.sync().catch(() => this.#flush());
+  }
+
+  /**
+   * LevelDB's synchronous write would not do: it syncs only the current log, and the records of the
+   * previous log may not be in a table yet.
+   */
+  async #flush(): Promise<void> {
+    const { database } = this.#opened;
+    const { files } = this.#context;
+    const logs = await levelLogs(files, this.path);
+    await database.flush();
+    // Only a write reports that the flush has failed.
+    await database.write([{ key: UNUSED_KEY, value: null }]);
+    if ((await levelLogs(files, this.path)).every((name) => !logs.includes(name))) return;
+    throw new StoreError('UNAVAILABLE', { reason: 'LevelDB could not write its log to a table' });
+  }
+
+  /**
+   * Lists the files from which `restoreCheckpoint` recreates the current content. No write may run.
+   * Compactions go on, so a file may be gone before the caller has linked it.
+   *
+   * @throws StoreError NOT_FOUND when that has happened already: try again
+   */
+  checkpoint(): Promise<readonly KvFile[]> {
+    return this.#opened.levelFiles.list();
+  }
+
+  /**
+   * Finds the corruption that checksums of records cannot show: in the manifest, and in the filter
+   * or index of a table, which hides records from a lookup but not from a scan.
+   */
+  async verify(): Promise<void> {
+    await this.#opened.levelFiles.verifyManifest();
+    const snapshot = this.#opened.database.snapshot();
+    try {
+      for (let range: KvRange = {}; ;) {
+        const { entries } = await snapshot.readPage(range, RECORDS_PER_CHECK);
+        const keys = entries.map(([key]) => key);
+        const last = keys.at(-1);
+        if (last === undefined) return;
+        range = { gt: last };
+        const found = await snapshot.getMany(keys, { fillCache: false });
+        if (entries.some(([, value], at) => found[at]?.equals(value) !== true)) {
+          const reason = 'a lookup misses a record';
+          throw new StoreError('STATE_CORRUPT', { store: 'level', reason });
+        }
+      }
+    } finally {
+      await snapshot.close();
+    }
+  }
+
+  /** Deletes the directory, unless its database is open (KV_LOCKED). */
+  async destroy(): Promise<void> {
+    // Only the engine can take its lock. It leaves our own file, and those that corruption has made.
+    await this.#context.kv.destroy(this.path).catch((error: unknown) => {
+      if (isLockedError(error) || !(error instanceof KvError)) throw error;
+    });
+    await this.#context.files.rm(this.path, { recursive: true, force: true });
+  }
+
+  get #opened(): Opened {
+    return required(this.#last, 'open database');
+  }
+}

@@ -1,0 +1,130 @@
+import { join } from 'node:path';
+
+import { existing, hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+
+import { readChunks, withFile, writeChunks } from './file-io';
+import { LevelManifest } from './level-manifest';
+
+const TABLE = /^\d+\.ldb$/;
+const MANIFEST = /^MANIFEST-\d+$/;
+
+/** The file that names the manifest. Every database has it. */
+export const CURRENT_NAME = 'CURRENT';
+
+/** A file of a checkpoint. It may grow or be deleted, but its first `sizeBytes` never change. */
+export interface KvFile {
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly path: string;
+}
+
+/** A preserved file of a checkpoint. `read` yields its first `sizeBytes`, and verifies them. */
+interface PreservedFile extends KvFile {
+  read(): AsyncIterable<Buffer>;
+}
+
+/** The names of the log files of a database. It deletes one when a durable table has its records. */
+export async function levelLogs(files: FileSystem, directory: string): Promise<string[]> {
+  return (await files.readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
+}
+
+/** True for the name of a table: an immutable file that a compaction may replace. */
+export function isTable(name: string): boolean {
+  return TABLE.test(name);
+}
+
+/**
+ * Lists the files of a LevelDB store from its opening to its closing. Tables never change. The
+ * manifest and the logs only grow, and each opening begins new ones.
+ *
+ * @see https://github.com/google/leveldb/blob/1.20/doc/impl.md
+ */
+export class LevelFiles {
+  readonly #files: FileSystem;
+  readonly #store: string;
+  readonly #manifest = new LevelManifest();
+
+  constructor(files: FileSystem, store: string) {
+    this.#files = files;
+    this.#store = store;
+  }
+
+  /** See `KvDirectory.checkpoint`. */
+  async list(): Promise<readonly KvFile[]> {
+    const fileOf = (name: string, sizeBytes: number): KvFile => {
+      return { name, sizeBytes, path: join(this.#store, name) };
+    };
+    // Before the manifest is read, because LevelDB deletes a log only after it has said so there.
+    const logs = await levelLogs(this.#files, this.#store);
+    const manifestName = await this.#readManifest();
+    const { sizeBytes, tables, logNumber } = this.#manifest;
+    const files = [fileOf(manifestName, sizeBytes)];
+    for (const name of logs.filter((each) => Number.parseInt(each, 10) >= logNumber)) {
+      files.push(
+        fileOf(name, (await existing(this.#files.stat(join(this.#store, name)))).sizeBytes),
+      );
+    }
+    for (const [number, size] of tables) {
+      files.push(fileOf(`${String(number).padStart(6, '0')}.ldb`, size));
+    }
+    return files;
+  }
+
+  /** Reads the manifest anew, and compares it with what was read before. */
+  async verifyManifest(): Promise<void> {
+    const { sizeBytes } = this.#manifest;
+    const again = new LevelFiles(this.#files, this.#store);
+    await again.#readManifest();
+    if (again.#manifest.sizeBytes < sizeBytes)
+      throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'MANIFEST' });
+  }
+
+  /** Returns its name. */
+  async #readManifest(): Promise<string> {
+    const name = (await this.#files.readFile(join(this.#store, CURRENT_NAME)))
+      .toString('latin1')
+      .trim();
+    if (!MANIFEST.test(name))
+      throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'CURRENT' });
+    const manifest = this.#manifest;
+    let rest = Buffer.alloc(0);
+    await withFile(this.#files.open(join(this.#store, name), 'read'), async (file) => {
+      for await (const chunk of readChunks(file, manifest.sizeBytes, await file.size())) {
+        const before = manifest.sizeBytes;
+        rest = Buffer.concat([rest, chunk]);
+        manifest.append(rest);
+        rest = rest.subarray(manifest.sizeBytes - before);
+      }
+    });
+    return name;
+  }
+}
+
+/**
+ * Creates the directory `store` from the files of a checkpoint. It copies and verifies the manifest
+ * and the logs, because they may have grown, and LevelDB skips damaged parts of a log in silence.
+ *
+ * @throws StoreError STATE_CORRUPT, DISK_FULL
+ */
+export async function restoreCheckpoint(
+  files: FileSystem,
+  store: string,
+  checkpoint: readonly PreservedFile[],
+): Promise<void> {
+  try {
+    await files.mkdir(store);
+    for (const file of checkpoint) {
+      const path = join(store, file.name);
+      if (isTable(file.name)) await existing(files.link(file.path, path));
+      else
+        await withFile(files.open(path, 'create', 0o666), (copy) => writeChunks(copy, file.read()));
+    }
+    const manifest = checkpoint.find(({ name }) => MANIFEST.test(name));
+    if (manifest === undefined) throw new StoreError('NOT_FOUND', { path: 'MANIFEST' });
+    await files.writeFile(join(store, CURRENT_NAME), `${manifest.name}\n`);
+  } catch (error) {
+    if (hasCode(error, 'NOT_FOUND')) throw new StoreError('STATE_CORRUPT', error.detail, error);
+    throw isOutOfSpace(error) ? new StoreError('DISK_FULL', {}, error) : error;
+  }
+}

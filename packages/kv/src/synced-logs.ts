@@ -1,0 +1,131 @@
+import { join } from 'node:path';
+
+import { nullIfMissing, StoreError } from '@azimuth/common';
+import type { FileSystem, OpenFile } from '@azimuth/common';
+import { crc32c } from '@node-rs/crc32';
+
+import { readChunks, withFile } from './file-io';
+import { levelLogs } from './level-files';
+
+const SYNCED_PATH = 'SYNCED';
+/** What `DBImpl::RecoverLogFile` of LevelDB 1.20 logs when it skips data. */
+const SKIPPED = { log: 'Ignoring error', records: '(ignoring error)' };
+
+/** The first bytes of a log file. */
+type Prefix = readonly [sizeBytes: number, checksum: number];
+/** By the name of the log. */
+type Prefixes = Readonly<Record<string, Prefix>>;
+
+const NOTHING: Prefix = [0, 0];
+
+/**
+ * Makes a LevelDB durable through its log files. A flush would do that too, but after each new
+ * table, lookups make LevelDB rewrite all others.
+ *
+ * G1 A start of LevelDB skips damaged parts of a log in silence. So a file has the length and the
+ *    checksum of what was synced, and a start compares them first.
+ * G2 After a failed write, a log may hide later records behind half of one. After a failed sync, a
+ *    second one may succeed without the data. Only a flush helps then.
+ */
+export class SyncedLogs {
+  readonly #directory: string;
+  readonly #files: FileSystem;
+  #synced: Prefixes = {};
+
+  /** Use one object for one opening of the database. */
+  constructor(files: FileSystem, directory: string) {
+    this.#directory = directory;
+    this.#files = files;
+  }
+
+  /** G1. Call it before LevelDB opens. @throws StoreError STATE_CORRUPT */
+  async verify(): Promise<void> {
+    const names = (await this.#files.readdir(this.#directory).catch(nullIfMissing)) ?? [];
+    if (!names.includes(SYNCED_PATH)) return;
+    const synced = decode(await this.#files.readFile(join(this.#directory, SYNCED_PATH)));
+    if (synced === null) throw damaged(SYNCED_PATH);
+    for (const [name, prefix] of Object.entries(synced)) {
+      const found = await this.#withLog(name, (file) => extend(file, NOTHING, prefix[0])).catch(
+        nullIfMissing,
+      );
+      if (found !== null && String(found) !== String(prefix)) throw damaged(name);
+    }
+  }
+
+  /**
+   * Covers what `verify` cannot see: a log that LevelDB failed to open, and corruption when the
+   * checksums are missing. LevelDB admits to both only in its info log. Call it after LevelDB
+   * opens.
+   *
+   * @throws StoreError STATE_CORRUPT
+   */
+  async verifyReplay(): Promise<void> {
+    const info =
+      (await this.#files.readFile(join(this.#directory, 'LOG')).catch(nullIfMissing)) ?? '';
+    const isVerified = (await this.#files.readdir(this.#directory)).includes(SYNCED_PATH);
+    if (info.includes(SKIPPED.log) || (!isVerified && info.includes(SKIPPED.records)))
+      throw damaged('log');
+  }
+
+  /** Resolves when all earlier writes survive a power cut. One call at a time. See G2. */
+  async sync(): Promise<void> {
+    const synced: Record<string, Prefix> = {};
+    for (const name of await levelLogs(this.#files, this.#directory)) {
+      const prefix = await this.#syncLog(name).catch(nullIfMissing);
+      if (prefix !== null) synced[name] = prefix;
+    }
+    const path = join(this.#directory, SYNCED_PATH);
+    await withFile(this.#files.open(`${path}.draft`, 'write-or-create', 0o640), async (draft) => {
+      await draft.truncate(0);
+      await draft.write([encode(synced)], 0);
+      await draft.datasync();
+    });
+    await this.#files.rename(`${path}.draft`, path);
+    // This also syncs the names of the logs.
+    await this.#files.syncDirectory(this.#directory);
+    this.#synced = synced;
+  }
+
+  #syncLog(name: string): Promise<Prefix> {
+    return this.#withLog(name, async (file) => {
+      const prefix = await extend(file, this.#synced[name] ?? NOTHING, await file.size());
+      await file.datasync();
+      return prefix;
+    });
+  }
+
+  #withLog(name: string, work: (file: OpenFile) => Promise<Prefix>): Promise<Prefix> {
+    return withFile(this.#files.open(join(this.#directory, name), 'read'), work);
+  }
+}
+
+/** Continues a prefix up to `endBytes`, or to the end of the file. */
+async function extend(file: OpenFile, start: Prefix, endBytes: number): Promise<Prefix> {
+  let prefix = start;
+  for await (const chunk of readChunks(file, start[0], endBytes)) {
+    prefix = [prefix[0] + chunk.length, crc32c(chunk, prefix[1])];
+  }
+  return prefix;
+}
+
+function encode(prefixes: Prefixes): Buffer {
+  return Buffer.from(`${JSON.stringify({ ...prefixes, checksum: checksumOf(prefixes) })}\n`);
+}
+
+/** Returns null for corrupt bytes. */
+function decode(bytes: Buffer): Prefixes | null {
+  try {
+    const { checksum, ...prefixes } = JSON.parse(bytes.toString()) as Record<string, unknown>;
+    return checksum === checksumOf(prefixes) ? (prefixes as Prefixes) : null;
+  } catch {
+    return null;
+  }
+}
+
+function checksumOf(prefixes: object): string {
+  return crc32c(JSON.stringify(prefixes)).toString(16).padStart(8, '0');
+}
+
+function damaged(file: string): StoreError {
+  return new StoreError('STATE_CORRUPT', { store: 'level', file });
+}

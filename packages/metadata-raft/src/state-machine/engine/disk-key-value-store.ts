@@ -1,0 +1,225 @@
+import { dirname, join } from 'node:path';
+
+import { hasCode, isOutOfSpace, isResourceExhaustion, StoreError } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import {
+  isCorruptionError,
+  isLockedError,
+  isTable,
+  KvDirectory,
+  restoreCheckpoint,
+} from '@azimuth/kv';
+import type { KvContext, KvDatabase, KvRange, WriteBufferLimits } from '@azimuth/kv';
+
+import type {
+  KeyRange,
+  KeyValueOperation,
+  KeyValueStore,
+  RangeReader,
+  StoreFiles,
+} from './key-value-store';
+
+const DAMAGED_MARK_NAME = 'DAMAGED';
+const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+/** With LevelDB's 2 MiB, a snapshot and a transfer would handle eight times as many files. */
+const TABLE_BYTES = 16 * 1024 * 1024;
+const CACHE_BYTES = 64 * 1024 * 1024;
+
+/**
+ * A database in a directory. It is synced only when it is closed: see {@link KeyValueStore}. A
+ * store that cannot be opened, or that is marked as damaged, is removed and created again.
+ */
+export class DiskKeyValueStore implements KeyValueStore {
+  readonly #files: FileSystem;
+  readonly #directory: string;
+  readonly #store: KvDirectory;
+  #database: KvDatabase;
+  #compaction: 'none' | 'running' | 'done' = 'none';
+  #isDamaged = false;
+
+  private constructor(files: FileSystem, store: KvDirectory, database: KvDatabase) {
+    this.#files = files;
+    this.#directory = dirname(store.path);
+    this.#store = store;
+    this.#database = database;
+  }
+
+  /**
+   * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
+   * was removed. During a flush, LevelDB has two write buffers in memory.
+   */
+  static async open(
+    context: KvContext,
+    directory: string,
+    onDiscard: (reason: string) => void,
+    limits: WriteBufferLimits = { minBytes: WRITE_BUFFER_BYTES },
+  ): Promise<DiskKeyValueStore> {
+    const { files } = context;
+    const store = new KvDirectory(context, join(directory, 'store'), {
+      writeBuffer: limits,
+      tableBytes: TABLE_BYTES,
+      cacheBytes: CACHE_BYTES,
+      hasDurableLog: false,
+    });
+    files.mkdirSync(directory, { recursive: true });
+    if (files.existsSync(join(directory, DAMAGED_MARK_NAME))) {
+      onDiscard('marked as damaged');
+      await removeStore(files, directory);
+    }
+    let database: KvDatabase;
+    try {
+      database = await openDatabase(files, store);
+    } catch (error) {
+      // The store may be intact.
+      if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE') || isResourceExhaustion(error)) throw error;
+      onDiscard(String((error as Error).cause ?? error));
+      await removeStore(files, directory);
+      database = await openDatabase(files, store);
+    }
+    return new DiskKeyValueStore(files, store, database);
+  }
+
+  readonly files: StoreFiles = {
+    list: async () =>
+      (await this.#store.checkpoint()).map(({ path, ...file }) => ({ ...file, address: path })),
+    restore: async (files) => {
+      const draft = join(this.#directory, 'store.new');
+      await this.#files.rm(draft, { recursive: true, force: true });
+      const checkpoint = files.map((file) => ({ ...file, path: file.address as string }));
+      await restoreCheckpoint(this.#files, draft, checkpoint);
+      try {
+        await this.#replace(draft);
+      } catch (error) {
+        await this.clear();
+        if (hasCode(error, 'DISK_FULL') || isResourceExhaustion(error)) throw error;
+        throw new StoreError('STATE_CORRUPT', { store: 'level' }, error);
+      }
+    },
+    verify: () => this.#store.verify().catch(rethrow),
+    flush: () => this.#store.sync().catch(rethrow),
+    isRewritten: isTable,
+  };
+
+  get(key: Buffer): Buffer | undefined {
+    try {
+      return this.#database.getSync(key);
+    } catch (error) {
+      throw namedFailure(error);
+    }
+  }
+
+  write(operations: readonly KeyValueOperation[]): Promise<void> {
+    return this.#database.write(operations).catch(rethrow);
+  }
+
+  range({ from, to }: KeyRange): RangeReader {
+    const snapshot = this.#database.snapshot();
+    let start: KvRange | null = { gte: from };
+    return {
+      next: async (limit) => {
+        if (start === null) return [];
+        const range = { ...start, lt: to };
+        const { entries, isLast } = await snapshot.readPage(range, limit).catch(rethrow);
+        const [last] = entries.at(-1) ?? [];
+        start = isLast || last === undefined ? null : { gt: last };
+        return entries;
+      },
+      seek: (target) => void (start = { gte: target }),
+      close: () => snapshot.close(),
+    };
+  }
+
+  clear(): Promise<void> {
+    return this.#replace(null);
+  }
+
+  /** Replaces the store by the one in the directory `draft`, or by an empty one. */
+  async #replace(draft: string | null): Promise<void> {
+    await this.#database.close();
+    await removeStore(this.#files, this.#directory);
+    this.#isDamaged = false;
+    if (draft !== null) await this.#files.rename(draft, this.#store.path);
+    this.#database = await openDatabase(this.#files, this.#store);
+  }
+
+  /**
+   * Runs a compaction in the background, which frees the space of deleted records. Without it,
+   * LevelDB frees the space only when it writes new records there.
+   */
+  reclaim(): Promise<boolean> {
+    const state = this.#compaction;
+    this.#compaction = state === 'done' ? 'none' : 'running';
+    if (state === 'none') {
+      // A failed compaction changes nothing. The next write reports a real problem.
+      void this.#database
+        .compact()
+        .catch(() => undefined)
+        .then(() => (this.#compaction = 'done'));
+    }
+    return Promise.resolve(state === 'done');
+  }
+
+  markDamaged(): void {
+    this.#isDamaged = true;
+    try {
+      markStoreDamaged(this.#files, this.#directory);
+    } catch (error) {
+      // `close` tries again. If that fails too, the store counts as not closed, and is rebuilt.
+      if (!isResourceExhaustion(error)) throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    try {
+      if (this.#isDamaged) markStoreDamaged(this.#files, this.#directory);
+      else await this.#store.sync();
+    } catch (error) {
+      throw namedFailure(error);
+    } finally {
+      await this.#database.close();
+    }
+  }
+}
+
+/** Marks the content of `directory` as damaged, durably. The store may be open or closed. */
+export function markStoreDamaged(files: FileSystem, directory: string): void {
+  files.mkdirSync(directory, { recursive: true });
+  files.writeFileSync(join(directory, DAMAGED_MARK_NAME), '', { flush: true });
+  files.fsyncSync(directory);
+}
+
+/**
+ * Translates errors of the engine. Corruption that it finds is handled like corruption that our own
+ * checksums find. After ENOSPC it must be opened again, and then still has all earlier writes.
+ */
+function namedFailure(error: unknown): unknown {
+  if (isCorruptionError(error)) return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
+  if (isLockedError(error)) {
+    const reason = 'another process uses this data directory';
+    return new StoreError('UNAVAILABLE', { reason }, error);
+  }
+  return isOutOfSpace(error) ? new StoreError('DISK_FULL', { store: 'level' }, error) : error;
+}
+
+function rethrow(error: unknown): never {
+  throw namedFailure(error);
+}
+
+async function openDatabase(files: FileSystem, store: KvDirectory): Promise<KvDatabase> {
+  const database = await store.open().catch(rethrow);
+  try {
+    for (const path of ['.', '..', '../..']) files.fsyncSync(join(store.path, path));
+  } catch (error) {
+    // Its lock would keep the next attempt out.
+    await database.close();
+    rethrow(error);
+  }
+  return database;
+}
+
+async function removeStore(files: FileSystem, directory: string): Promise<void> {
+  await files.rm(join(directory, 'store'), { recursive: true, force: true });
+  // Removed last, so that after a crash in between the store still has the mark.
+  await files.rm(join(directory, DAMAGED_MARK_NAME), { force: true });
+  files.fsyncSync(directory);
+}
