@@ -1,7 +1,7 @@
 import { seededRandom } from '@azimuth/common';
 
-import { Fabric } from '../../src/host/fabric';
-import { Scheduler } from '../../src/host/scheduler';
+import { Fabric } from '../src/host/fabric';
+import { Scheduler } from '../src/host/scheduler';
 
 const [CLIENT, SERVER] = ['10.0.0.1', '10.0.0.2'];
 const ADDRESS = { host: SERVER, port: 80 };
