@@ -8,3 +8,5 @@ export type {
 export { scenarioNames } from './scenario-choice';
 export { runDeployedGameDay } from './deployed-cluster';
 export type { DeployedCluster } from './deployed-cluster';
+export { checkLinearizability } from './checkers/linearizability';
+export type { LinearizabilityVerdict, SequentialModel } from './checkers/linearizability';

@@ -1,0 +1,46 @@
+/** Promise P3 of ARCHITECTURE.md, judged by what was done to the servers. */
+import type { Server } from '../deployment';
+import { RECOVERY_MS } from '../disruptions';
+import type { Disruptions } from '../disruptions';
+import type { Period } from './key-history';
+
+/** How long requests may fail or wait after a zone has failed or returned. */
+export const OUTAGE_MS_MAX = { read: 5_000, write: 10_000 } as const;
+
+/**
+ * Returns the time by which a request through `gateway`, with its retries, has to succeed. Each
+ * start or end of a disruption in the period begins the allowed outage anew. Returns Infinity when
+ * nothing is promised: too much is disrupted, or the gateway's own zone is.
+ */
+export function promisedByMs(
+  disruptions: Disruptions,
+  gateway: Server,
+  kind: keyof typeof OUTAGE_MS_MAX,
+  { fromMs, toMs }: Period,
+): number {
+  if (!disruptions.isWithinPromise(gateway.region, fromMs, toMs)) return Infinity;
+  const recent = disruptions.during(gateway.region, fromMs - RECOVERY_MS, toMs);
+  const isNear = ({ region, zone }: Server): boolean =>
+    region === gateway.region && zone === gateway.zone;
+  if (recent.some(({ servers }) => servers.some(isNear))) return Infinity;
+  const changesMs = recent.flatMap((each) => [each.fromMs, each.untilMs]);
+  return Math.max(fromMs, ...changesMs.filter((atMs) => atMs <= toMs)) + OUTAGE_MS_MAX[kind];
+}
+
+/**
+ * True when one attempt alone has taken longer than promised. A partial failure, such as a cut
+ * link, may make a healthy gateway useless, so then only the retries through the others count.
+ */
+export function isLate(
+  disruptions: Disruptions,
+  gateway: Server,
+  kind: keyof typeof OUTAGE_MS_MAX,
+  period: Period,
+): boolean {
+  const { fromMs, toMs } = period;
+  return (
+    toMs - fromMs > OUTAGE_MS_MAX[kind] &&
+    toMs > promisedByMs(disruptions, gateway, kind, period) &&
+    disruptions.during(gateway.region, fromMs, toMs).every(({ effect }) => effect !== 'impaired')
+  );
+}

@@ -1,0 +1,144 @@
+import { groupBy } from '@azimuth/common';
+import type { ListedVersion } from '@azimuth/s3-client';
+
+import type { Period } from './key-history';
+import { KeyModel } from './key-model';
+import type { Encryption, KeyRole } from './key-model';
+import type { Observation } from './key-specification';
+import type { RegionModel } from './model';
+
+/** `locked` has Object Lock, `limited` a quota, and `mirrored` replicates in both directions. */
+export type BucketName = 'plain' | 'versioned' | 'locked' | 'limited' | 'mirrored';
+
+/** All pages of one listing. */
+export interface Listing extends Period {
+  readonly prefix: string;
+  readonly hasVersions: boolean;
+  /** The keys at which a page ended. */
+  readonly splitKeys: readonly string[];
+  readonly entries: readonly ListedVersion[];
+}
+
+/** Keys below this prefix belong to probes. The model ignores them. */
+export const PROBE_PREFIX = 'probe/';
+/** Purged keys stay in the model for a while, so that late requests and restores are explained. */
+const PURGED_KEYS_MAX = 300;
+
+/** What the clients know of one bucket in one region. */
+export class BucketModel {
+  readonly home: RegionModel;
+  readonly name: BucketName;
+  readonly isVersioned: boolean;
+  readonly keys = new Map<string, KeyModel>();
+  /** The keys that are not purged, oldest first. */
+  readonly liveKeys = new Set<KeyModel>();
+  /** When the last suspension ended; Infinity during one. */
+  suspendedUntilMs = -Infinity;
+  /** When the last rewind ended; Infinity during one. */
+  rewoundUntilMs = -Infinity;
+  /** False after an event whose effect on the whole bucket is unspecified. */
+  isPredictable = true;
+  readonly #purged: KeyModel[] = [];
+  #hasForgottenKeys = false;
+
+  constructor(home: RegionModel, name: BucketName) {
+    this.home = home;
+    this.name = name;
+    this.isVersioned = name !== 'plain' && name !== 'limited';
+  }
+
+  get label(): string {
+    return `${this.home.region.name}/${this.name}`;
+  }
+
+  get isSuspended(): boolean {
+    return this.suspendedUntilMs === Infinity;
+  }
+
+  /** True when a rewind or a rollback may have brought deleted objects back. */
+  get wasReverted(): boolean {
+    return Math.max(this.rewoundUntilMs, this.home.rolledBackAtMs) > -Infinity;
+  }
+
+  /** The bucket of the other region that this one replicates to. */
+  get mirror(): BucketModel | undefined {
+    if (this.name !== 'mirrored') return undefined;
+    const other = this.home.model.regions.find((each) => each !== this.home);
+    return other?.buckets.find(({ name }) => name === this.name);
+  }
+
+  /** Keeps clients away, and allows the bucket to be missing. Returns what resumes them. */
+  suspend(): () => void {
+    this.suspendedUntilMs = Infinity;
+    return () => {
+      this.suspendedUntilMs = this.home.model.now();
+    };
+  }
+
+  /** Returns a key name that was never used. No name is a prefix of another. */
+  newName(role: KeyRole): string {
+    const serial = this.home.model.nextSerial();
+    const suffix = serial % 7 === 0 ? ' ü+&.bin' : '.bin';
+    return `${role}/${this.home.region.name}/${serial >> 6}/${serial}${suffix}`;
+  }
+
+  addKey(name: string, encryption: Encryption): KeyModel {
+    const key = new KeyModel(this, name, encryption);
+    this.keys.set(name, key);
+    this.liveKeys.add(key);
+    return key;
+  }
+
+  /** Returns the model of a listed key. A restore can bring back one that was forgotten. */
+  keyNamed(name: string): KeyModel {
+    return (
+      this.keys.get(name) ??
+      Object.assign(new KeyModel(this, name, 'SSE-S3'), { isPredictable: false })
+    );
+  }
+
+  /** Records that a key has no versions left, and forgets the oldest such key. */
+  markPurged(key: KeyModel): void {
+    if (this.liveKeys.delete(key)) this.#purged.push(key);
+    for (const { name } of this.#purged.splice(0, this.#purged.length - PURGED_KEYS_MAX)) {
+      this.keys.delete(name);
+      this.#hasForgottenKeys = true;
+    }
+  }
+
+  /** Records a listing as one query of each key below its prefix, listed or not. */
+  observe(listing: Listing): void {
+    const { prefix, hasVersions, splitKeys, entries } = listing;
+    const { run } = this.home.model;
+    if (entries.some(({ key }, index) => key < (entries[index - 1]?.key ?? '')))
+      run.violate('safety', 'listings are sorted', `${this.label}/${prefix}`);
+    const byKey = groupBy(entries, ({ key }) => key);
+    for (const name of byKey.keys()) {
+      if (!name.startsWith(prefix) || !this.#mayExist(name))
+        run.violate('safety', 'listings show only keys that exist', `${this.label}/${name}`);
+    }
+    for (const key of this.keys.values()) {
+      if (!key.name.startsWith(prefix)) continue;
+      // The versions of a key can span pages, which are not read atomically.
+      if (hasVersions && splitKeys.includes(key.name) && !this.#isStable(key, listing)) continue;
+      const seen = (byKey.get(key.name) ?? []).map((entry) => observationOf(entry, hasVersions));
+      key.observe({ kind: hasVersions ? 'list' : 'read' }, seen, listing);
+    }
+  }
+
+  #isStable(key: KeyModel, period: Period): boolean {
+    return this.rewoundUntilMs < period.fromMs && key.history.mutationsIn(period).length === 0;
+  }
+
+  #mayExist(name: string): boolean {
+    if (this.keys.has(name) || name.startsWith(PROBE_PREFIX)) return true;
+    const { mirror } = this;
+    if (mirror === undefined) return this.#hasForgottenKeys && this.wasReverted;
+    return mirror.keys.has(name) || mirror.#hasForgottenKeys || this.#hasForgottenKeys;
+  }
+}
+
+function observationOf(entry: ListedVersion, hasVersions: boolean): Observation {
+  const { versionId: id, isDeleteMarker, etag, sizeBytes } = entry;
+  return isDeleteMarker ? { id, isMarker: true } : { ...(hasVersions && { id }), etag, sizeBytes };
+}

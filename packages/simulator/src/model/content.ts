@@ -1,0 +1,35 @@
+import { createCipheriv, hash } from 'node:crypto';
+
+/**
+ * The name of an object body: `SEED-SIZE`, followed by `-SERIAL` for a copy. The bytes derive from
+ * the name, so the model stores no bodies.
+ */
+export type Content = string;
+
+/** Recurs in every body that is long enough. On a disk, it proves that plaintext was stored. */
+export const PLAINTEXT_MARK = Buffer.from('~Pl41n7ex7~M4rk~');
+const MARK_OFFSET_BYTES = 16;
+const MARK_PERIOD_BYTES = 1_024;
+
+export function isContent(text: string): boolean {
+  return /^\d+-\d{1,8}(-\d+)?$/.test(text);
+}
+
+/** The size of a body in bytes. */
+export function sizeOf(content: Content): number {
+  return Number(content.split('-')[1]);
+}
+
+/** Names a copy: the same bytes, but another write. */
+export function copyOf(content: Content, serial: number): Content {
+  return [...content.split('-', 2), serial].join('-');
+}
+
+/** Generates a body. It is a key stream, so misplaced blocks never compare equal. */
+export function bytesOf(content: Content): Buffer {
+  const key = hash('md5', content.slice(0, content.indexOf('-')), 'buffer');
+  const bytes = createCipheriv('aes-128-ctr', key, key).update(Buffer.alloc(sizeOf(content)));
+  for (let at = MARK_OFFSET_BYTES; at < bytes.length; at += MARK_PERIOD_BYTES)
+    PLAINTEXT_MARK.copy(bytes, at);
+  return bytes;
+}

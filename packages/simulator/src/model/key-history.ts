@@ -1,0 +1,92 @@
+import { checkLinearizability } from '@azimuth/game-day';
+import type { LinearizabilityVerdict } from '@azimuth/game-day';
+
+import { keySpecification } from './key-specification';
+import type { KeyInput, KeyOutput, Query } from './key-specification';
+
+/** A span of a run's monotonic time. */
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A mutation or a query. While its outcome is unknown, `output` is null and `toMs` is Infinity. */
+export interface Operation {
+  readonly input: KeyInput;
+  readonly fromMs: number;
+  toMs: number;
+  output: KeyOutput | null;
+}
+
+/** Bounds the time and memory of one check. */
+const CONFIGURATIONS_MAX = 100_000;
+
+/** All operations on one key. Its size depends on the mutations, and not on repeated queries. */
+export class KeyHistory {
+  readonly mutations = new Set<Operation>();
+  readonly #isVersioned: boolean;
+  readonly #queries = new Set<Operation>();
+  /** The distinct queries since the last mutation, each with its latest repetition. */
+  readonly #repetitions = new Map<string, Operation | null>();
+
+  constructor(isVersioned: boolean) {
+    this.#isVersioned = isVersioned;
+  }
+
+  /** Records a mutation. Until it is settled, it may take effect at any later time, or never. */
+  begin(input: KeyInput, fromMs: number): Operation {
+    const operation = { input, fromMs, toMs: Infinity, output: null };
+    this.mutations.add(operation);
+    this.#repetitions.clear();
+    return operation;
+  }
+
+  /** Records the outcome of a mutation. */
+  settle(operation: Operation, output: KeyOutput, toMs: number): void {
+    Object.assign(operation, { output, toMs });
+    this.#repetitions.clear();
+  }
+
+  /** Records a query. Of equal ones between two mutations, the first and the last are kept. */
+  observe(input: Query, output: KeyOutput, { fromMs, toMs }: Period): void {
+    const operation = { input, output, fromMs, toMs };
+    const text = JSON.stringify([input, output]);
+    const previous = this.#repetitions.get(text);
+    if (previous != null) this.#queries.delete(previous);
+    this.#repetitions.set(text, previous === undefined ? null : operation);
+    this.#queries.add(operation);
+  }
+
+  /** The mutations that may have taken effect in a period. */
+  mutationsIn({ fromMs, toMs }: Period): Operation[] {
+    return [...this.mutations].filter((each) => each.fromMs <= toMs && each.toMs >= fromMs);
+  }
+
+  /** @param latestWallMs converts a time of the run, or Infinity for now, to the true time */
+  check(latestWallMs: (atMs: number) => number): LinearizabilityVerdict {
+    const operations = this.#operations().map(({ input, output, fromMs, toMs }, serial) => ({
+      input: { input, serial, latestWallMs: latestWallMs(toMs) },
+      output,
+      calledAt: fromMs,
+      returnedAt: toMs,
+    }));
+    return checkLinearizability(keySpecification(this.#isVersioned), operations, {
+      configurationsMax: CONFIGURATIONS_MAX,
+    });
+  }
+
+  /** One line for each operation, with its times in seconds. */
+  describe(): string {
+    const seconds = (ms: number): string => (ms / 1_000).toFixed(3);
+    const text = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');
+    return this.#operations()
+      .map(({ input, output, fromMs, toMs }) => {
+        return `  ${seconds(fromMs)}..${seconds(toMs)} ${text(input)} -> ${text(output ?? '?')}`;
+      })
+      .join('\n');
+  }
+
+  #operations(): Operation[] {
+    return [...this.mutations, ...this.#queries].sort((a, b) => a.fromMs - b.fromMs);
+  }
+}

@@ -1,0 +1,135 @@
+import type { BucketModel } from './bucket-model';
+import { KeyHistory } from './key-history';
+import type { Period } from './key-history';
+import type { KeyInput, KeyOutput, Observation, Query } from './key-specification';
+
+/**
+ * How a key is used. It is also the first segment of its name.
+ * - `hot`: clients contend for it. Keys of all other roles are written once.
+ * - `shared`: once in each region, concurrently.
+ * - `expiring`, `aging`, `cooling`: lifecycle expires it now, expires it later, or transitions it.
+ */
+export type KeyRole = 'hot' | 'once' | 'shared' | 'expiring' | 'aging' | 'cooling';
+export type Encryption = 'SSE-S3' | 'SSE-KMS' | 'DSSE-KMS' | 'SSE-C';
+/** `rejected` certainly had no effect. `unknown` may take effect at any later time, or never. */
+export type Outcome = KeyOutput | 'rejected' | 'unknown';
+/** A version whose id a client has seen. It may have been deleted since. */
+export type KnownVersion = Observation & { readonly id: string };
+
+const MUTATIONS_MAX = 24;
+/** The check takes exponential time in the number of pending and indeterminate mutations. */
+const UNSETTLED_MAX = 4;
+/** Lifecycle hides an object, deletes it, and deletes the marker. */
+const EXPIRY_STEPS = 3;
+const OK: KeyOutput = { result: 'ok' };
+
+/** What the clients know of one key in one region. */
+export class KeyModel {
+  readonly bucket: BucketModel;
+  readonly name: string;
+  readonly role: KeyRole;
+  readonly encryption: Encryption;
+  readonly history: KeyHistory;
+  /** By version id, in the order of their discovery. */
+  readonly known = new Map<string, KnownVersion>();
+  /** False after an event whose effect is unspecified. Reads must still return intact bodies. */
+  isPredictable = true;
+  /** True when the operator has given up shards that it may need. */
+  mayBeUnreadable = false;
+  /** True once the deletion of all its versions has begun. */
+  isRetired = false;
+  #mayExpire = false;
+
+  constructor(bucket: BucketModel, name: string, encryption: Encryption) {
+    this.bucket = bucket;
+    this.name = name;
+    this.role = name.slice(0, name.indexOf('/')) as KeyRole;
+    this.encryption = encryption;
+    this.history = new KeyHistory(bucket.isVersioned);
+  }
+
+  get label(): string {
+    return `${this.bucket.label}/${this.name}`;
+  }
+
+  /** False when more mutations would make the check too expensive. */
+  get takesMutations(): boolean {
+    const { mutations } = this.history;
+    const unsettled = [...mutations].filter(({ output }) => output === null);
+    return !this.isRetired && mutations.size < MUTATIONS_MAX && unsettled.length < UNSETTLED_MAX;
+  }
+
+  /** Records that a mutation is sent now. Returns the function that records its outcome. */
+  begin(input: KeyInput): (outcome: Outcome) => void {
+    const { model } = this.bucket.home;
+    const operation = this.history.begin(input, model.now());
+    return (outcome) => {
+      if (outcome === 'unknown') return;
+      if (outcome === 'rejected') {
+        this.history.mutations.delete(operation);
+      } else {
+        this.history.settle(operation, outcome, model.now());
+        this.#learn(outcome.versions ?? []);
+      }
+      model.unchecked.add(this);
+    };
+  }
+
+  /** Records the result of a query. */
+  observe(query: Query, versions: readonly Observation[], period: Period): void {
+    // Replicas arrive at any time, so only the region's own versions of a shared key are specified.
+    if (this.role === 'shared' && !this.known.has(query.id ?? '')) return;
+    this.history.observe(query, { result: 'ok', versions }, period);
+    this.#learn(versions);
+    this.bucket.home.model.unchecked.add(this);
+  }
+
+  /** Allows lifecycle to expire the key from a true time on. */
+  allowExpiry(dueWallMs: number): void {
+    this.#mayExpire = true;
+    const steps = this.bucket.isVersioned ? EXPIRY_STEPS : 1;
+    for (let step = 0; step < steps; step += 1) this.begin({ kind: 'expire', dueWallMs });
+  }
+
+  /** Records that the key returns now to a state that it had in a period. */
+  rollBack(period: Period): void {
+    if (this.history.mutationsIn({ ...period, toMs: Infinity }).length === 0) return;
+    if (this.#mayExpire) this.isPredictable = false;
+    this.begin({ kind: 'restore', label: this.#snapshot(period) })(OK);
+  }
+
+  /**
+   * Records a rewind that ran `during` one period, to some moment of the period `to`. A complete
+   * one must have acted, unless the key was written meanwhile or its old version may be gone.
+   */
+  rewind(to: Period, during: Period, isComplete: boolean): void {
+    const { history } = this;
+    const later = history.mutationsIn({ ...to, toMs: Infinity });
+    if (later.length === 0) return;
+    if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
+    // A version is dated at any moment of its request, which need not be when it became visible.
+    const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
+    const isCertain =
+      isComplete &&
+      history.mutationsIn(during).length === 0 &&
+      later.every(({ input }) => input.kind !== 'delete-version');
+    const label = this.#snapshot({ ...to, toMs: Math.min(toMs, during.toMs) });
+    const operation = history.begin({ kind: 'rewind', label }, during.fromMs);
+    if (isCertain) history.settle(operation, OK, during.toMs);
+  }
+
+  #snapshot({ fromMs, toMs }: Period): number {
+    const label = this.bucket.home.model.nextSerial();
+    this.history.settle(this.history.begin({ kind: 'snapshot', label }, fromMs), OK, toMs);
+    return label;
+  }
+
+  #learn(versions: readonly Observation[]): void {
+    for (const { id, ...seen } of versions) {
+      if (id === undefined) continue;
+      const before = this.known.get(id);
+      const isSame = this.bucket.isVersioned || before?.etag === seen.etag;
+      this.known.set(id, { ...(isSame && before), ...seen, id });
+    }
+  }
+}

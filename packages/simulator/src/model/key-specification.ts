@@ -1,0 +1,274 @@
+/**
+ * The sequential specification of one S3 key. Labels such as V-6 refer to docs/s3-rules.md.
+ * Restores and rewinds are operations too, so one linearizability check covers them.
+ */
+import type { SequentialModel } from '@azimuth/game-day';
+
+import { sizeOf } from './content';
+import type { Content } from './content';
+
+/** The version id of every object in a bucket without versioning. */
+export const NULL_ID = 'null';
+
+export interface Retention {
+  readonly mode: 'GOVERNANCE' | 'COMPLIANCE';
+  readonly untilWallMs: number;
+}
+
+export interface Lock {
+  readonly retention: Retention | null;
+  readonly hasLegalHold: boolean;
+}
+
+export const UNLOCKED: Lock = { retention: null, hasLegalHold: false };
+
+/** What a response reveals of a version. It says nothing about the absent fields. */
+export interface Observation {
+  readonly id?: string;
+  readonly isMarker?: boolean;
+  readonly content?: Content;
+  readonly etag?: string;
+  readonly sizeBytes?: number;
+  readonly lock?: Lock;
+}
+
+export interface Put {
+  readonly kind: 'put';
+  readonly content: Content;
+  /** Null when a client cannot compute it (E-5). */
+  readonly etag: string | null;
+  readonly lock: Lock;
+  /** The ETag of `If-Match`, or null for `If-None-Match: *`. */
+  readonly ifEtag?: string | null | undefined;
+}
+
+export type VersionChange = { readonly id: string } & (
+  | { readonly kind: 'delete-version'; readonly bypass: boolean }
+  | { readonly kind: 'retain'; readonly retention: Retention; readonly bypass: boolean }
+  | { readonly kind: 'hold'; readonly isOn: boolean }
+);
+
+/** `read` returns the current object, or the version `id`. `list` returns all versions. */
+export interface Query {
+  readonly kind: 'read' | 'list';
+  readonly id?: string | undefined;
+}
+
+export type KeyInput =
+  | Put
+  | VersionChange
+  | Query
+  | { readonly kind: 'delete'; readonly ifEtag?: string | undefined }
+  /** One lifecycle action on a key that is written only once. */
+  | { readonly kind: 'expire'; readonly dueWallMs: number }
+  /** `snapshot` saves the versions under a label, for a later `restore` or `rewind`. */
+  | { readonly kind: 'snapshot' | 'restore' | 'rewind'; readonly label: number };
+
+export interface KeyOutput {
+  /** `refused`: by a condition or a lock. `missing`: the named version does not exist. */
+  readonly result: 'ok' | 'refused' | 'missing';
+  /** The versions that a query returned, or the one that a write created. */
+  readonly versions?: readonly Observation[];
+}
+
+/** An input with its place in a history. */
+export interface KeyCall {
+  readonly input: KeyInput;
+  /** Unique within the key. */
+  readonly serial: number;
+  /** The latest true time at which it can have taken effect. */
+  readonly latestWallMs: number;
+}
+
+/** `id` and `etag` are null until a response reveals them. A delete marker has no content. */
+interface Version {
+  /** The serial of the call that created it. */
+  readonly serial: number;
+  readonly id: string | null;
+  readonly etag: string | null;
+  readonly content: Content | null;
+  readonly lock: Lock;
+}
+
+interface State {
+  readonly isVersioned: boolean;
+  /** Newest first. */
+  readonly versions: readonly Version[];
+  readonly snapshots: readonly { readonly label: number; readonly versions: readonly Version[] }[];
+}
+
+/** Undefined when the output is impossible. */
+type Next = State | undefined;
+
+/** Returns the specification of a key in a bucket with or without versioning. */
+export function keySpecification(isVersioned: boolean): SequentialModel<State, KeyCall, KeyOutput> {
+  return {
+    initial: { isVersioned, versions: [], snapshots: [] },
+    step,
+    fingerprint: (state) =>
+      [state, ...state.snapshots].map(({ versions }) => versions.map(describe).join()).join('|'),
+  };
+}
+
+function describe({ serial, id, etag, content, lock }: Version): string {
+  return [serial, id, etag, content, lock === UNLOCKED ? '' : describeLock(lock)].join(' ');
+}
+
+function describeLock({ retention, hasLegalHold }: Lock): string {
+  return [retention?.mode, retention?.untilWallMs, hasLegalHold].join(' ');
+}
+
+function step(state: State, call: KeyCall, output: KeyOutput | null): Next {
+  const next = apply(state, call, output);
+  // An indeterminate operation may also never happen, so the search need not try it as a no-op.
+  return output === null && next === state ? undefined : next;
+}
+
+function apply(state: State, call: KeyCall, output: KeyOutput | null): Next {
+  const { input, serial, latestWallMs } = call;
+  switch (input.kind) {
+    case 'put':
+    case 'delete':
+      return write(state, input, serial, output);
+    case 'delete-version':
+    case 'retain':
+    case 'hold':
+      return change(state, input, latestWallMs, output);
+    case 'read':
+    case 'list':
+      return observe(state, selectedBy(state, input), output);
+    case 'expire':
+      return latestWallMs < input.dueWallMs ? state : expire(state, call);
+    case 'snapshot': {
+      const snapshot = { label: input.label, versions: state.versions };
+      const snapshots = [...state.snapshots, snapshot].sort((a, b) => a.label - b.label);
+      return { ...state, snapshots };
+    }
+    case 'restore':
+    case 'rewind':
+      return revert(state, input, serial);
+  }
+}
+
+function currentOf({ versions: [newest] }: Pick<State, 'versions'>): Version | undefined {
+  return newest?.content === null ? undefined : newest;
+}
+
+function selectedBy(state: State, { kind, id }: Query): readonly Version[] {
+  if (kind === 'list') return state.versions;
+  return state.versions.filter((each) => (id ? each.id === id : each === currentOf(state)));
+}
+
+/** V-4, V-6: makes an object current, or deletes the current one. */
+function push(state: State, serial: number, object?: Omit<Version, 'id' | 'serial'>): State {
+  const { content = null, etag = null, lock = UNLOCKED } = object ?? {};
+  const version = { serial, id: null, content, etag, lock };
+  if (state.isVersioned) return { ...state, versions: [version, ...state.versions] };
+  return { ...state, versions: object === undefined ? [] : [{ ...version, id: NULL_ID }] };
+}
+
+type Write = Extract<KeyInput, { kind: 'put' | 'delete' }>;
+
+function write(state: State, input: Write, serial: number, output: KeyOutput | null): Next {
+  const holds = conditionHolds(input, currentOf(state));
+  if (output !== null && output.result !== 'ok') return holds === true ? undefined : state;
+  if (holds === false) return undefined;
+  const next = push(state, serial, input.kind === 'put' ? input : undefined);
+  return observe(next, next.versions.slice(0, 1), output);
+}
+
+/** C-5, C-6, C-10. Null when that depends on an ETag which no response has revealed. */
+function conditionHolds({ kind, ifEtag }: Write, current: Version | undefined): boolean | null {
+  if (ifEtag === undefined) return true;
+  if (current === undefined) return ifEtag === null || kind === 'delete';
+  if (ifEtag === null) return false;
+  return current.etag === null ? null : current.etag === ifEtag;
+}
+
+/** A lock may end late, because the cluster's clock may lag. It must never end early. */
+function change(state: State, input: VersionChange, wallMs: number, out: KeyOutput | null): Next {
+  const result = out?.result ?? 'ok';
+  const target = state.versions.find(({ id }) => id === input.id);
+  if (target === undefined)
+    return result === (input.kind === 'delete-version' ? 'ok' : 'missing') ? state : undefined;
+  if (result === 'refused') return forbids(target.lock, input, 0) ? state : undefined;
+  if (result === 'missing' || forbids(target.lock, input, wallMs)) return undefined;
+  const at = state.versions.indexOf(target);
+  if (input.kind === 'delete-version')
+    return { ...state, versions: state.versions.toSpliced(at, 1) };
+  const lock =
+    input.kind === 'hold'
+      ? { ...target.lock, hasLegalHold: input.isOn }
+      : { ...target.lock, retention: input.retention };
+  return { ...state, versions: state.versions.with(at, { ...target, lock }) };
+}
+
+/** O-11 to O-15. */
+function forbids({ retention, hasLegalHold }: Lock, input: VersionChange, wallMs: number): boolean {
+  if (input.kind === 'hold') return false;
+  if (input.kind === 'delete-version' && hasLegalHold) return true;
+  if (retention === null || retention.untilWallMs <= wallMs) return false;
+  if (retention.mode === 'GOVERNANCE' && input.bypass) return false;
+  if (input.kind === 'delete-version') return true;
+  const { mode, untilWallMs } = input.retention;
+  return mode !== retention.mode || untilWallMs < retention.untilWallMs;
+}
+
+/** L-15, O-24: hides the object, then deletes it once it is unlocked, and then its marker. */
+function expire(state: State, { serial, latestWallMs }: KeyCall): State {
+  if (currentOf(state) !== undefined) return push(state, serial);
+  const oldest = state.versions.at(-1);
+  const deletion = { kind: 'delete-version', id: '', bypass: false } as const;
+  if (oldest === undefined || forbids(oldest.lock, deletion, latestWallMs)) return state;
+  return { ...state, versions: state.versions.slice(0, -1) };
+}
+
+/** A restore replaces all versions. A rewind only adds one, without a lock (V-30). */
+function revert(state: State, input: Extract<KeyInput, { label: number }>, serial: number): Next {
+  const snapshot = state.snapshots.find(({ label }) => label === input.label);
+  if (snapshot === undefined) return undefined;
+  const next = { ...state, snapshots: state.snapshots.filter((each) => each !== snapshot) };
+  if (input.kind === 'restore') return { ...next, versions: snapshot.versions };
+  const then = currentOf(snapshot);
+  if (then?.content === currentOf(state)?.content) return next;
+  return push(next, serial, then && { ...then, lock: UNLOCKED });
+}
+
+/** Compares a response with the versions that it must show, and learns their ids and ETags. */
+function observe(state: State, expected: readonly Version[], output: KeyOutput | null): Next {
+  if (output?.versions === undefined) return state;
+  if (output.versions.length !== expected.length) return undefined;
+  let next = state;
+  for (const [index, seen] of output.versions.entries()) {
+    const version = expected[index];
+    if (version === undefined || !matches(version, seen)) return undefined;
+    if (version.id === null && next.versions.some(({ id }) => id === seen.id)) return undefined;
+    next = learn(next, version, seen);
+  }
+  return next;
+}
+
+function matches({ id, etag, content, lock }: Version, seen: Observation): boolean {
+  const agree = <T>(a: T | null, b: T | undefined): boolean =>
+    a === null || b === undefined || a === b;
+  if (!agree(id, seen.id) || (content === null) !== (seen.isMarker === true)) return false;
+  return (
+    content === null ||
+    (agree(content, seen.content) &&
+      agree(etag, seen.etag) &&
+      agree(sizeOf(content), seen.sizeBytes) &&
+      (seen.lock === undefined || describeLock(lock) === describeLock(seen.lock)))
+  );
+}
+
+function learn(state: State, version: Version, seen: Observation): State {
+  const { id = version.id, etag = version.etag } = seen;
+  if (id === version.id && etag === version.etag) return state;
+  const update = <Holder extends Pick<State, 'versions'>>(holder: Holder): Holder => ({
+    ...holder,
+    versions: holder.versions.map((each) =>
+      each.serial === version.serial ? { ...each, id, etag } : each,
+    ),
+  });
+  return { ...update(state), snapshots: state.snapshots.map(update) };
+}

@@ -1,0 +1,200 @@
+import { required } from '@azimuth/common';
+
+import type { Run } from '../action';
+import type { Region } from '../deployment';
+import { BucketModel } from './bucket-model';
+import type { BucketName } from './bucket-model';
+import type { KeyModel } from './key-model';
+
+/** Whether a region takes the writes of clients. It is `unknown` during a switch. */
+export type RegionMode = 'active' | 'passive' | 'unknown';
+
+/** The period to which a restore or a forced recovery returns. */
+export interface Rollback {
+  /** Everything that was acknowledged before this time must survive. */
+  readonly fromMs: number;
+  /** Nothing that was sent after this time may survive. Default: now. */
+  readonly toMs?: number;
+  /** True when the shards of that state were not retained, so that reads may fail. */
+  readonly mayLackShards?: boolean;
+}
+
+/** Orders the events of one instant of virtual time. */
+const TICK_MS = 1e-6;
+/** How far the clock of a healthy server may be from the true time. */
+const CLOCK_ERROR_MS = 250;
+/** The cluster follows a step of most clocks up to this size: docs/operations/clocks.md. */
+const CLOCK_TOLERANCE_MS = 60_000;
+/** It follows any step of most clocks that lasts this long. */
+const CLOCK_HOLD_MS = 3_600_000;
+/** A restored cluster may repeat a rewind that had ended this long before its state. */
+const REWIND_REPEAT_MS = 60_000;
+
+/** What the clients know of one region. */
+export class RegionModel {
+  readonly model: Model;
+  readonly region: Region;
+  readonly buckets: readonly BucketModel[];
+  /** The key for SSE-KMS. */
+  kmsKeyId = '';
+  mode: RegionMode = 'active';
+  modeSinceMs = -Infinity;
+  rolledBackAtMs = -Infinity;
+  hasAcceptedWrongClock = false;
+
+  constructor(model: Model, region: Region, names: readonly BucketName[]) {
+    this.model = model;
+    this.region = region;
+    this.buckets = names.map((name) => new BucketModel(this, name));
+  }
+
+  get keys(): KeyModel[] {
+    return this.buckets.flatMap(({ keys }) => [...keys.values()]);
+  }
+
+  /** The mode that the region has had since a time. */
+  modeSince(fromMs: number): RegionMode {
+    return this.modeSinceMs <= fromMs ? this.mode : 'unknown';
+  }
+
+  /** How far the cluster's time may be ahead. Wrong clocks in one zone of three add nothing (P6). */
+  clockErrorMs(): number {
+    if (this.hasAcceptedWrongClock) return Infinity;
+    const { disruptions, clock } = this.model.run;
+    const nowMs = clock.monotonicMs();
+    let [errorMs, wrongForMs] = [CLOCK_ERROR_MS, 0];
+    for (const { cause, fromMs, untilMs } of disruptions.during(this.region, -Infinity, nowMs)) {
+      const toMs = Math.min(untilMs, nowMs);
+      if (!cause.includes('clock') || disruptions.isWithinPromise(this.region, fromMs, toMs))
+        continue;
+      errorMs += CLOCK_TOLERANCE_MS;
+      wrongForMs = Math.max(wrongForMs, toMs - fromMs);
+    }
+    return wrongForMs < CLOCK_HOLD_MS ? errorMs : Infinity;
+  }
+}
+
+/**
+ * What the store must contain, derived only from the requests and responses of clients. An operator
+ * action that legitimately changes history declares that here.
+ */
+export class Model {
+  readonly run: Run;
+  readonly regions: readonly RegionModel[];
+  /** The keys whose histories have grown since the last check. */
+  readonly unchecked = new Set<KeyModel>();
+  #lastMs = -Infinity;
+  #serial = 0;
+
+  constructor(run: Run) {
+    this.run = run;
+    const { regions } = run.deployment;
+    const names: BucketName[] = ['plain', 'versioned', 'locked', 'limited'];
+    if (regions.length > 1) names.push('mirrored');
+    this.regions = regions.map((region) => new RegionModel(this, region, names));
+  }
+
+  of(region: Region): RegionModel {
+    const found = this.regions.find((each) => each.region === region);
+    return required(found, 'region');
+  }
+
+  /** The buckets of a region, without those that are suspended. */
+  bucketsOf(region: Region): readonly BucketModel[] {
+    return this.of(region).buckets.filter(({ isSuspended }) => !isSuspended);
+  }
+
+  /** The run's time, strictly increasing: a request never overlaps the response before it. */
+  now(): number {
+    this.#lastMs = Math.max(this.run.clock.monotonicMs(), this.#lastMs + TICK_MS);
+    return this.#lastMs;
+  }
+
+  nextSerial(): number {
+    this.#serial += 1;
+    return this.#serial;
+  }
+
+  /** Converts a past time of the run, or Infinity for now, to the true wall time. */
+  wallMsAt(atMs: number): number {
+    const { clock } = this.run;
+    return clock.wallMs() - Math.max(0, clock.monotonicMs() - atMs);
+  }
+
+  /** Checks the histories that have grown. Linearizability is local, so each key stands alone. */
+  check(): void {
+    for (const home of this.regions) {
+      const errorMs = home.clockErrorMs();
+      for (const key of this.unchecked) {
+        const { bucket, history } = key;
+        if (bucket.home !== home || bucket.rewoundUntilMs === Infinity) continue;
+        this.unchecked.delete(key);
+        if (!key.isPredictable || !bucket.isPredictable) continue;
+        const verdict = history.check((atMs) => this.wallMsAt(atMs) + errorMs);
+        this.run.cover(`model: history ${verdict}`);
+        key.isPredictable = verdict === 'linearizable';
+        if (verdict !== 'not-linearizable') continue;
+        const detail = `${key.label}\n${history.describe()}`;
+        this.run.violate('safety', 'each key is linearizable and keeps its locks', detail);
+      }
+    }
+  }
+
+  /** Declares a restore or a forced recovery. Call it while all servers of the region are stopped. */
+  rollBack(region: Region, { fromMs, toMs = this.now(), mayLackShards = false }: Rollback): void {
+    this.check();
+    const home = this.of(region);
+    for (const bucket of home.buckets) {
+      if (bucket.suspendedUntilMs > fromMs) bucket.suspend();
+      if (bucket.rewoundUntilMs + REWIND_REPEAT_MS > fromMs) bucket.isPredictable = false;
+    }
+    for (const key of home.keys) key.rollBack({ fromMs, toMs });
+    if (home.modeSinceMs > fromMs) this.setMode(region, 'unknown');
+    if (mayLackShards) this.acceptLoss(region);
+    home.rolledBackAtMs = this.now();
+  }
+
+  /** Declares a rewind to a time of the run. Returns the function that declares how it ended. */
+  beginRewind(
+    bucket: BucketModel,
+    toMs: number,
+    prefix = '',
+  ): (outcome: 'done' | 'refused' | 'unknown') => void {
+    this.check();
+    const { home, mirror, rewoundUntilMs } = bucket;
+    const fromMs = this.now() - CLOCK_ERROR_MS;
+    const to = { fromMs: toMs - CLOCK_ERROR_MS, toMs: toMs + CLOCK_ERROR_MS };
+    if (rewoundUntilMs === Infinity) bucket.isPredictable = false;
+    bucket.rewoundUntilMs = Infinity;
+    return (outcome) => {
+      const during = { fromMs, toMs: this.now() };
+      bucket.rewoundUntilMs = during.toMs;
+      if (outcome === 'refused') return;
+      const hasTrueDates = home.clockErrorMs() === CLOCK_ERROR_MS && home.rolledBackAtMs < toMs;
+      for (const key of bucket.keys.values()) {
+        if (!key.name.startsWith(prefix)) continue;
+        key.rewind(to, during, outcome === 'done');
+        key.isPredictable &&= hasTrueDates;
+      }
+      // It also rewinds the replicas, and those writes replicate back.
+      for (const key of mirror?.keys.values() ?? []) key.isPredictable = false;
+    };
+  }
+
+  /** Declares whether a region takes writes from now on. A passive one must refuse them. */
+  setMode(region: Region, mode: RegionMode): void {
+    Object.assign(this.of(region), { mode, modeSinceMs: this.now() });
+  }
+
+  /** Declares that the cluster is told to trust a wrong time, by which locks and objects expire. */
+  acceptWrongClock(region: Region): void {
+    this.check();
+    this.of(region).hasAcceptedWrongClock = true;
+  }
+
+  /** Declares that reads of the existing keys may fail. They must never return wrong bytes. */
+  acceptLoss(region: Region): void {
+    const buckets = this.of(region).buckets.flatMap((each) => [each, each.mirror ?? each]);
+    for (const { keys } of buckets) for (const key of keys.values()) key.mayBeUnreadable = true;
+  }
+}

@@ -1,0 +1,13 @@
+import type { Run } from '../action';
+import type { Server } from '../deployment';
+import { PLAINTEXT_MARK } from './content';
+
+/** Searches all files of a server for bytes of a body. Every body is encrypted (E-1). */
+export function checkNoPlaintext(run: Run, server: Server): void {
+  const directories = [server.dataDirectory, server.scratchDirectory, ...server.diskPaths];
+  for (const file of directories.flatMap((directory) => server.filesBelow(directory))) {
+    // The reserve of a volume is hundreds of megabytes that the server never reads.
+    if (file.path.endsWith('/reserve') || !file.read().includes(PLAINTEXT_MARK)) continue;
+    run.violate('safety', 'no plaintext reaches a disk', `${server.name}: ${file.path}`);
+  }
+}

@@ -1,0 +1,67 @@
+/** Permanent deletion, which bounds the data and the model of a long run, and ends every run. */
+import { groupBy, inBatches, seededRandom } from '@azimuth/common';
+import { elementsOf, textOf } from '@azimuth/s3-client';
+
+import type { Run } from '../action';
+import type { BucketModel } from '../model/bucket-model';
+import { Client } from './client';
+import { list } from './reads';
+import { changeVersion, deleteObjects } from './writes';
+
+const LIVE_KEYS_MAX = 300;
+const TRIMMED_KEYS_MAX = 20;
+const BATCH_KEYS_MAX = 50;
+
+/** Deletes all versions and uploads of a bucket. Returns false when some may be left. */
+export function emptyBucket(run: Run, bucket: BucketModel): Promise<boolean> {
+  return purge(new Client(run, seededRandom(0), 'probing'), bucket, '');
+}
+
+/** Purges random keys of a bucket that has too many, so that some keys grow very old. */
+export async function trimBucket(client: Client, bucket: BucketModel): Promise<void> {
+  const { liveKeys, mirror } = bucket;
+  for (let count = 0; count < TRIMMED_KEYS_MAX; count += 1) {
+    if (liveKeys.size <= LIVE_KEYS_MAX || client.run.ending.aborted || client.lastFailure) return;
+    const key = client.pick([...liveKeys].slice(0, LIVE_KEYS_MAX / 2));
+    for (const each of [key, mirror?.keys.get(key.name) ?? key]) each.isRetired = true;
+    if (!(await purge(client, bucket, key.name))) continue;
+    bucket.markPurged(key);
+    if (mirror?.home.mode === 'active') await purge(client, mirror, key.name);
+  }
+}
+
+/** Deletes all versions and uploads below a prefix. Returns true when a listing confirms it. */
+export async function purge(client: Client, bucket: BucketModel, prefix: string): Promise<boolean> {
+  if (!(await abortUploads(client, bucket, prefix))) return false;
+  const entries = await list(client, bucket, { prefix });
+  if (entries === null) return false;
+  // A batch has one version of each key, because concurrent operations make a check expensive.
+  const stacks = [...groupBy(entries, ({ key }) => key).values()];
+  while (stacks.some(({ length }) => length > 0)) {
+    const layer = stacks.flatMap((stack) => stack.pop() ?? []);
+    for (const batch of inBatches(layer, BATCH_KEYS_MAX)) {
+      const isDeleted = await deleteObjects(client, bucket, batch);
+      if (!isDeleted && bucket.name !== 'locked') return false;
+    }
+  }
+  const left = await list(client, bucket, { prefix });
+  for (const { key: name, versionId: id, isDeleteMarker } of left ?? []) {
+    if (bucket.name !== 'locked' || isDeleteMarker) continue;
+    // The next purge gets these versions.
+    await changeVersion(client, bucket.keyNamed(name), { kind: 'hold', id, isOn: false });
+  }
+  return left?.length === 0;
+}
+
+async function abortUploads(client: Client, bucket: BucketModel, prefix: string): Promise<boolean> {
+  const listed = await client.send({ method: 'GET', bucket, query: { uploads: '', prefix } });
+  if (listed === null) return false;
+  const document = listed.body.toString();
+  for (const { content } of elementsOf(document, 'Upload')) {
+    const key = textOf(content, 'Key').replaceAll('&amp;', '&');
+    const query = { uploadId: textOf(content, 'UploadId') };
+    const expected = ['NoSuchUpload'];
+    if (!(await client.send({ method: 'DELETE', bucket, key, query, expected }))) return false;
+  }
+  return textOf(document, 'IsTruncated') !== 'true';
+}

@@ -1,0 +1,268 @@
+import { hash } from 'node:crypto';
+
+import { isBug } from '@azimuth/common';
+import type { ByteSink, Random, StreamedBody } from '@azimuth/common';
+import { encodeKey, encodeQuery, textOf } from '@azimuth/s3-client';
+import type { QueryParameters, S3Answer, S3Call } from '@azimuth/s3-client';
+
+import type { Run } from '../action';
+import { chance, pick } from '../choice';
+import type { Server } from '../deployment';
+import { isLate, promisedByMs } from '../model/availability';
+import type { BucketModel } from '../model/bucket-model';
+import type { Period } from '../model/key-history';
+import { Model } from '../model/model';
+import { Gateways } from './gateways';
+import type { Principal } from './gateways';
+
+export type Headers = Readonly<Record<string, string>>;
+
+/** An S3 request, and what counts as a response to it. */
+export interface Request {
+  readonly method: S3Call['method'];
+  readonly bucket: BucketModel;
+  readonly key?: string;
+  readonly query?: QueryParameters;
+  readonly headers?: Headers;
+  readonly body?: Buffer;
+  /** Default: `writer`. */
+  readonly principal?: Principal;
+  /** The error codes that the caller judges. Without a body, the status is the code. */
+  readonly expected?: readonly string[];
+  /** True when no availability is promised for it. */
+  readonly mayFail?: boolean;
+  /** Called before each attempt. Returns the function that gets its result. */
+  readonly onAttempt?: () => (result: Response | Failure) => void;
+}
+
+/** A success, whose `code` is empty, or an expected error. */
+export interface Response extends S3Answer, Period {
+  readonly code: string;
+}
+
+/** `rejected` certainly had no effect. */
+export type Failure = 'rejected' | 'unknown';
+
+/**
+ * - `slow` pauses within bodies, and `vanishing` closes its connections in mid-request.
+ * - `probing` tries each gateway once, and leaves it to its caller to judge a failure.
+ */
+export type Manner = 'normal' | 'slow' | 'vanishing' | 'probing';
+
+/** Client errors that faults cause. */
+const TRANSIENT_CODES = ['RequestTimeTooSkewed', 'RequestTimeout', 'IncompleteBody'];
+const SLOW_CHUNKS = 6;
+const PAUSE_MS_MAX = 4_000;
+
+/** An S3 client that uses any gateway, and checks the availability that it gets. */
+export class Client {
+  readonly run: Run;
+  readonly random: Random;
+  readonly model: Model;
+  /** Describes the last attempt that failed. */
+  lastFailure = '';
+  readonly #manner: Manner;
+  readonly #gateways: Gateways;
+
+  constructor(run: Run, random: Random, manner: Manner = 'normal') {
+    this.run = run;
+    this.random = random;
+    this.model = run.shared(Model);
+    this.#manner = manner;
+    this.#gateways = run.shared(Gateways);
+  }
+
+  pick<Item>(items: readonly Item[]): Item {
+    return pick(this.random, items);
+  }
+
+  pickIfAny<Item>(items: readonly Item[]): Item | undefined {
+    return items.length === 0 ? undefined : this.pick(items);
+  }
+
+  chance(probability: number): boolean {
+    return chance(this.random, probability);
+  }
+
+  /** Sends a request, and retries it where success is promised. Returns null when it has failed. */
+  async send(request: Request): Promise<Response | null> {
+    const fromMs = this.model.now();
+    const started = request.bucket.home.region.servers.filter(({ isStarted }) => isStarted);
+    const gateway = this.pickIfAny(started);
+    if (gateway === undefined) {
+      this.lastFailure = 'no server is running';
+      return null;
+    }
+    let response = await this.#attempt(request, gateway);
+    if (this.#manner !== 'probing') return response ?? this.#retry(request, fromMs);
+    for (const other of request.mayFail === true ? [] : started)
+      response ??= await this.#attempt(request, other);
+    return response;
+  }
+
+  /**
+   * Waits until the allowed outage is over, and then tries one gateway in each healthy zone.
+   * Earlier retries would prove nothing, and each adds an indeterminate operation to a history.
+   */
+  async #retry(request: Request, fromMs: number): Promise<Response | null> {
+    const { run, model } = this;
+    const failedAtMs = new Map<string, number>();
+    for (;;) {
+      const period = { fromMs, toMs: model.now() };
+      const deadlineOf = (server: Server): number =>
+        promisedByMs(run.disruptions, server, kindOf(request), period);
+      const healthy = request.bucket.home.region.servers.filter(
+        (server) => this.#isOwed(request, server, fromMs) && deadlineOf(server) < Infinity,
+      );
+      if (healthy.length === 0) return null;
+      const gateway = this.pickIfAny(
+        healthy.filter((each) => (failedAtMs.get(each.zone) ?? -Infinity) < deadlineOf(each)),
+      );
+      if (gateway === undefined) {
+        run.violate('availability', `${kindOf(request)}s succeed as promised`, this.lastFailure);
+        return null;
+      }
+      if (period.toMs < deadlineOf(gateway)) {
+        await run.clock.sleep(Math.ceil(deadlineOf(gateway) - period.toMs));
+        continue;
+      }
+      run.cover('client: retry within the promise');
+      const response = await this.#attempt(request, gateway);
+      if (response !== null) return response;
+      failedAtMs.set(gateway.zone, period.toMs);
+    }
+  }
+
+  /** False when the request may fail at this gateway even without a fault. */
+  #isOwed(request: Request, gateway: Server, fromMs: number): boolean {
+    const { bucket, mayFail = false } = request;
+    if (mayFail || this.#manner === 'vanishing' || bucket.suspendedUntilMs > fromMs) return false;
+    if (kindOf(request) === 'write' && bucket.home.modeSince(fromMs) !== 'active') return false;
+    return gateway.isStarted && this.#gateways.joined.has(gateway);
+  }
+
+  async #attempt(request: Request, gateway: Server): Promise<Response | null> {
+    const { run, model } = this;
+    const settle = request.onAttempt?.();
+    const fromMs = model.now();
+    const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
+      if (isBug(error) || !(error instanceof Error)) throw error;
+      return error;
+    });
+    const period = { fromMs, toMs: model.now() };
+    const describe = (): string =>
+      `${describeRequest(request)} via ${gateway.name}: ${describeAnswer(answer)} ` +
+      `after ${Math.round(period.toMs - fromMs)} ms`;
+    const result =
+      answer instanceof Error
+        ? failureOf(answer)
+        : this.#classify(
+            request,
+            { ...answer, ...period, code: codeOf(request, answer) },
+            describe,
+          );
+    settle?.(result);
+    const isTimed = this.#manner === 'normal' && this.#isOwed(request, gateway, fromMs);
+    if (isTimed && isLate(run.disruptions, gateway, kindOf(request), period))
+      run.violate('availability', `${kindOf(request)}s end in the promised time`, describe());
+    if (typeof result !== 'string') {
+      this.#gateways.joined.add(gateway);
+      run.cover(`client: ${request.method} ${result.code || 'ok'}`);
+      return result;
+    }
+    // One line for each client keeps the timeline of an outage readable.
+    if (this.lastFailure === '' && this.#manner !== 'vanishing') run.note('client', describe());
+    this.lastFailure = describe();
+    run.cover(`client: ${kindOf(request)} ${result}`);
+    return null;
+  }
+
+  #classify(request: Request, response: Response, describe: () => string): Response | Failure {
+    const { bucket, method, key, expected = [] } = request;
+    const { code, status, fromMs } = response;
+    const isObjectWrite = kindOf(request) === 'write' && key !== undefined && !request.query;
+    if (code === '' && isObjectWrite && bucket.home.modeSince(fromMs) === 'passive')
+      this.run.violate('safety', 'a passive region refuses writes', describe());
+    // The response to a HEAD does not say what is missing, or why it is forbidden.
+    if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
+      return 'rejected';
+    if (code === '' || expected.includes(code)) return response;
+    if (status >= 500 || status === 200) return 'unknown';
+    if (!TRANSIENT_CODES.includes(code) && method !== 'HEAD')
+      this.run.violate('safety', `a valid request does not get ${code}`, describe());
+    return 'rejected';
+  }
+
+  async #exchange(request: Request, gateway: Server): Promise<S3Answer> {
+    const { body, principal = 'writer' } = request;
+    const session = this.#gateways.sessionOf(gateway, principal);
+    const call = callOf(request);
+    if (this.#manner === 'normal' || this.#manner === 'probing') return session.send(call);
+    const { clock } = this.run;
+    const isSlow = this.#manner === 'slow';
+    const pause = (): Promise<void> => clock.sleep(this.random.below(isSlow ? PAUSE_MS_MAX : 4));
+    const chunks: Buffer[] = [];
+    const answerSink: ByteSink = (chunk) =>
+      chunks.push(Buffer.from(chunk)) <= SLOW_CHUNKS ? pause() : undefined;
+    const leaving = new AbortController();
+    if (!isSlow) clock.schedule(this.random.next() * 20, () => leaving.abort());
+    const paced = { ...call, answerSink, ...(body && { body: trickle(body, pause) }) };
+    const answer = await session.send(paced, leaving.signal);
+    return { ...answer, body: Buffer.concat([answer.body, ...chunks]) };
+  }
+}
+
+/** The value of a response header; empty when it is absent. */
+export function headerOf({ headers }: S3Answer, name: string): string {
+  return String(headers[name] ?? '');
+}
+
+function kindOf({ method }: Request): 'read' | 'write' {
+  return method === 'GET' || method === 'HEAD' ? 'read' : 'write';
+}
+
+function callOf({ method, bucket, key, query = {}, headers, body }: Request): S3Call {
+  const encodedQuery = encodeQuery(query);
+  // Documents and locked bodies need a checksum (O-14). Elsewhere it could hide a truncated upload.
+  const needsChecksum = body !== undefined && (bucket.name === 'locked' || key === undefined);
+  return {
+    method,
+    path: key === undefined ? `/${bucket.name}` : `/${bucket.name}/${encodeKey(key)}`,
+    ...(encodedQuery !== '' && { query: encodedQuery }),
+    headers: { ...headers, ...(needsChecksum && { 'content-md5': hash('md5', body, 'base64') }) },
+    ...(body && { body }),
+  };
+}
+
+function trickle(body: Buffer, pause: () => Promise<void>): StreamedBody {
+  const chunkBytes = Math.ceil(body.length / SLOW_CHUNKS);
+  const readInto = async (sink: ByteSink): Promise<void> => {
+    for (let at = 0; at < body.length; at += chunkBytes) {
+      if (at > 0) await pause();
+      await sink(body.subarray(at, at + chunkBytes));
+    }
+  };
+  return { sizeBytes: body.length, source: { readInto } };
+}
+
+/** A copy, a completion and a batch delete can report an error in the body of a 200 (M-5, V-18). */
+function codeOf(request: Request, { status, body }: S3Answer): string {
+  if (status >= 300) return textOf(body.toString(), 'Code') || String(status);
+  return kindOf(request) === 'write' ? textOf(body.toString(), 'Code') : '';
+}
+
+function failureOf({ cause }: Error): Failure {
+  const isRefused = (cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNREFUSED';
+  return isRefused ? 'rejected' : 'unknown';
+}
+
+function describeRequest({ method, bucket, key = '', query = {}, body }: Request): string {
+  const target = [`${bucket.label}/${key}`, encodeQuery(query)].filter(Boolean).join('?');
+  return `${method} ${target}${body === undefined ? '' : ` (${body.length} bytes)`}`;
+}
+
+function describeAnswer(answer: S3Answer | Error): string {
+  if (answer instanceof Error) return answer.message;
+  const text = answer.body.toString('utf8', 0, 2_000);
+  return `${answer.status} ${textOf(text, 'Code')} ${textOf(text, 'Message')}`.trim();
+}

@@ -1,0 +1,16 @@
+import type { Participant } from '../action';
+import { Gateways } from './gateways';
+import { SESSION_ACTIONS } from './sessions';
+import { setUp } from './setup';
+import { verify } from './verification';
+
+export { emptyBucket } from './cleanup';
+export { checkRecoveryPoint, probe } from './verification';
+
+/** The S3 clients of a run. */
+export const workload: Participant = {
+  actions: SESSION_ACTIONS,
+  meanGapMs: 3_000,
+  setUp,
+  verify: (run) => verify(run).finally(() => run.shared(Gateways).close()),
+};

@@ -1,0 +1,184 @@
+/** Checks of a whole region: at any time for the operator, and of everything at the end of a run. */
+import { mapLimited, seededRandom } from '@azimuth/common';
+
+import type { Property, Run } from '../action';
+import type { Region } from '../deployment';
+import { PROBE_PREFIX } from '../model/bucket-model';
+import type { BucketModel } from '../model/bucket-model';
+import { bytesOf } from '../model/content';
+import { findDivergence, findMissingReplica } from '../model/convergence';
+import { Model } from '../model/model';
+import { checkNoPlaintext } from '../model/plaintext';
+import { purge } from './cleanup';
+import { Client } from './client';
+import { CONTENT_HEADER } from './object-headers';
+import { isIntact, list, readObject } from './reads';
+import { asAdmin, putLifecycle, setReplicationTarget } from './setup';
+import { checkQuota } from './tasks';
+
+/** Describes what is wrong; null when nothing is. */
+type Problem = string | null;
+
+/** An inline, a replicated and an erasure-coded body. */
+const PROBE_SIZES = [100, 9_000, 132_000];
+const PROBED_KEYS = 12;
+const READS_IN_PARALLEL = 8;
+const MINUTE_MS = 60_000;
+
+/**
+ * Writes each kind of body, and reads a sample of the keys. Returns the request that no gateway has
+ * served, or null.
+ */
+export async function probe(run: Run, region: Region): Promise<Problem> {
+  const client = probingClient(run);
+  const { model } = client;
+  const buckets = model.bucketsOf(region);
+  const fromMs = model.now();
+  const isExcused = (bucket: BucketModel): boolean => bucket.suspendedUntilMs > fromMs;
+  const takesWrites = (bucket: BucketModel): boolean =>
+    !isExcused(bucket) && bucket.home.modeSince(fromMs) === 'active';
+  const plain = buckets.find(({ name }) => name === 'plain');
+  if (plain && takesWrites(plain) && !(await probeWrites(client, plain)) && takesWrites(plain))
+    return client.lastFailure;
+  const keys = buckets.flatMap(({ liveKeys }) => [...liveKeys]);
+  for (const key of keys.filter(() => client.chance(PROBED_KEYS / keys.length))) {
+    if (!(await readObject(client, key)) && !key.mayBeUnreadable && !isExcused(key.bucket))
+      return client.lastFailure;
+  }
+  model.check();
+  return null;
+}
+
+async function probeWrites(client: Client, bucket: BucketModel): Promise<boolean> {
+  for (const sizeBytes of PROBE_SIZES) {
+    const content = `${client.model.nextSerial()}-${sizeBytes}`;
+    const target = { bucket, key: `${PROBE_PREFIX}${sizeBytes}` };
+    const [headers, body] = [{ [CONTENT_HEADER]: content }, bytesOf(content)];
+    if (!(await client.send({ ...target, method: 'PUT', headers, body }))) return false;
+    // A rewind may delete it at once.
+    const read = await client.send({ ...target, method: 'GET', expected: ['NoSuchKey'] });
+    if (read === null) return false;
+    if (read.code === '' && !isIntact(read))
+      client.run.violate('safety', 'reads return the bytes that were written', target.key);
+  }
+  return true;
+}
+
+/** Checks that region `to` has every version that `from` acknowledged before a recovery point. */
+export async function checkRecoveryPoint(
+  run: Run,
+  from: Region,
+  to: Region,
+  wallMs: number,
+): Promise<void> {
+  const client = probingClient(run);
+  const { model } = client;
+  const destination = model.bucketsOf(to).find(({ mirror }) => mirror?.home.region === from);
+  if (destination?.mirror === undefined) return;
+  const entries = await list(client, destination);
+  if (entries === null || model.regions.some((each) => each.rolledBackAtMs > -Infinity)) return;
+  const beforeWallMs = wallMs - model.of(from).clockErrorMs();
+  const missing = findMissingReplica(destination.mirror, entries, beforeWallMs);
+  if (missing !== null) run.violate('honesty', 'all before a recovery point has arrived', missing);
+}
+
+/** Checks the final state of all regions, and then deletes every version and upload. */
+export async function verify(run: Run): Promise<void> {
+  const client = probingClient(run);
+  const { model } = client;
+  const { regions } = run.deployment;
+  const buckets = regions.flatMap((region) => model.bucketsOf(region));
+  // After downtime or a clock step, lifecycle and locks wait for an hour (docs/operations/clocks.md).
+  const patienceMs = (run.canWaitHours ? 150 : 5) * MINUTE_MS;
+  const ensure = async (
+    [property, rule]: readonly [Property, string],
+    limitMs: number,
+    check: (client: Client, bucket: BucketModel) => Promise<Problem>,
+  ): Promise<void> => {
+    for (const bucket of buckets) {
+      const problem = await poll(run, limitMs, () => check(client, bucket));
+      model.check();
+      if (problem !== null) run.violate(property, rule, problem);
+    }
+  };
+  for (const bucket of buckets) await resumeBackgroundWork(client, bucket);
+  await ensure(['liveness', 'the regions converge'], patienceMs, compareWithMirror);
+  await ensure(['safety', 'every acknowledged version is readable'], MINUTE_MS, readBack);
+  await ensure(['liveness', 'lifecycle expires what is due'], patienceMs, findUnexpired);
+  for (const server of regions.flatMap(({ servers }) => servers)) checkNoPlaintext(run, server);
+  await ensure(['liveness', 'everything can be deleted'], patienceMs, deleteAll);
+  // A bucket whose deletion had an unknown outcome may still exist.
+  for (const bucket of model.regions.flatMap((home) => home.buckets))
+    if (bucket.isSuspended) await purge(client, bucket, '');
+}
+
+function probingClient(run: Run): Client {
+  return new Client(run, seededRandom(run.shared(Model).nextSerial()), 'probing');
+}
+
+/** Repeats a check with growing pauses, until it passes or the time is over. */
+async function poll({ clock }: Run, limitMs: number, check: () => Promise<Problem>) {
+  const startMs = clock.monotonicMs();
+  for (;;) {
+    const problem = await check();
+    const spentMs = clock.monotonicMs() - startMs;
+    if (problem === null || spentMs > limitMs) return problem;
+    await clock.sleep(1_000 + spentMs / 2);
+  }
+}
+
+/** Starts a lifecycle pass, and does what the docs ask for after the other region has changed. */
+async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promise<void> {
+  if (hasExpiringKeys(bucket)) await putLifecycle(client, bucket);
+  if (bucket.mirror === undefined) return;
+  const { region, rolledBackAtMs } = bucket.mirror.home;
+  await asAdmin(client, bucket.home.region, async (admin) => {
+    const [target] = await admin.call('ListReplicationTargets', { bucket: bucket.name });
+    // There is no load balancer, so the endpoint goes away with its server.
+    if (!region.servers.some(({ endpoint }) => endpoint === target?.endpoint))
+      await setReplicationTarget(client, bucket, region);
+    if (rolledBackAtMs > -Infinity) await admin.call('RepairCopies', { bucket: bucket.name });
+  });
+}
+
+function hasExpiringKeys({ liveKeys }: BucketModel): boolean {
+  return [...liveKeys].some(({ role }) => role === 'expiring');
+}
+
+async function compareWithMirror(client: Client, bucket: BucketModel): Promise<Problem> {
+  if (bucket.mirror === undefined) return null;
+  const [here, there] = [await list(client, bucket), await list(client, bucket.mirror)];
+  return here === null || there === null ? client.lastFailure : findDivergence(bucket, here, there);
+}
+
+/** The listing proves that no version is missing, and the reads that no byte is. */
+async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
+  if (bucket.name === 'limited') await checkQuota(client, bucket);
+  const entries = await list(client, bucket);
+  if (entries === null) return client.lastFailure;
+  const versions = entries.flatMap(({ key: name, versionId: id, isDeleteMarker }) => {
+    const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
+    return key === undefined || isDeleteMarker ? [] : [{ key, id }];
+  });
+  // The model takes nothing from the listing of a shared key.
+  for (const key of bucket.liveKeys)
+    if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
+  const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {
+    const isRead = await readObject(client, key, { id, from: bucket });
+    return isRead || key.mayBeUnreadable ? null : client.lastFailure;
+  });
+  return problems.find((problem) => problem !== null) ?? null;
+}
+
+async function findUnexpired(client: Client, bucket: BucketModel): Promise<Problem> {
+  if (!hasExpiringKeys(bucket)) return null;
+  const entries = await list(client, bucket, { operation: 'ListObjectsV2', prefix: 'expiring/' });
+  if (entries === null) return client.lastFailure;
+  return entries[0] === undefined ? null : `${bucket.label}/${entries[0].key}`;
+}
+
+async function deleteAll(client: Client, bucket: BucketModel): Promise<Problem> {
+  client.lastFailure = '';
+  if (await purge(client, bucket, '')) return null;
+  return client.lastFailure || `${bucket.label} is not empty`;
+}

@@ -1,0 +1,201 @@
+/** Requests that change a key. Each attempt is one operation in the model. */
+import { hash } from 'node:crypto';
+
+import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
+
+import type { BucketModel } from '../model/bucket-model';
+import { bytesOf } from '../model/content';
+import type { Content } from '../model/content';
+import type { KeyModel, KnownVersion, Outcome } from '../model/key-model';
+import { NULL_ID } from '../model/key-specification';
+import type { KeyInput, Put, VersionChange } from '../model/key-specification';
+import { headerOf } from './client';
+import type { Client, Failure, Request, Response } from './client';
+import { conditionHeaders, copySourceHeaders, creationHeaders } from './object-headers';
+
+/** The version that a copy reads. */
+export interface CopySource {
+  readonly key: KeyModel;
+  readonly version: KnownVersion & { readonly content: Content };
+}
+
+/** What each expected error code of a request means for its key. */
+type Errors = Readonly<Record<string, Outcome>>;
+
+/** The errors of a copy whose source was replaced or deleted. */
+export const SOURCE_ERRORS: Errors = {
+  PreconditionFailed: 'rejected',
+  NoSuchKey: 'rejected',
+  NoSuchVersion: 'rejected',
+  NoSuchBucket: 'rejected',
+};
+const REFUSED = { result: 'refused' } as const;
+const MISSING = { result: 'missing' } as const;
+const BYPASS = { 'x-amz-bypass-governance-retention': 'true' };
+
+/** The errors that a write may get because of its condition, its retention or a quota. */
+export function errorsOf({ bucket }: KeyModel, { ifEtag, lock }: Partial<Put>): Errors {
+  return {
+    ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected' }),
+    // The date has passed on the server's clock (O-9).
+    ...(lock?.retention && { InvalidArgument: 'rejected' }),
+    ...(ifEtag !== undefined && {
+      PreconditionFailed: REFUSED,
+      NoSuchKey: REFUSED,
+      ConditionalRequestConflict: 'rejected',
+    }),
+  };
+}
+
+/** Translates the result of a request for the model. */
+export function outcomeOf(input: KeyInput, result: Response | Failure, errors: Errors): Outcome {
+  if (typeof result === 'string') return result;
+  if (result.code !== '') return errors[result.code] ?? 'unknown';
+  const id = headerOf(result, 'x-amz-version-id');
+  if (input.kind !== 'put') return deletionOf(input, id);
+  const etag = unquoted(headerOf(result, 'etag') || textOf(result.body.toString(), 'ETag'));
+  return { result: 'ok', versions: [{ id: id || NULL_ID, etag, content: input.content }] };
+}
+
+function deletionOf({ kind }: KeyInput, markerId: string): Outcome {
+  if (kind !== 'delete') return { result: 'ok' };
+  return { result: 'ok', versions: markerId === '' ? [] : [{ id: markerId, isMarker: true }] };
+}
+
+/** Returns true when the mutation was acknowledged. */
+async function mutate(
+  client: Client,
+  key: KeyModel,
+  input: KeyInput,
+  { errors, ...request }: Omit<Request, 'bucket'> & { readonly errors: Errors },
+): Promise<boolean> {
+  const response = await client.send({
+    ...request,
+    bucket: key.bucket,
+    key: key.name,
+    expected: Object.keys(errors),
+    onAttempt: () => {
+      const settle = key.begin(input);
+      return (result) => settle(outcomeOf(input, result, errors));
+    },
+  });
+  return response?.code === '';
+}
+
+export function putObject(client: Client, key: KeyModel, put: Put): Promise<boolean> {
+  const body = bytesOf(put.content);
+  const input = { ...put, etag: key.encryption === 'SSE-S3' ? hash('md5', body) : null };
+  const headers = { ...creationHeaders(key, put), ...conditionHeaders(put) };
+  return mutate(client, key, input, { method: 'PUT', headers, body, errors: errorsOf(key, put) });
+}
+
+/** `put` has no condition, because a 412 would not say whether source or target has failed it. */
+export function copyObject(
+  client: Client,
+  key: KeyModel,
+  put: Put,
+  source: CopySource,
+): Promise<boolean> {
+  const headers = {
+    ...creationHeaders(key, put),
+    ...copySourceHeaders(source.key, source.version),
+    'x-amz-metadata-directive': 'REPLACE',
+  };
+  const errors = { ...errorsOf(key, put), ...SOURCE_ERRORS };
+  return mutate(client, key, put, { method: 'PUT', headers, errors });
+}
+
+export function deleteObject(client: Client, key: KeyModel, ifEtag?: string): Promise<boolean> {
+  const [headers, errors] = [conditionHeaders({ ifEtag }), errorsOf(key, { ifEtag })];
+  return mutate(client, key, { kind: 'delete', ifEtag }, { method: 'DELETE', headers, errors });
+}
+
+/** Deletes a version, or changes its lock. */
+export function changeVersion(
+  client: Client,
+  key: KeyModel,
+  change: VersionChange,
+): Promise<boolean> {
+  const errors = { AccessDenied: REFUSED, NoSuchVersion: MISSING, NoSuchKey: MISSING };
+  const versionId = change.id;
+  if (change.kind === 'hold') {
+    const status = change.isOn ? 'ON' : 'OFF';
+    const body = Buffer.from(`<LegalHold><Status>${status}</Status></LegalHold>`);
+    const query = { versionId, 'legal-hold': '' };
+    return mutate(client, key, change, { method: 'PUT', query, body, errors });
+  }
+  const caller = chooseCaller(client, key, change.bypass);
+  if (change.kind === 'delete-version')
+    return mutate(client, key, change, {
+      method: 'DELETE',
+      query: { versionId },
+      errors,
+      ...caller,
+    });
+  const { mode, untilWallMs } = change.retention;
+  const date = `<RetainUntilDate>${new Date(untilWallMs).toISOString()}</RetainUntilDate>`;
+  return mutate(client, key, change, {
+    method: 'PUT',
+    query: { versionId, retention: '' },
+    body: Buffer.from(`<Retention><Mode>${mode}</Mode>${date}</Retention>`),
+    errors: { ...errors, InvalidArgument: 'rejected' },
+    ...caller,
+  });
+}
+
+/** A bypass needs both the header and the permission (O-12), also for the root. */
+function chooseCaller(
+  client: Client,
+  { bucket }: KeyModel,
+  bypass: boolean,
+): Pick<Request, 'principal' | 'headers'> {
+  if (bucket.name !== 'locked') return {};
+  if (!bypass && client.chance(0.3)) return { principal: 'clerk', headers: BYPASS };
+  return { principal: client.pick(['writer', 'root']), headers: bypass ? BYPASS : {} };
+}
+
+/** Sends DeleteObjects, which bypasses GOVERNANCE. Returns true when it has deleted all targets. */
+export async function deleteObjects(
+  client: Client,
+  bucket: BucketModel,
+  targets: readonly { readonly key: string; readonly versionId?: string | undefined }[],
+): Promise<boolean> {
+  const objects = targets.map(({ key, versionId }) => {
+    const version = versionId === undefined ? '' : `<VersionId>${versionId}</VersionId>`;
+    return `<Object><Key>${escaped(key)}</Key>${version}</Object>`;
+  });
+  const onAttempt: Request['onAttempt'] = () => {
+    const settlers = targets.map(({ key, versionId: id }) => {
+      const input: KeyInput =
+        id === undefined ? { kind: 'delete' } : { kind: 'delete-version', id, bypass: true };
+      const settle = bucket.keys.get(key)?.begin(input);
+      return (result: Response | Failure) => settle?.(batchOutcomeOf(key, input, result));
+    });
+    return (result) => settlers.forEach((settle) => settle(result));
+  };
+  const response = await client.send({
+    method: 'POST',
+    bucket,
+    query: { delete: '' },
+    body: Buffer.from(`<Delete>${objects.join('')}</Delete>`),
+    ...(bucket.name === 'locked' && { headers: BYPASS, expected: ['AccessDenied'] }),
+    onAttempt,
+  });
+  return response?.code === '';
+}
+
+function batchOutcomeOf(key: string, input: KeyInput, result: Response | Failure): Outcome {
+  if (typeof result === 'string') return result;
+  const entry = elementsOf(result.body.toString(), 'Deleted', 'Error').find(
+    ({ content }) =>
+      textOf(content, 'Key') === escaped(key) &&
+      (input.kind !== 'delete-version' || textOf(content, 'VersionId') === input.id),
+  );
+  if (entry?.name === 'Deleted')
+    return deletionOf(input, textOf(entry.content, 'DeleteMarkerVersionId'));
+  return textOf(entry?.content ?? '', 'Code') === 'AccessDenied' ? REFUSED : 'unknown';
+}
+
+function escaped(key: string): string {
+  return key.replaceAll('&', '&amp;');
+}
