@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { required, sumOf } from '@azimuth/common';
+import { required, sumOf, systemFiles } from '@azimuth/common';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { readState } from '../../packages/server/src/server-state';
@@ -311,7 +311,7 @@ async function main(): Promise<void> {
     return;
   }
   const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-size-'));
-  const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(12));
+  const port = readState(systemFiles, join(directory, '0'))?.address?.port ?? (await freePort(12));
   const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
   const few: Sized = { server: make(0), objects: FEW, peakMiB: [0, 0] };
   const objects = wholeNumberOption('objects', values.objects, FEW);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { required, sumOf } from '@azimuth/common';
+import { required, sumOf, systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
@@ -203,7 +203,7 @@ async function main(): Promise<void> {
   const objects = wholeNumberOption('objects', values.objects, 10);
   const forMs = 1_000 * wholeNumberOption('seconds', values.seconds, 30);
   const directory = values.data ?? mkdtempSync(join(tmpdir(), 'azimuth-snapshots-'));
-  const port = readState(join(directory, '0'))?.address?.port ?? (await freePort(18));
+  const port = readState(systemFiles, join(directory, '0'))?.address?.port ?? (await freePort(18));
   const make = (n: number) => new ServerProcess(join(directory, `${n}`), port + 6 * n);
   const servers = [make(0), make(1), make(2)] as const;
   try {

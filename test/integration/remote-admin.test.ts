@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
 import { isReservedPath } from '@azimuth/server';
 
 import { soon } from '../chaos/eventually';
@@ -73,7 +74,9 @@ it('puts each change into the audit trail, without its secrets', async () => {
 
 it('keeps the trail out of everything that a server has in its data directory', () => {
   const { data } = server.process;
-  expect(readdirSync(data).filter((name) => !isReservedPath(data, join(data, name)))).toEqual([]);
+  expect(
+    readdirSync(data).filter((name) => !isReservedPath(systemFiles, data, join(data, name))),
+  ).toEqual([]);
 });
 
 it('traces the requests that match, with their steps', async () => {

@@ -1,4 +1,4 @@
-import { seededRandom, systemNetwork } from '@azimuth/common';
+import { seededRandom, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { ObjectKeys, RootKey } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
@@ -70,7 +70,7 @@ export async function makeCluster() {
   await rootKey.change(() => ({ needed: rootKey.held }));
   const { kms } = new ObjectKeys(
     { rootKey: TEST_ROOT_KEY },
-    { network: systemNetwork, metadata, view, clock },
+    { files: systemFiles, network: systemNetwork, metadata, view, clock },
   );
   const { keyId } = await kms.keyring.s3Key();
   commands.length = 0;

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { seededRandom, Throttle } from '@azimuth/common';
+import { seededRandom, systemFiles, Throttle } from '@azimuth/common';
 import { fingerprintOf } from '@azimuth/encryption';
 import { VirtualClock } from '@azimuth/testkit';
 import { crc32c } from '@node-rs/crc32';
@@ -23,8 +23,8 @@ export const pacing = {
 /** The files of one snapshot, and two directories for its backups. */
 export class BackupStory {
   readonly #directory = mkdtempSync(join(tmpdir(), 'azimuth-backup-'));
-  readonly a = new DirectoryStore(join(this.#directory, 'a'));
-  readonly b = new DirectoryStore(join(this.#directory, 'b'));
+  readonly a = new DirectoryStore(systemFiles, join(this.#directory, 'a'));
+  readonly b = new DirectoryStore(systemFiles, join(this.#directory, 'b'));
   readonly random = seededRandom(1);
   readonly files = new Map([
     ['table', Buffer.from('a secret record '.repeat(100))],

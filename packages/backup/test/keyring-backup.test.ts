@@ -1,4 +1,4 @@
-import { seededRandom, systemNetwork } from '@azimuth/common';
+import { seededRandom, systemFiles, systemNetwork } from '@azimuth/common';
 import { Keyring, ObjectKeys } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
@@ -20,7 +20,7 @@ it('E-11: a backup returns a destroyed key, but only with the root key', async (
   const metadata = await MemoryMetadataClient.create({ settings, clock, random: seededRandom(1) });
   const { kms } = new ObjectKeys(
     { rootKey: TEST_ROOT_KEY },
-    { network: systemNetwork, metadata, view: metadata.view, clock },
+    { files: systemFiles, network: systemNetwork, metadata, view: metadata.view, clock },
   );
   const key = await kms.keyring.s3Key();
   const sealed = await kms.encrypt(key, Buffer.from('secret'), {});

@@ -44,17 +44,22 @@ type AdminSettings = Omit<z.infer<typeof adminConfigSchema>, 'tlsDirectory' | 'r
 
 function adminSettings(
   { config, data = DEFAULT_DATA, region, server }: ClusterLocation,
-  env: CliContext['env'],
+  context: CliContext,
 ): AdminSettings {
+  const { env, files } = context;
   const ofServer =
-    config === undefined ? adminSettingsOf(server ?? { flags: { data }, env }) : null;
+    config === undefined ? adminSettingsOf(server ?? { flags: { data }, env }, context) : null;
   if (ofServer !== null) return ofServer;
   if (server !== undefined)
     throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
-  const settings = parseConfig(adminConfigSchema, {
-    file: config ?? adminConfigPath(data, region),
-  });
-  return { ...settings, tls: loadTlsMaterial(settings.tlsDirectory) };
+  const settings = parseConfig(
+    adminConfigSchema,
+    {
+      file: config ?? adminConfigPath(data, region),
+    },
+    files,
+  );
+  return { ...settings, tls: loadTlsMaterial(files, settings.tlsDirectory) };
 }
 
 /** All regions: those of a development cluster, or one for each file with admin settings. */
@@ -70,11 +75,9 @@ export function regionLocations(flags: {
 }
 
 /** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED */
-export function openCluster(
-  location: ClusterLocation,
-  { clock, random, network, rpc, env }: CliContext,
-): ClusterAccess {
-  const settings = adminSettings(location, env);
+export function openCluster(location: ClusterLocation, context: CliContext): ClusterAccess {
+  const { clock, random, network, rpc, files } = context;
+  const settings = adminSettings(location, context);
   const { clusterId, tls, metadataPeers, rootKey, rootAccessKeyId, region } = settings;
   const { config, data } = location;
   const sources = { clock, random, rpc, logger: silentLogger };
@@ -92,8 +95,9 @@ export function openCluster(
     rootAccessKeyId,
     isRootAccessKeyUnproven: settings.isRootAccessKeyUnproven,
     region: region ?? null,
-    serverFaults: () => (config === undefined ? serverFaultsOf(data ?? DEFAULT_DATA) : []),
-    isReservedPath: (path) => config === undefined && isReservedPath(data ?? DEFAULT_DATA, path),
+    serverFaults: () => (config === undefined ? serverFaultsOf(files, data ?? DEFAULT_DATA) : []),
+    isReservedPath: (path) =>
+      config === undefined && isReservedPath(files, data ?? DEFAULT_DATA, path),
     curatorUrls: () => (data === undefined ? [] : curatorUrlsOf(data)),
     map: async (timeoutMs) => {
       const deadlineMs = clock.monotonicMs() + timeoutMs;

@@ -132,7 +132,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
     if (config === undefined)
       throw invalidArgument(`a ${role} needs its settings`, 'pass them with --config FILE');
     const start = async (): Promise<Service> => {
-      await checkSettingNames({ file: config });
+      await checkSettingNames(context.files, { file: config });
       const sources = { file: config, flags: settingsOf(flags), env: context.env };
       checkProcessor();
       return startRole(role, sources, ownProcess());

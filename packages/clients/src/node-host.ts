@@ -62,10 +62,10 @@ export function ownProcess(): NodeHost {
 /** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */
 export function tlsOfNode(
   config: Pick<NodeConfig, 'tlsDirectory' | 'addressMap'>,
-  { tls }: NodeHost,
+  { tls, host }: NodeHost,
 ): TlsMaterial {
   const { tlsDirectory, addressMap } = config;
   if (tls !== undefined) return { ...tls, addressMap };
-  if (tlsDirectory !== undefined) return loadTlsMaterial(tlsDirectory, addressMap);
+  if (tlsDirectory !== undefined) return loadTlsMaterial(host.files, tlsDirectory, addressMap);
   throw invalidArgument('the setting tlsDirectory is missing');
 }

@@ -92,11 +92,11 @@ export function connectCluster(
   { withIdentities = false } = {},
 ) {
   const { clusterId, bulkMode } = config;
-  const { network, clock, random, logger, registry, onClose } = runtime;
+  const { files, network, clock, random, logger, registry, onClose } = runtime;
   const metadata = connectMetadata(config, runtime);
   const storage = createStorageClient({ ...runtime, clusterId, bulkMode });
   onClose(() => storage.close());
   const view = createClusterView({ ...runtime, metadata, withIdentities });
   onClose(() => view.close());
-  return { metadata, view, storage, network, clock, random, logger, registry };
+  return { metadata, view, storage, files, network, clock, random, logger, registry };
 }

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 
+import { required } from './assert';
+import type { FileSystem } from './files/file-system';
 import { invalidArgument, StoreError } from './store-error';
 
 /** Where configuration may come from, highest priority first. Keys are the schema's camelCase names. */
@@ -9,6 +10,26 @@ export interface ConfigSources {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** A JSON file; a missing one is an error. */
   readonly file?: string | undefined;
+}
+
+/** Set only during the synchronous `parseConfig`, because zod passes no context to a transform. */
+let secretFiles: FileSystem | undefined;
+
+/** A setting for {@link parseConfig}: a secret, or `file:PATH` for the content of a file. */
+export const secretSchema = z.string().transform((text, context) => {
+  if (!text.startsWith('file:')) return text;
+  try {
+    return readSecret(required(secretFiles, 'file system'), text);
+  } catch {
+    context.addIssue(`cannot read ${text}`);
+    return z.NEVER;
+  }
+});
+
+/** Returns the content of the file for `file:PATH`, and any other text as it is. */
+export function readSecret(files: FileSystem, text: string): string {
+  if (!text.startsWith('file:')) return text;
+  return files.readFileSync(text.slice('file:'.length)).toString().trim();
 }
 
 /** `diskPaths` → `AZIMUTH_DISK_PATHS`. */
@@ -25,21 +46,27 @@ export function environmentName(key: string): string {
 export function parseConfig<Shape extends z.ZodRawShape>(
   schema: z.ZodObject<Shape>,
   sources: ConfigSources,
+  files: FileSystem,
 ): Readonly<z.infer<z.ZodObject<Shape>>> {
   const merged: Record<string, unknown> = {};
   if (sources.file !== undefined) {
-    Object.assign(merged, readSettings(sources.file));
+    Object.assign(merged, readSettings(files, sources.file));
   }
-  for (const [key, field] of Object.entries(schema.shape)) {
-    const fromEnv = sources.env?.[environmentName(key)];
-    if (fromEnv !== undefined) merged[key] = valueOfText(fromEnv, field);
-    const fromFlag = sources.flags?.[key];
-    if (fromFlag !== undefined) merged[key] = fromFlag;
+  secretFiles = files;
+  try {
+    for (const [key, field] of Object.entries(schema.shape)) {
+      const fromEnv = sources.env?.[environmentName(key)];
+      if (fromEnv !== undefined) merged[key] = valueOfText(fromEnv, field);
+      const fromFlag = sources.flags?.[key];
+      if (fromFlag !== undefined) merged[key] = fromFlag;
+    }
+    const result = schema.safeParse(merged);
+    if (result.success) return Object.freeze(result.data);
+    const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
+    throw invalidArgument(`wrong settings: ${refused.join('; ')}`);
+  } finally {
+    secretFiles = undefined;
   }
-  const result = schema.safeParse(merged);
-  if (result.success) return Object.freeze(result.data);
-  const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
-  throw invalidArgument(`wrong settings: ${refused.join('; ')}`);
 }
 
 /**
@@ -69,10 +96,10 @@ export function parseJson(text: string): unknown {
 }
 
 /** Reads a JSON file of settings. @throws StoreError INVALID_ARGUMENT */
-export function readSettings(path: string): Readonly<Record<string, unknown>> {
+export function readSettings(files: FileSystem, path: string): Readonly<Record<string, unknown>> {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = files.readFileSync(path).toString();
   } catch (error) {
     throw new StoreError(
       'INVALID_ARGUMENT',

@@ -1,3 +1,7 @@
+import { systemFiles } from './adapters/system-files';
+import type { FileSystem, OpenFile } from './files/file-system';
+import { isSystemError, nullIfMissing } from './files/file-system';
+
 export { clientNetworkOf, formatAddress, normalizedIp, parseAddress } from './address';
 export { startAdminServer } from './process/admin-server';
 export type { AdminEndpoints } from './process/admin-server';
@@ -14,7 +18,7 @@ export { systemProcess } from './adapters/system-process';
 export { systemRandom } from './adapters/system-random';
 export { BEAT_MS, scheduleTimeout, sleepOn, untilBeatMs } from './clock';
 export type { Clock } from './clock';
-export { environmentName, parseConfig, readSettings } from './config';
+export { environmentName, parseConfig, readSecret, readSettings, secretSchema } from './config';
 export type { ConfigSources } from './config';
 export { counted } from './counted';
 export { dictionaryOf, isDictionary, lookUp } from './dictionary';
@@ -76,7 +80,6 @@ export {
   listenHostOf,
   jsonOf,
   listOf,
-  secretSchema,
   NODE_CONFIG_SHAPE,
   portSchema,
 } from './node-config';
@@ -105,6 +108,7 @@ export type {
   RmOptions,
   WriteOptions,
 } from './files/file-system';
+export { fileStamp } from './files/file-stamp';
 export { writeDurably } from './files/durable-file';
 export { WatchLog } from './watch-log';
 export { withPatience, withTimeout } from './with-timeout';

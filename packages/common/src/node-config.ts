@@ -1,9 +1,7 @@
-import { readFileSync } from 'node:fs';
-
 import * as z from 'zod';
 
 import { formatAddress, parseAddress, parseHost } from './address';
-import { parseJson } from './config';
+import { parseJson, secretSchema } from './config';
 
 export const portSchema = z.coerce.number().int().min(0).max(65535);
 
@@ -31,17 +29,6 @@ export type MetadataPeer = z.infer<typeof metadataPeerSchema>;
 /** How shard requests are protected; see ARCHITECTURE.md, "Between the nodes". */
 export const bulkModeSchema = z.enum(['crc', 'secure', 'insecure-plain']);
 export type BulkMode = z.infer<typeof bulkModeSchema>;
-
-/** A secret, or `file:PATH` for the content of a file. */
-export const secretSchema = z.string().transform((text, context) => {
-  if (!text.startsWith('file:')) return text;
-  try {
-    return readFileSync(text.slice('file:'.length), 'utf8').trim();
-  } catch {
-    context.addIssue(`cannot read ${text}`);
-    return z.NEVER;
-  }
-});
 
 /** The settings that every role has; a role's schema extends this shape. */
 export const NODE_CONFIG_SHAPE = {

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { environmentName, NODE_CONFIG_SHAPE, parseConfig, portSchema } from '@azimuth/common';
 import { z } from 'zod';
 
+import { systemFiles } from '../src/adapters/system-files';
+
 const schema = z.object({ httpPort: portSchema, secretKey: z.string().min(8) });
 
 describe('parseConfig', () => {
@@ -15,11 +17,11 @@ describe('parseConfig', () => {
 
   it('prefers flag over environment over file', () => {
     const env = { AZIMUTH_HTTP_PORT: '2', AZIMUTH_SECRET_KEY: 'from-the-environment' };
-    expect(parseConfig(schema, { file, env, flags: { httpPort: 3 } })).toEqual({
+    expect(parseConfig(schema, { file, env, flags: { httpPort: 3 } }, systemFiles)).toEqual({
       httpPort: 3,
       secretKey: 'from-the-environment',
     });
-    expect(parseConfig(schema, { file }).httpPort).toBe(1);
+    expect(parseConfig(schema, { file }, systemFiles).httpPort).toBe(1);
   });
 
   it.each<[string, z.ZodType, unknown]>([
@@ -35,18 +37,18 @@ describe('parseConfig', () => {
     ['8MiB', z.number().default(1), 'refused'],
   ])('reads %j from the environment by the type of its setting', (text, field, value) => {
     const parse = (): unknown =>
-      parseConfig(z.object({ field }), { env: { AZIMUTH_FIELD: text } }).field;
+      parseConfig(z.object({ field }), { env: { AZIMUTH_FIELD: text } }, systemFiles).field;
     if (value === 'refused') expect(parse).toThrow(/INVALID_ARGUMENT.*field/);
     else expect(parse()).toEqual(value);
   });
 
   it('freezes what it returns', () => {
-    expect(Object.isFrozen(parseConfig(schema, { file }))).toBe(true);
+    expect(Object.isFrozen(parseConfig(schema, { file }, systemFiles))).toBe(true);
   });
 
   it('names every refused value and never shows it', () => {
     const flags = { httpPort: 70_000, secretKey: 'hunter2' };
-    const parse = (): unknown => parseConfig(schema, { flags });
+    const parse = (): unknown => parseConfig(schema, { flags }, systemFiles);
     expect(parse).toThrow(/httpPort.*secretKey/);
     expect(parse).not.toThrow(/hunter2/);
   });
@@ -54,7 +56,7 @@ describe('parseConfig', () => {
   it('names a file that it cannot read or parse, and never shows its content', () => {
     const broken = join(directory, 'broken.json');
     writeFileSync(broken, '{ "secretKey": hunter2 }');
-    const parse = (path: string) => (): unknown => parseConfig(schema, { file: path });
+    const parse = (path: string) => (): unknown => parseConfig(schema, { file: path }, systemFiles);
     expect(parse(broken)).toThrow(/INVALID_ARGUMENT.*broken.json are not valid JSON/);
     expect(parse(broken)).not.toThrow(/hunter2/);
     expect(parse(join(directory, 'absent.json'))).toThrow(/INVALID_ARGUMENT.*absent.json/);
@@ -65,7 +67,8 @@ describe('parseConfig', () => {
   });
 
   it('refuses a node without an identity', () => {
-    const parse = (): unknown => parseConfig(z.object(NODE_CONFIG_SHAPE), { flags: {} });
+    const parse = (): unknown =>
+      parseConfig(z.object(NODE_CONFIG_SHAPE), { flags: {} }, systemFiles);
     expect(parse).toThrow(/clusterId.*nodeId/);
   });
 });

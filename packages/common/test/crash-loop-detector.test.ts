@@ -4,14 +4,21 @@ import { join } from 'node:path';
 
 import { VirtualClock } from '@azimuth/testkit';
 
+import { systemFiles } from '../src/adapters/system-files';
 import { silentLogger } from '../src/logger';
+import { systemProcess } from '../src/adapters/system-process';
 import { CRASHES_MAX, STABLE_MS, CrashLoopDetector } from '../src/process/crash-loop-detector';
 
 describe('the detection of crash loops', () => {
   let directory: string;
   let clock: VirtualClock;
   const start = () =>
-    new CrashLoopDetector(join(directory, 'starts'), { clock, logger: silentLogger });
+    new CrashLoopDetector(join(directory, 'starts'), {
+      files: systemFiles,
+      process: systemProcess,
+      clock,
+      logger: silentLogger,
+    });
   async function beginTimes(count: number): Promise<boolean[]> {
     const verdicts: boolean[] = [];
     while (verdicts.length < count) verdicts.push(await start().begin());

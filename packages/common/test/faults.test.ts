@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '../src/adapters/system-files';
 import { NO_FAULTS, openFaults, silentLogger, steppedClock, systemClock } from '../src/index';
 import type { Clock, FaultSource } from '../src/index';
 
@@ -17,7 +18,7 @@ describe('faults of a development node', () => {
       return () => undefined;
     },
   };
-  const wiring = { clock, logger: silentLogger };
+  const wiring = { files: systemFiles, clock, logger: silentLogger };
 
   afterAll(() => rmSync(directory, { recursive: true }));
 

@@ -1,8 +1,8 @@
-import { readFile } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
+import type { FileSystem } from '@azimuth/common';
 import { getOrAdd, secureBytes } from '@azimuth/common';
 
 /** `scripts/bundle.ts` writes them. The path is correct from `src/` and from each `dist/`. */
@@ -15,8 +15,13 @@ const TYPES = new Map([
 
 /** Serves the page and its three files. A gateway reads them only when a browser asks. */
 export class AppFiles {
-  readonly #files = new Map<string, Promise<{ zipped: Buffer; etag: string }>>();
+  readonly #files: FileSystem;
+  readonly #zipped = new Map<string, Promise<{ zipped: Buffer; etag: string }>>();
   readonly #plain = new Map<string, Buffer>();
+
+  constructor(files: FileSystem) {
+    this.#files = files;
+  }
 
   async serve(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const type = TYPES.get(path);
@@ -24,12 +29,14 @@ export class AppFiles {
       servePage(response);
       return;
     }
-    const { zipped, etag } = await getOrAdd(this.#files, path, async () => {
-      const bytes = await readFile(join(DIRECTORY, `${path}.gz`)).catch((error: unknown) => {
-        // The failure may be transient, such as EMFILE.
-        this.#files.delete(path);
-        throw error;
-      });
+    const { zipped, etag } = await getOrAdd(this.#zipped, path, async () => {
+      const bytes = await this.#files
+        .readFile(join(DIRECTORY, `${path}.gz`))
+        .catch((error: unknown) => {
+          // The failure may be transient, such as EMFILE.
+          this.#zipped.delete(path);
+          throw error;
+        });
       // The trailer of gzip has the checksum and the length.
       return { zipped: bytes, etag: `W/"${bytes.subarray(-8).toString('hex')}"` };
     });

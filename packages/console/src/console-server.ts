@@ -9,7 +9,7 @@ import {
 } from '@azimuth/access';
 import type { CredentialName, Principal } from '@azimuth/access';
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { Logger, NetworkContext } from '@azimuth/common';
+import type { FileSystem, Logger, NetworkContext } from '@azimuth/common';
 import { AT_HEADER, parseStrictJson, S3Error } from '@azimuth/messages';
 import { encodeKey, encodeValue, S3RequestSigner, textOf } from '@azimuth/s3-client';
 import * as z from 'zod';
@@ -87,7 +87,11 @@ export interface ConsoleHost {
 
 type ConsoleParts = ConsoleHost &
   NetworkContext &
-  SessionParts & { readonly urls: PublicUrls; readonly logger: Logger };
+  SessionParts & {
+    readonly files: FileSystem;
+    readonly urls: PublicUrls;
+    readonly logger: Logger;
+  };
 
 interface Visit {
   readonly request: IncomingMessage;
@@ -114,7 +118,7 @@ export class ConsoleServer {
   readonly #sessions: Sessions;
   readonly #limit: SignInLimit;
   readonly #signOn: SignOn | undefined;
-  readonly #files = new AppFiles();
+  readonly #files: AppFiles;
   readonly #stop = new AbortController();
   /** A route returns the JSON of its answer, or undefined when it has answered itself. */
   readonly #routes = new Map<string, (visit: Visit) => unknown>([
@@ -138,6 +142,7 @@ export class ConsoleServer {
     this.#parts = parts;
     this.#sessions = new Sessions(config, parts);
     this.#limit = new SignInLimit(parts.clock, parts.random, parts.siblings);
+    this.#files = new AppFiles(parts.files);
     this.#signOn = config.consoleOidc && new SignOn(config.consoleOidc, config, parts);
   }
 

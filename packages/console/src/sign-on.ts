@@ -6,10 +6,9 @@
  * @see https://www.rfc-editor.org/rfc/rfc7636
  */
 import { hash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 
 import { invalidArgument, sendHttp, StoreError, trustedAuthorities } from '@azimuth/common';
-import type { NetworkContext, Random } from '@azimuth/common';
+import type { FileSystem, NetworkContext, Random } from '@azimuth/common';
 import * as z from 'zod';
 
 import type { ConsoleConfig, SignOnSettings } from './console-config';
@@ -46,7 +45,7 @@ export class SignOn {
   constructor(
     settings: SignOnSettings,
     config: ConsoleConfig,
-    parts: NetworkContext & { random: Random },
+    parts: NetworkContext & { random: Random; files: FileSystem },
   ) {
     const { oidcAuthorities, oidcLoopbackHttp } = config;
     this.#settings = settings;
@@ -54,7 +53,7 @@ export class SignOn {
     this.#ca =
       oidcAuthorities === undefined
         ? undefined
-        : trustedAuthorities(readFileSync(oidcAuthorities, 'utf8'));
+        : trustedAuthorities(parts.files.readFileSync(oidcAuthorities).toString());
     this.#url = z.url({ protocol: oidcLoopbackHttp ? /^https?$/ : /^https$/ });
     if (!this.#url.safeParse(settings.issuer).success)
       throw invalidArgument('the issuer in consoleOidc must be an https URL');

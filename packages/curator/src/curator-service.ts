@@ -1,6 +1,6 @@
 import { awaitedView, ownProcess } from '@azimuth/clients';
 import { BEAT_MS, FairSemaphore, Pace, Throttle } from '@azimuth/common';
-import type { NetworkContext, Service } from '@azimuth/common';
+import type { FileSystem, NetworkContext, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
@@ -19,7 +19,10 @@ import { WINDOW_BYTES } from './shards/blob-shards';
 type Clients =
   'metadata' | 'view' | 'storage' | 'control' | 'clock' | 'random' | 'logger' | 'backups';
 type CuratorParts = Pick<CuratorContext, Clients> &
-  NetworkContext & { readonly registry: Registry };
+  NetworkContext & {
+    readonly files: FileSystem;
+    readonly registry: Registry;
+  };
 
 /**
  * Arena windows for one rebuild or copy: all shards of the source and of the copy, for profiles

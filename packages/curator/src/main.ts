@@ -18,7 +18,7 @@ export async function runCurator(
   sources: ConfigSources,
   nodeHost = ownProcess(),
 ): Promise<Service> {
-  const config = parseConfig(curatorConfigSchema, sources);
+  const config = parseConfig(curatorConfigSchema, sources, nodeHost.host.files);
   return runNode('curator', config, nodeHost, async (_, runtime) => {
     const clients = connectCluster(config, runtime);
     const access = { ...runtime, clusterId: config.clusterId };

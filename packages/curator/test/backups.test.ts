@@ -1,6 +1,6 @@
 import { BackupCatalog, BACKUPS_MAX, MINUTE_MS, newestOnDisks } from '@azimuth/backup';
 import type { DiskStore } from '@azimuth/backup';
-import { seededRandom, StoreError, systemNetwork } from '@azimuth/common';
+import { seededRandom, StoreError, systemFiles, systemNetwork } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import {
   fieldsExcept,
@@ -87,7 +87,7 @@ async function begin() {
     holds,
     keys: new ObjectKeys(
       { rootKey: Buffer.concat([TEST_ROOT_KEY, Buffer.alloc(32, 99)]) },
-      { network: systemNetwork, ...access, clock },
+      { files: systemFiles, network: systemNetwork, ...access, clock },
     ),
     backups: {
       metadata,

@@ -1,4 +1,4 @@
-import { seededRandom, silentLogger, systemNetwork } from '@azimuth/common';
+import { seededRandom, silentLogger, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { fieldsExcept, indexSlotOfKey } from '@azimuth/records';
@@ -62,7 +62,9 @@ describe('startCurator', () => {
         arenaBytes: 16 * 1024 * 1024,
       });
       const parts = { ...common, metadata, view: metadata.view, storage, control, backups };
-      services.push(await startCurator(config, { ...parts, network: systemNetwork }));
+      services.push(
+        await startCurator(config, { ...parts, files: systemFiles, network: systemNetwork }),
+      );
       return registry;
     };
     return { clock, cluster, metadata, start };

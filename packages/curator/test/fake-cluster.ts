@@ -13,6 +13,7 @@ import {
   silentLogger,
   StoreError,
   systemClock,
+  systemFiles,
   systemNetwork,
   Throttle,
 } from '@azimuth/common';
@@ -230,7 +231,13 @@ export class FakeCluster {
       logger: silentLogger,
       keys: new ObjectKeys(
         { rootKey: TEST_ROOT_KEY },
-        { network: systemNetwork, metadata: this.#metadata(), view: this.#view(), clock },
+        {
+          files: systemFiles,
+          network: systemNetwork,
+          metadata: this.#metadata(),
+          view: this.#view(),
+          clock,
+        },
       ),
       metrics: createCuratorMetrics(new Registry()),
       throttle: new Throttle(clock, 0),

@@ -1,5 +1,5 @@
 import { openSealedBytes, required, sealBytes, StoreError } from '@azimuth/common';
-import type { NetworkContext } from '@azimuth/common';
+import type { FileSystem, NetworkContext } from '@azimuth/common';
 import { usesKms } from '@azimuth/records';
 import type { BucketRecord, EncryptionMode, VersionEncryption } from '@azimuth/records';
 
@@ -51,7 +51,8 @@ export class ObjectKeys {
       rootKey,
       keyServer,
     }: Pick<KeyringOptions, 'rootKey'> & { readonly keyServer?: KeyServerConfig | undefined },
-    parts: Pick<KeyringOptions, 'metadata' | 'view' | 'siblings'> & NetworkContext,
+    parts: Pick<KeyringOptions, 'metadata' | 'view' | 'siblings'> &
+      NetworkContext & { readonly files: FileSystem },
   ) {
     const options = { ...parts, rootKey, defaultExternalKey: keyServer?.defaultKey };
     this.kms = new Kms(new Keyring(options), openDriver(keyServer, parts));

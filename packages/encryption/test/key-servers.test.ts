@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { systemClock, systemNetwork } from '@azimuth/common';
+import { systemClock, systemFiles, systemNetwork } from '@azimuth/common';
 
 import { openDriver } from '../src/drivers/open-driver';
 
@@ -28,7 +28,11 @@ function unwrapAt(driver: 'vault' | 'aws', host: string): Promise<Buffer> {
     driver === 'vault'
       ? { ...shared, driver, token: 'token', mount: 'transit' }
       : { ...shared, driver, region: 'here', accessKey: 'access', secretKey: 'secret' };
-  return openDriver(config, { network: systemNetwork, clock: systemClock }).unwrap('name', KEY);
+  return openDriver(config, {
+    files: systemFiles,
+    network: systemNetwork,
+    clock: systemClock,
+  }).unwrap('name', KEY);
 }
 
 it.each([

@@ -1,4 +1,4 @@
-import { seededRandom, StoreError, systemNetwork } from '@azimuth/common';
+import { seededRandom, StoreError, systemFiles, systemNetwork } from '@azimuth/common';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 
 import { ObjectKeys } from '../src/object-keys';
@@ -36,7 +36,7 @@ async function openCluster() {
   const node = (...rootKeys: Buffer[]): ObjectKeys =>
     new ObjectKeys(
       { rootKey: Buffer.concat(rootKeys) },
-      { network: systemNetwork, metadata, view: metadata.view, clock },
+      { files: systemFiles, network: systemNetwork, metadata, view: metadata.view, clock },
     );
   return { metadata, node, object: { bucket, key: 'k' } };
 }

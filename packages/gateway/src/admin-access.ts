@@ -19,7 +19,8 @@ export function openAdminAccess(
 ): ClusterAccess | null {
   const { clusterId, metadataPeers, addressMap, adminTlsDirectory: directory } = config;
   const { nodeHost, network, clock } = runtime;
-  const identity = directory === undefined ? nodeHost.admin?.tls : loadTlsMaterial(directory);
+  const identity =
+    directory === undefined ? nodeHost.admin?.tls : loadTlsMaterial(runtime.files, directory);
   if (identity === undefined) return null;
   const tls = { ...identity, addressMap };
   const local = nodeHost.local.accessFor('admin', config);

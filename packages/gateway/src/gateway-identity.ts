@@ -8,7 +8,7 @@ import {
 import { Documents } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import { requireStrongCredentials } from '@azimuth/common';
-import type { Clock, Logger, Network, Random, Siblings } from '@azimuth/common';
+import type { Clock, FileSystem, Logger, Network, Random, Siblings } from '@azimuth/common';
 import { ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import {
   fetchProviderDocument,
@@ -29,6 +29,7 @@ export interface IdentityParts {
   readonly network: Network;
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
+  readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -7,7 +7,7 @@ import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, EventTails, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
 import { listenHostOf, startService } from '@azimuth/common';
-import type { Listen, Logger, Service } from '@azimuth/common';
+import type { FileSystem, Listen, Logger, Service } from '@azimuth/common';
 import { ConsoleServer, PublicUrls } from '@azimuth/console';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
@@ -107,6 +107,7 @@ export function startGateway(
     };
     const shared = pipelineOptionsOf(config, parts, identity, { context, reports, urls, health });
     const { pipeline, server, ports, secured } = await startServers(
+      parts.files,
       config,
       { ...shared, network: parts.network, listen: parts.listen },
       servers,
@@ -127,13 +128,13 @@ export function startGateway(
     const allPorts = { ...ports, adminPort: admin.port };
     logger.info({ ...allPorts, region: config.region }, 'gateway started');
     const renew = (): void => {
-      for (const each of secured) renewCertificate(each, config, logger);
+      for (const each of secured) renewCertificate(parts.files, each, config, logger);
     };
     onClose(async () => {
       for (const each of servers) each.beginDrain();
       if (config.lameDuckMs > 0) await parts.clock.sleep(config.lameDuckMs);
     });
-    onClose(watchCertificate(config, renew));
+    onClose(watchCertificate(parts, config, renew));
     return {
       ...allPorts,
       reload() {
@@ -145,13 +146,13 @@ export function startGateway(
 }
 
 function reportsOf(config: GatewayConfig, parts: GatewayParts, context: OperationContext): Reports {
-  const { boundary, registry } = parts;
+  const { files, boundary, registry } = parts;
   const [{ nodeId }, hostId] = [config, hostIdOf(config)];
   const logger = limitedWarnings(parts.logger, parts.clock);
   const options = { logIntervalMs: config.logIntervalMs, mayLead: parts.siblings.index === 0 };
   const { isReservedPath } = parts.admin ?? {};
   return new Reports(
-    { context, nodeId, hostId, boundary, logger, isReservedPath },
+    { context, files, nodeId, hostId, boundary, logger, isReservedPath },
     options,
     registry,
   );
@@ -204,6 +205,7 @@ function serverOptionsOf(config: GatewayConfig, shared: SharedOptions): ServerOp
 
 /** Starts one pipeline for HTTP and HTTPS, the websites and the console, as far as configured. */
 async function startServers(
+  files: FileSystem,
   config: GatewayConfig,
   shared: SharedOptions,
   started: GatewayServer[],
@@ -213,7 +215,7 @@ async function startServers(
   const tls =
     httpsPort === undefined
       ? null
-      : { port: httpsPort, certificate: loadServerCertificate(config) };
+      : { port: httpsPort, certificate: loadServerCertificate(files, config) };
   const options = serverOptionsOf(config, shared);
   const start = async (handler: RequestHandler, more?: Partial<ServerOptions>) => {
     const one = await startGatewayServer(handler, { ...options, ...more });
@@ -334,9 +336,14 @@ function connectionsPerAddressMax(config: GatewayConfig, logger: Logger): number
   return connectionsMax;
 }
 
-function renewCertificate(server: GatewayServer, config: GatewayConfig, logger: Logger): void {
+function renewCertificate(
+  files: FileSystem,
+  server: GatewayServer,
+  config: GatewayConfig,
+  logger: Logger,
+): void {
   try {
-    server.setCertificate(loadServerCertificate(config));
+    server.setCertificate(loadServerCertificate(files, config));
   } catch (error) {
     logger.error({ error }, 'cannot load the new certificate; keeping the current one');
   }

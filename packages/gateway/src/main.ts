@@ -36,7 +36,7 @@ export async function runGateway(
   sources: ConfigSources,
   nodeHost = ownProcess(),
 ): Promise<GatewayService> {
-  const config = parseConfig(gatewayConfigSchema, sources);
+  const config = parseConfig(gatewayConfigSchema, sources, nodeHost.host.files);
   requireStrongCredentials(config.accessKey, config.secretKey);
   if (config.rootKey === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {

@@ -1,16 +1,17 @@
-import { readFileSync, unwatchFile, watchFile } from 'node:fs';
-
-import { StoreError } from '@azimuth/common';
+import type { Clock, FileSystem } from '@azimuth/common';
+import { fileStamp, StoreError } from '@azimuth/common';
 
 import { checkCertificate } from './adapters/https-server';
 import type { ServerCertificate } from './adapters/https-server';
 import type { GatewayConfig } from './gateway-config';
 
+const POLL_INTERVAL_MS = 5_000;
+
 /** @throws StoreError INVALID_ARGUMENT when the files are not a certificate and its key. */
-export function loadServerCertificate({
-  httpsCertificate,
-  httpsKey,
-}: Pick<GatewayConfig, 'httpsCertificate' | 'httpsKey'>): ServerCertificate {
+export function loadServerCertificate(
+  files: FileSystem,
+  { httpsCertificate, httpsKey }: Pick<GatewayConfig, 'httpsCertificate' | 'httpsKey'>,
+): ServerCertificate {
   if (httpsCertificate === undefined || httpsKey === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {
       configuration: 'httpsPort needs httpsCertificate and httpsKey',
@@ -18,8 +19,8 @@ export function loadServerCertificate({
   }
   try {
     const certificate = {
-      certPem: readFileSync(httpsCertificate),
-      keyPem: readFileSync(httpsKey),
+      certPem: files.readFileSync(httpsCertificate),
+      keyPem: files.readFileSync(httpsKey),
     };
     // Check now, and not at the first handshake, that the key belongs to the certificate.
     checkCertificate(certificate);
@@ -38,12 +39,20 @@ export function loadServerCertificate({
  * because Kubernetes replaces a secret by switching a link to its directory.
  */
 export function watchCertificate(
+  { files, clock }: { readonly files: FileSystem; readonly clock: Clock },
   { httpsCertificate, httpsKey }: Pick<GatewayConfig, 'httpsCertificate' | 'httpsKey'>,
   onChange: () => void,
 ): () => void {
   const paths = [httpsCertificate, httpsKey].filter((path) => path !== undefined);
-  for (const path of paths) watchFile(path, { persistent: false }, onChange);
-  return () => {
-    for (const path of paths) unwatchFile(path, onChange);
+  if (paths.length === 0) return () => undefined;
+  const stamp = (): string => paths.map((path) => fileStamp(files, path)).join();
+  let known = stamp();
+  const poll = (): void => {
+    cancel = clock.schedule(POLL_INTERVAL_MS, poll);
+    const previous = known;
+    known = stamp();
+    if (known !== previous) onChange();
   };
+  let cancel = clock.schedule(POLL_INTERVAL_MS, poll);
+  return () => cancel();
 }

@@ -7,6 +7,7 @@ import {
   parseConfig,
   seededRandom,
   systemClock,
+  systemFiles,
   systemNetwork,
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
@@ -23,19 +24,23 @@ import { ErrorBoundary } from '../src/http/error-boundary';
 const SECRET = 'canary-secret-9f3a7c';
 
 function configOf(change: Readonly<Record<string, unknown>> = {}): GatewayConfig {
-  return parseConfig(gatewayConfigSchema, {
-    flags: {
-      clusterId: '0'.repeat(32),
-      nodeId: 'gateway-a',
-      zone: 'a',
-      tlsDirectory: '/nowhere',
-      metadataPeers: [{ nodeId: 'm', zone: 'a', host: '127.0.0.1', port: 1 }],
-      accessKey: 'ACCESSKEY01',
-      secretKey: SECRET,
-      drainMs: 10,
-      ...change,
+  return parseConfig(
+    gatewayConfigSchema,
+    {
+      flags: {
+        clusterId: '0'.repeat(32),
+        nodeId: 'gateway-a',
+        zone: 'a',
+        tlsDirectory: '/nowhere',
+        metadataPeers: [{ nodeId: 'm', zone: 'a', host: '127.0.0.1', port: 1 }],
+        accessKey: 'ACCESSKEY01',
+        secretKey: SECRET,
+        drainMs: 10,
+        ...change,
+      },
     },
-  });
+    systemFiles,
+  );
 }
 
 /** Collects what would be logged. */
@@ -94,6 +99,7 @@ async function start(config = configOf()): Promise<Fixture> {
     registry,
     boundary: new ErrorBoundary(logger, registry),
     siblings: NO_SIBLINGS,
+    files: systemFiles,
     network: systemNetwork,
     listen: systemNetwork.listen,
   };

@@ -27,7 +27,12 @@ export async function runMetadata(
   sources: ConfigSources,
   nodeHost = ownProcess(),
 ): Promise<Service> {
-  return runNode('metadata', parseConfig(metadataConfigSchema, sources), nodeHost, startMetadata);
+  return runNode(
+    'metadata',
+    parseConfig(metadataConfigSchema, sources, nodeHost.host.files),
+    nodeHost,
+    startMetadata,
+  );
 }
 
 async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Promise<object> {

@@ -1,5 +1,5 @@
 import { accessOf, rootOfAccount } from '@azimuth/access';
-import { seededRandom, systemClock, systemNetwork } from '@azimuth/common';
+import { seededRandom, systemClock, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { toS3Error } from '@azimuth/messages';
@@ -70,7 +70,10 @@ export class ObjectFixture {
     this.metadata = metadata;
     this.dataPath = new MemoryDataPath(random, () => clock.wallMs());
     const parts = { metadata, view, clock, random, dataPath: this.dataPath };
-    const keys = new ObjectKeys({ rootKey: TEST_ROOT_KEY }, { ...parts, network: systemNetwork });
+    const keys = new ObjectKeys(
+      { rootKey: TEST_ROOT_KEY },
+      { ...parts, files: systemFiles, network: systemNetwork },
+    );
     this.context = objectContextOf({
       ...parts,
       keys,

@@ -35,7 +35,7 @@ export async function runReplication(
     clock: Clock;
   }) => DecryptGuard,
 ): Promise<Service> {
-  const config = parseConfig(replicationConfigSchema, sources);
+  const config = parseConfig(replicationConfigSchema, sources, nodeHost.host.files);
   return runNode('replication', config, nodeHost, async (_, runtime) => {
     const { clusterId, nodeId, zone, region, copiesPerDestinationMax: copiesMax } = config;
     const { bytesPerSecond = null, bandwidthPeriods: periods } = config;

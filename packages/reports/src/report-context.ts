@@ -1,5 +1,5 @@
 import { isBug } from '@azimuth/common';
-import type { Logger } from '@azimuth/common';
+import type { FileSystem, Logger } from '@azimuth/common';
 import { S3Error } from '@azimuth/messages';
 import type { Targets } from '@azimuth/notifications';
 import type { BucketRecord } from '@azimuth/records';
@@ -14,6 +14,7 @@ const REASON_LENGTH_MAX = 300;
 /** The dependencies of the background work of a gateway. */
 export interface ReportContext {
   readonly context: DeliveryContext & { readonly targets: Targets };
+  readonly files: FileSystem;
   readonly nodeId: string;
   readonly hostId: string;
   readonly logger: Logger;

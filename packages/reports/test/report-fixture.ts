@@ -1,6 +1,6 @@
 import { accountDirectory, PolicyAuthorizer } from '@azimuth/access';
 import { scanSnapshot } from '@azimuth/clients';
-import { silentLogger, systemNetwork, throwUncaught } from '@azimuth/common';
+import { silentLogger, systemFiles, systemNetwork, throwUncaught } from '@azimuth/common';
 import { parseRequestHead } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
 
@@ -40,6 +40,7 @@ export async function openReports() {
       targets: new Targets({ ...store.context, network: systemNetwork }),
     },
     nodeId: 'gateway',
+    files: systemFiles,
     hostId: 'HOST',
     logger: silentLogger,
     boundary: { report: (_scope, error) => throwUncaught(error as Error) },

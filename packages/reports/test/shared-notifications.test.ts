@@ -1,5 +1,5 @@
 import { indexGroupsOf, EventConsumer } from '@azimuth/clients';
-import { sealText, systemNetwork } from '@azimuth/common';
+import { sealText, systemFiles, systemNetwork } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { notificationConsumer, targetPurpose, Targets } from '@azimuth/notifications';
 import type { TargetRecord } from '@azimuth/notifications';
@@ -43,7 +43,10 @@ async function openGateways(withWrongKey = '') {
     const rootKey = nodeId === withWrongKey ? Buffer.alloc(32, 77) : TEST_ROOT_KEY;
     const own = {
       targets: new Targets({ network: systemNetwork, ...store.context, rootKey, connect }),
-      keys: new ObjectKeys({ rootKey }, { ...store.context, network: systemNetwork }),
+      keys: new ObjectKeys(
+        { rootKey },
+        { ...store.context, files: systemFiles, network: systemNetwork },
+      ),
     };
     const parts = { ...reports, nodeId, context: { ...reports.context, ...own } };
     gateways.set(

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import type { FileSystem } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
 
 import type { AddressMap } from './address-map';
@@ -33,11 +33,15 @@ export interface TlsMaterial {
  * @throws StoreError UNAUTHENTICATED when a file is missing. A process cannot start without an
  *   identity.
  */
-export function loadTlsMaterial(directory: string, addressMap: AddressMap = {}): TlsMaterial {
+export function loadTlsMaterial(
+  files: FileSystem,
+  directory: string,
+  addressMap: AddressMap = {},
+): TlsMaterial {
   const read = (file: string): Buffer => {
     const path = join(directory, file);
     try {
-      return readFileSync(path);
+      return files.readFileSync(path);
     } catch (error) {
       throw new StoreError('UNAUTHENTICATED', { reason: `cannot read ${path}` }, error);
     }

@@ -2,7 +2,8 @@ import { relative, sep } from 'node:path';
 
 import type { NodeHost } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
-import type { ConfigSources } from '@azimuth/common';
+import type { ConfigSources, FileSystem } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
@@ -24,7 +25,10 @@ const RESERVED_NAME =
  *
  * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without the cluster secret of that server
  */
-export function adminSettingsOf(sources: ConfigSources):
+export function adminSettingsOf(
+  sources: ConfigSources,
+  host: Host,
+):
   | (KnownCluster & {
       readonly tls: TlsMaterial;
       readonly rootKey: Buffer;
@@ -32,23 +36,23 @@ export function adminSettingsOf(sources: ConfigSources):
       readonly isRootAccessKeyUnproven: boolean;
     })
   | null {
-  const config = parseServerConfig(sources);
-  const cluster = readState(config.data)?.cluster;
+  const config = parseServerConfig(sources, host);
+  const cluster = readState(host.files, config.data)?.cluster;
   if (cluster == null) return null;
-  const keys = requireKeys(config);
+  const keys = requireKeys(host.files, config);
   return {
     ...cluster,
-    tls: tlsOfRole(config.data, keys, 'admin'),
+    tls: tlsOfRole(host.files, config.data, keys, 'admin'),
     rootKey: keys.rootKey,
     rootAccessKeyId: keys.accessKey,
     isRootAccessKeyUnproven:
-      requireCertificates(config.data, keys).credentialsHash !== credentialsHash(keys),
+      requireCertificates(host.files, config.data, keys).credentialsHash !== credentialsHash(keys),
   };
 }
 
 /** Returns the lines of `status` for faults that only the server in `data` knows of. */
-export function serverFaultsOf(data: string): string[] {
-  if (readState(data)?.hasOldDisks !== true) return [];
+export function serverFaultsOf(files: FileSystem, data: string): string[] {
+  if (readState(files, data)?.hasOldDisks !== true) return [];
   return [
     'OLD DISKS: all disks of this server were restored from an older copy, so newer objects may ' +
       'be lost; see "Old disks under newer metadata" in docs/operations/server.md',
@@ -59,41 +63,40 @@ export function serverFaultsOf(data: string): string[] {
  * True for a path on a disk of the server in `data`, or among its files. A foreign directory there
  * can stop the next startup. Symbolic links are not followed, because a disk may hang.
  */
-export function isReservedPath(data: string, path: string): boolean {
+export function isReservedPath(files: FileSystem, data: string, path: string): boolean {
   const firstName = (parent: string): string => relative(parent, path).split(sep)[0] ?? '';
-  const { disks = [] } = readState(data) ?? {};
+  const { disks = [] } = readState(files, data) ?? {};
   return RESERVED_NAME.test(firstName(data)) || disks.some((disk) => firstName(disk.path) !== '..');
 }
 
 /** The parts of a `NodeHost` that come from the identity of a node. */
-export function hostIdentitiesOf({
-  tls,
-  adminTls,
-  data,
-}: NodeIdentity): Pick<NodeHost, 'tls' | 'admin'> {
+export function hostIdentitiesOf(
+  files: FileSystem,
+  { tls, adminTls, data }: NodeIdentity,
+): Pick<NodeHost, 'tls' | 'admin'> {
   return {
     tls,
     admin: {
       tls: adminTls,
-      serverFaults: () => serverFaultsOf(data),
-      isReservedPath: (path) => isReservedPath(data, path),
+      serverFaults: () => serverFaultsOf(files, data),
+      isReservedPath: (path) => isReservedPath(files, data, path),
     },
   };
 }
 
 /** Returns the cluster secret of the server, as the setting. @throws as `adminSettingsOf` */
-export function clusterSecretOf(sources: ConfigSources): string {
-  const config = parseServerConfig(sources);
-  requireCertificates(config.data, requireKeys(config));
-  return secretsOf(config).join();
+export function clusterSecretOf(sources: ConfigSources, host: Host): string {
+  const config = parseServerConfig(sources, host);
+  requireCertificates(host.files, config.data, requireKeys(host.files, config));
+  return secretsOf(host.files, config).join();
 }
 
 type RootCredentials = Pick<ClusterKeys, 'accessKey' | 'secretKey'> & { readonly region: string };
 
 /** Returns the root credentials that these settings give. They are not proven. */
-export function rootCredentialsOf(sources: ConfigSources): RootCredentials {
-  const config = parseServerConfig(sources);
-  return credentialsOf(config, requireKeys(config));
+export function rootCredentialsOf(sources: ConfigSources, host: Host): RootCredentials {
+  const config = parseServerConfig(sources, host);
+  return credentialsOf(host.files, config, requireKeys(host.files, config));
 }
 
 /**
@@ -101,11 +104,11 @@ export function rootCredentialsOf(sources: ConfigSources): RootCredentials {
  *
  * @throws StoreError as `adminSettingsOf`; INVALID_ARGUMENT when the settings give other ones
  */
-export function provenCredentialsOf(sources: ConfigSources): RootCredentials {
-  const config = parseServerConfig(sources);
-  const keys = requireKeys(config);
-  const started = requireCertificates(config.data, keys).credentialsHash;
-  if (started === credentialsHash(keys)) return credentialsOf(config, keys);
+export function provenCredentialsOf(sources: ConfigSources, host: Host): RootCredentials {
+  const config = parseServerConfig(sources, host);
+  const keys = requireKeys(host.files, config);
+  const started = requireCertificates(host.files, config.data, keys).credentialsHash;
+  if (started === credentialsHash(keys)) return credentialsOf(host.files, config, keys);
   throw invalidArgument(
     `the server has ${started === null ? 'no gateway' : 'other root credentials than these settings give'}`,
     'ask a server with a gateway, and set AZIMUTH_ACCESS_KEY and AZIMUTH_SECRET_KEY as for it',
@@ -113,8 +116,13 @@ export function provenCredentialsOf(sources: ConfigSources): RootCredentials {
 }
 
 function credentialsOf(
+  files: FileSystem,
   config: ServerConfig,
   { accessKey, secretKey }: ClusterKeys,
 ): RootCredentials {
-  return { accessKey, secretKey, region: readState(config.data)?.cluster?.region ?? config.region };
+  return {
+    accessKey,
+    secretKey,
+    region: readState(files, config.data)?.cluster?.region ?? config.region,
+  };
 }

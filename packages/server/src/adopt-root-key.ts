@@ -17,7 +17,7 @@ export async function adoptRootKey(context: ServerContext, signal: AbortSignal):
   }
   try {
     state.change({ rootKeyHash: hashOfRootKey(keys.rootKey) });
-    if (sealStoredSecret(config)) return;
+    if (sealStoredSecret(context.files, config)) return;
     logger.warn(
       { hint: 'see "Keep the secret off the disk" in docs/operations/server.md' },
       'the cluster secret is in the data directory, so a copy of it controls the cluster',

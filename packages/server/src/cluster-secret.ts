@@ -1,5 +1,4 @@
 import { createHmac, hkdfSync } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import {
@@ -8,11 +7,10 @@ import {
   requireStrongCredentials,
   sealText,
   splitRootKey,
-  systemFiles,
   tryOpenText,
   writeDurably,
 } from '@azimuth/common';
-import type { Random } from '@azimuth/common';
+import type { FileSystem, Random } from '@azimuth/common';
 
 import { serverConfigSchema } from './server-config';
 import type { ServerConfig } from './server-config';
@@ -36,26 +34,26 @@ function secretPath(data: string): string {
   return join(data, FILE);
 }
 
-export function hasStoredSecret(data: string): boolean {
-  return existsSync(secretPath(data));
+export function hasStoredSecret(files: FileSystem, data: string): boolean {
+  return files.existsSync(secretPath(data));
 }
 
 /** Gives a new cluster a secret, unless it has one. A secret from the settings is never stored. */
-export function createSecret(config: ServerConfig, random: Random): void {
-  if (config.clusterSecret.length > 0 || existsSync(secretPath(config.data))) return;
-  writeSecret(config, random.bytes(32).toString('hex'));
+export function createSecret(files: FileSystem, config: ServerConfig, random: Random): void {
+  if (config.clusterSecret.length > 0 || files.existsSync(secretPath(config.data))) return;
+  writeSecret(files, config, random.bytes(32).toString('hex'));
 }
 
 /**
  * Seals the secret in the data directory with the root key of the settings, which must be proven.
  * Returns false when the settings have none, so that the secret stays in clear.
  */
-export function sealStoredSecret(config: ServerConfig): boolean {
-  const stored = storedText(config.data);
+export function sealStoredSecret(files: FileSystem, config: ServerConfig): boolean {
+  const stored = storedText(files, config.data);
   if (stored === null) return true;
   if (config.rootKey === undefined) return false;
   const secret = stored.startsWith(SEALED) ? tryOpen(stored, config.rootKey) : stored;
-  if (secret !== null) writeSecret(config, secret);
+  if (secret !== null) writeSecret(files, config, secret);
   return true;
 }
 
@@ -64,10 +62,10 @@ export function sealStoredSecret(config: ServerConfig): boolean {
  *
  * @throws StoreError INVALID_ARGUMENT when a server with fewer roles has it so, or would create it
  */
-export function refuseExposedSecret(config: ServerConfig): void {
+export function refuseExposedSecret(files: FileSystem, config: ServerConfig): void {
   const { data, roles, rootKey, clusterSecret } = config;
   if (rootKey !== undefined || (roles.includes('metadata') && roles.includes('gateway'))) return;
-  const stored = storedText(data);
+  const stored = storedText(files, data);
   if (stored === null ? clusterSecret.length > 0 : stored.startsWith(SEALED)) return;
   throw invalidArgument(
     `a server with the roles "${roles.join()}" must not keep the cluster secret in its data directory`,
@@ -76,18 +74,24 @@ export function refuseExposedSecret(config: ServerConfig): void {
 }
 
 /** Returns the cluster secrets in clear, from the settings or else from the data directory. */
-export function secretsOf({ data, clusterSecret, rootKey }: ServerConfig): readonly string[] {
+export function secretsOf(
+  files: FileSystem,
+  { data, clusterSecret, rootKey }: ServerConfig,
+): readonly string[] {
   const parse = (text: string | null): readonly string[] =>
-    parseConfig(serverConfigSchema, { flags: { data, clusterSecret: text ?? [] } }).clusterSecret;
-  return (clusterSecret.length > 0 ? clusterSecret : parse(storedText(data))).flatMap((secret) => {
-    if (!secret.startsWith(SEALED)) return secret;
-    const text = rootKey === undefined ? null : tryOpen(secret, rootKey);
-    if (text !== null) return parse(text);
-    throw invalidArgument(
-      `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
-      'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
-    );
-  });
+    parseConfig(serverConfigSchema, { flags: { data, clusterSecret: text ?? [] } }, files)
+      .clusterSecret;
+  return (clusterSecret.length > 0 ? clusterSecret : parse(storedText(files, data))).flatMap(
+    (secret) => {
+      if (!secret.startsWith(SEALED)) return secret;
+      const text = rootKey === undefined ? null : tryOpen(secret, rootKey);
+      if (text !== null) return parse(text);
+      throw invalidArgument(
+        `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
+        'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
+      );
+    },
+  );
 }
 
 /**
@@ -96,8 +100,8 @@ export function secretsOf({ data, clusterSecret, rootKey }: ServerConfig): reado
  * @throws StoreError INVALID_ARGUMENT without a cluster secret, and for a secret or credentials
  *   that are easy to guess
  */
-export function requireKeys(config: ServerConfig): ClusterKeys {
-  const secrets = secretsOf(config);
+export function requireKeys(files: FileSystem, config: ServerConfig): ClusterKeys {
+  const secrets = secretsOf(files, config);
   const [secret] = secrets;
   if (secret === undefined) {
     throw invalidArgument(
@@ -123,15 +127,17 @@ export function credentialsHash({ fileKey, accessKey, secretKey }: ClusterKeys):
     .digest('hex');
 }
 
-function storedText(data: string): string | null {
-  return existsSync(secretPath(data)) ? readFileSync(secretPath(data), 'utf8').trim() : null;
+function storedText(files: FileSystem, data: string): string | null {
+  return files.existsSync(secretPath(data))
+    ? files.readFileSync(secretPath(data)).toString().trim()
+    : null;
 }
 
 /** Each root key seals a copy, so that a rotation can go on or back. */
-function writeSecret({ data, rootKey }: ServerConfig, secret: string): void {
+function writeSecret(files: FileSystem, { data, rootKey }: ServerConfig, secret: string): void {
   const copies = rootKey && splitRootKey(rootKey).map((key) => sealText(key, FILE, secret));
   writeDurably(
-    systemFiles,
+    files,
     secretPath(data),
     `${copies === undefined ? secret : SEALED + copies.join(':')}\n`,
   );

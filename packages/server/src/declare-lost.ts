@@ -1,17 +1,9 @@
-import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { HISTORY_FILE_NAME, HistoryFile } from '@azimuth/clients';
-import {
-  hasCode,
-  invalidArgument,
-  silentLogger,
-  systemClock,
-  systemFiles,
-  systemRandom,
-  writeDurably,
-} from '@azimuth/common';
+import { hasCode, invalidArgument, silentLogger, writeDurably } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import { recoveryEpochOf } from '@azimuth/records';
 
 import { metadataDirectory, setAside } from './joining/replica-directory';
@@ -29,33 +21,44 @@ import type { ClusterMember, ServerState } from './server-state';
  * @param lost a disk, the metadata directory, the data directory, or the word `history`
  * @throws StoreError INVALID_ARGUMENT; UNAVAILABLE while the server runs
  */
-export async function declareLost(sources: ConfigSources, lost: string): Promise<string[]> {
-  const config = parseServerConfig(sources);
+export async function declareLost(
+  sources: ConfigSources,
+  host: Host,
+  lost: string,
+): Promise<string[]> {
+  const config = parseServerConfig(sources, host);
   const data = resolve(config.data);
-  const state = readState(data);
-  await requireStopped(state);
+  const state = readState(host.files, data);
+  await requireStopped(state, host);
   const path = resolve(lost);
-  if (path === data) return loseServer(data, state);
+  if (path === data) return loseServer(data, state, host);
   if (state?.cluster == null)
     throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');
   if (lost === 'history') {
     const directories = [data, metadataDirectory(data), ...state.disks.map((disk) => disk.path)];
-    for (const each of directories) rmSync(join(each, HISTORY_FILE_NAME), { force: true });
-    writeState(data, { ...state, secondCluster: undefined, hasOldDisks: undefined });
+    for (const each of directories)
+      host.files.rmSync(join(each, HISTORY_FILE_NAME), { force: true });
+    writeState(host.files, data, { ...state, secondCluster: undefined, hasOldDisks: undefined });
     return [
       'the server accepts older metadata; newer objects are lost, and their shards will be deleted',
     ];
   }
   if (path === metadataDirectory(data)) {
     const { cluster } = state;
-    if (cluster.metadataPeers.length < 3 && !(await isGivenUp(config, { ...state, cluster }))) {
+    if (
+      cluster.metadataPeers.length < 3 &&
+      !(await isGivenUp(config, { ...state, cluster }, host))
+    ) {
       throw invalidArgument(
         'the other servers have no quorum without this metadata',
         'mount it, or recover and start another server first; see docs/operations/recovery.md',
       );
     }
-    writeState(data, withoutReplica(state, systemRandom));
-    return [...moved(path), 'at its next start, the server fetches the metadata from the others'];
+    writeState(host.files, data, withoutReplica(state, host.random));
+    return [
+      ...moved(path, host),
+      'at its next start, the server fetches the metadata from the others',
+    ];
   }
   const disks = state.disks.filter((disk) => disk.path !== path);
   if (disks.length === state.disks.length) {
@@ -65,8 +68,8 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
       `name one of ${known.join(', ')}`,
     );
   }
-  const lines = (await hasStrayFiles(path)) ? moved(path) : [];
-  writeState(data, { ...state, disks });
+  const lines = (await hasStrayFiles(path, host)) ? moved(path, host) : [];
+  writeState(host.files, data, { ...state, disks });
   return [
     ...lines,
     `the server can start without the disk of ${path}; the cluster then rebuilds its shards`,
@@ -77,42 +80,48 @@ export async function declareLost(sources: ConfigSources, lost: string): Promise
  * True for files without a `disk.json`, which would stop the next start. A running server leaves
  * some in the mount point of a disk that goes away.
  */
-function hasStrayFiles(disk: string): Promise<boolean> {
-  return readDisks([disk]).then(
+function hasStrayFiles(disk: string, host: Host): Promise<boolean> {
+  return readDisks([disk], host).then(
     () => false,
     (error: unknown) => hasCode(error, 'STATE_CORRUPT'),
   );
 }
 
 /** Makes the server a new one. Disks that the data directory does not name stay as they are. */
-async function loseServer(data: string, state: ServerState | null): Promise<string[]> {
-  const disks = await findDisks(state?.disks.map(({ path }) => path) ?? []);
+async function loseServer(data: string, state: ServerState | null, host: Host): Promise<string[]> {
+  const disks = await findDisks(state?.disks.map(({ path }) => path) ?? [], host);
   const own = disks.filter(({ clusterId }) => clusterId === state?.cluster?.clusterId);
-  const lines = [metadataDirectory(data), ...own.map(({ path }) => path)].flatMap(moved);
+  const lines = [metadataDirectory(data), ...own.map(({ path }) => path)].flatMap((each) =>
+    moved(each, host),
+  );
   if (state === null) {
-    mkdirSync(data, { recursive: true, mode: 0o700 });
-    writeDurably(systemFiles, join(data, LOST_MARK), '');
+    host.files.mkdirSync(data, { recursive: true, mode: 0o700 });
+    writeDurably(host.files, join(data, LOST_MARK), '');
   } else {
     // The files that were set aside can be opened only with this one.
     writeDurably(
-      systemFiles,
-      join(data, `server-${systemClock.wallMs()}.json`),
+      host.files,
+      join(data, `server-${host.clock.wallMs()}.json`),
       JSON.stringify(state),
     );
-    writeState(data, { ...withoutReplica(state, systemRandom), cluster: null, disks: [] });
+    writeState(host.files, data, {
+      ...withoutReplica(state, host.random),
+      cluster: null,
+      disks: [],
+    });
   }
   return [...lines, 'start the server with --join; without it, it founds a new cluster'];
 }
 
-function moved(directory: string): string[] {
-  const folder = setAside(directory, systemClock.wallMs());
+function moved(directory: string, host: Host): string[] {
+  const folder = setAside(host.files, directory, host.clock.wallMs());
   return folder === null ? [] : [`the files of ${directory} are now in ${folder}`];
 }
 
 /** True when another server is in a later recovery epoch, and so does not count on this one. */
-async function isGivenUp(config: ServerConfig, state: ClusterMember): Promise<boolean> {
-  const options = { clusterId: state.cluster.clusterId, clock: systemClock, logger: silentLogger };
+async function isGivenUp(config: ServerConfig, state: ClusterMember, host: Host): Promise<boolean> {
+  const options = { ...host, clusterId: state.cluster.clusterId, logger: silentLogger };
   const seen = new HistoryFile(config.data, options).read();
-  const answers = await askServers(config, state).catch(() => null);
+  const answers = await askServers(config, state, host).catch(() => null);
   return answers !== null && answers.recoveryEpoch > recoveryEpochOf(seen);
 }

@@ -1,5 +1,3 @@
-import { mkdirSync } from 'node:fs';
-
 import {
   formatAddress,
   isPortFree,
@@ -57,21 +55,22 @@ export async function runServer(
   host: Host,
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
-  const config = parseServerConfig(sources);
+  const { files } = host;
+  const config = parseServerConfig(sources, host);
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
-  const variables = await checkSettingNames(sources);
-  await requireBucketNames(sources);
+  const variables = await checkSettingNames(files, sources);
+  await requireBucketNames(files, sources);
   await requireFreePorts(host.network, config);
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
   const { requireApplyVersion } = await import('@azimuth/metadata-raft');
-  requireApplyVersion(readState(config.data)?.applyVersion);
+  requireApplyVersion(readState(files, config.data)?.applyVersion);
   const paths = diskPaths(config);
-  const disks = withUnmounted(await readDisks(paths), paths, readState(config.data));
+  const disks = withUnmounted(await readDisks(paths, host), paths, readState(files, config.data));
   // Without a cluster, a disk that cannot be read may be the only proof that there was one.
-  if (disks.unread.size > 0 && readState(config.data)?.cluster == null) requireRead(disks);
-  requireDataDirectory(config.data, disks.found);
-  const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(config.data);
+  if (disks.unread.size > 0 && readState(files, config.data)?.cluster == null) requireRead(disks);
+  requireDataDirectory(files, config.data, disks.found);
+  const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(files, config.data);
   const context = { ...openContext(sources, config, host), launch, disks };
   const { keys, state, nodes, logger } = context;
   checkProcessor(logger);
@@ -115,13 +114,13 @@ function openContext(
   config: ServerConfig,
   host: Host,
 ): Omit<ServerContext, 'launch' | 'disks'> {
-  const { random } = host;
-  refuseExposedSecret(config);
-  mkdirSync(config.data, { recursive: true, mode: 0o700 });
-  if (config.join.length === 0 && readState(config.data)?.cluster == null)
-    createSecret(config, random);
-  const keys = requireKeys(config);
-  const state = new StateFile(config, keys.rootKey, random);
+  const { files, random } = host;
+  refuseExposedSecret(files, config);
+  files.mkdirSync(config.data, { recursive: true, mode: 0o700 });
+  if (config.join.length === 0 && readState(files, config.data)?.cluster == null)
+    createSecret(files, config, random);
+  const keys = requireKeys(files, config);
+  const state = new StateFile(files, config, keys.rootKey, random);
   const { name: nodeId, zone } = state.current;
   const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
   return { ...host, sources, config, keys, state, nodes: new NodeSet(host), logger };

@@ -1,15 +1,8 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import {
-  required,
-  sealText,
-  StoreError,
-  systemFiles,
-  tryOpenText,
-  writeDurably,
-} from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import { required, sealText, StoreError, tryOpenText, writeDurably } from '@azimuth/common';
 import type { Host } from '@azimuth/host';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
 
@@ -62,9 +55,9 @@ export function identityOf({ current, cluster }: StateFile, role: Role): PeerIde
  * The cluster secret seals it, so a copy of the data directory has no identity in the cluster.
  */
 export async function ensureCertificates(context: ServerContext): Promise<void> {
-  const { config, state, keys, clock } = context;
+  const { config, state, keys, files, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
-  const kept = readCertificates(config.data, keys);
+  const kept = readCertificates(files, config.data, keys);
   // Certificates from a clock that is years behind would expire when it is corrected.
   const issuedMs = Math.max(clock.wallMs(), kept?.issuedMs ?? 0);
   const period = Math.floor(issuedMs / RENEWAL_MS);
@@ -82,15 +75,19 @@ export async function ensureCertificates(context: ServerContext): Promise<void> 
   );
   const certificates: Certificates = { issuedFor, issuedMs, pems, credentialsHash: hash };
   writeDurably(
-    systemFiles,
+    files,
     join(config.data, FILE),
     sealText(keys.fileKey, FILE, JSON.stringify(certificates)),
   );
 }
 
 /** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with this secret */
-export function requireCertificates(data: string, keys: ClusterKeys): Certificates {
-  const certificates = readCertificates(data, keys);
+export function requireCertificates(
+  files: FileSystem,
+  data: string,
+  keys: ClusterKeys,
+): Certificates {
+  const certificates = readCertificates(files, data, keys);
   if (certificates !== null) return certificates;
   throw new StoreError('UNAUTHENTICATED', {
     reason: `no server has started in ${data} with this cluster secret`,
@@ -99,15 +96,26 @@ export function requireCertificates(data: string, keys: ClusterKeys): Certificat
 }
 
 /** @throws StoreError as `requireCertificates` */
-export function tlsOfRole(data: string, keys: ClusterKeys, role: Role): TlsMaterial {
-  const pems = requireCertificates(data, keys).pems.find(([each]) => each === role);
+export function tlsOfRole(
+  files: FileSystem,
+  data: string,
+  keys: ClusterKeys,
+  role: Role,
+): TlsMaterial {
+  const pems = requireCertificates(files, data, keys).pems.find(([each]) => each === role);
   const [, ca, certificate, key] = required(pems, 'certificate');
   return { caPem: Buffer.from(ca), certPem: Buffer.from(certificate), keyPem: Buffer.from(key) };
 }
 
 /** Returns null for a file that is missing, damaged, or sealed with another secret. */
-function readCertificates(data: string, { fileKey }: ClusterKeys): Certificates | null {
+function readCertificates(
+  files: FileSystem,
+  data: string,
+  { fileKey }: ClusterKeys,
+): Certificates | null {
   const path = join(data, FILE);
-  const text = existsSync(path) ? tryOpenText(fileKey, FILE, readFileSync(path, 'utf8')) : null;
+  const text = files.existsSync(path)
+    ? tryOpenText(fileKey, FILE, files.readFileSync(path).toString())
+    : null;
   return text === null ? null : (JSON.parse(text) as Certificates);
 }

@@ -13,6 +13,7 @@ import {
   usableMachine,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import * as z from 'zod';
 
 import { ROLES } from './roles';
@@ -94,8 +95,8 @@ export type ServerConfig = Readonly<z.infer<typeof serverConfigSchema>> & {
 };
 
 /** @throws StoreError INVALID_ARGUMENT with the name of each wrong setting */
-export function parseServerConfig(sources: ConfigSources): ServerConfig {
-  const config = parseConfig(serverConfigSchema, sources);
+export function parseServerConfig(sources: ConfigSources, host: Host): ServerConfig {
+  const config = parseConfig(serverConfigSchema, sources, host.files);
   const { zone, topologyZone } = config;
   if (zone !== undefined && topologyZone !== '' && zone !== topologyZone) {
     throw invalidArgument(

@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
+import type { FileSystem } from '@azimuth/common';
 import { invalidArgument, StoreError } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import type { Host } from '@azimuth/host';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
@@ -29,10 +29,10 @@ export interface ServerDisks {
  * @throws StoreError INVALID_ARGUMENT for a disk that is named twice; STATE_CORRUPT for a directory
  *   of other files
  */
-export async function readDisks(paths: readonly string[]): Promise<ServerDisks> {
+export async function readDisks(paths: readonly string[], host: Host): Promise<ServerDisks> {
   if (paths.length === 0) return { found: [], unread: new Map() };
   const { surveyDisks } = await import('@azimuth/storage-node');
-  const { found, unread } = await surveyDisks(paths, systemHost);
+  const { found, unread } = await surveyDisks(paths, host);
   return {
     found: [...found].map(([path, identity]) => ({ ...identity, path: resolve(path) })),
     unread: new Map([...unread].map(([path, error]) => [resolve(path), error])),
@@ -40,8 +40,11 @@ export async function readDisks(paths: readonly string[]): Promise<ServerDisks> 
 }
 
 /** Like `readDisks`, for work that needs every disk. @throws also for a disk that fails or hangs */
-export async function findDisks(paths: readonly string[]): Promise<readonly FoundDisk[]> {
-  return requireRead(await readDisks(paths));
+export async function findDisks(
+  paths: readonly string[],
+  host: Host,
+): Promise<readonly FoundDisk[]> {
+  return requireRead(await readDisks(paths, host));
 }
 
 /** @throws StoreError for the first disk that fails or hangs */
@@ -63,8 +66,17 @@ export function requireRead({ found, unread }: ServerDisks): readonly FoundDisk[
  *
  * @throws StoreError INVALID_ARGUMENT when that directory is empty and was not declared lost
  */
-export function requireDataDirectory(data: string, [disk]: readonly FoundDisk[]): void {
-  if (disk === undefined || readState(data) !== null || existsSync(join(data, LOST_MARK))) return;
+export function requireDataDirectory(
+  files: FileSystem,
+  data: string,
+  [disk]: readonly FoundDisk[],
+): void {
+  if (
+    disk === undefined ||
+    readState(files, data) !== null ||
+    files.existsSync(join(data, LOST_MARK))
+  )
+    return;
   const reason = `${data} has no server.json, but ${disk.path} is a disk of the server ${disk.nodeId}`;
   refuseMissing(data, data, reason);
 }

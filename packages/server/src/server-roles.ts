@@ -39,7 +39,7 @@ export class ServerRoles {
   constructor(context: ServerContext) {
     const { config, keys, state, nodes } = context;
     this.#context = context;
-    this.#tls = tlsOfRole(config.data, keys, 'admin');
+    this.#tls = tlsOfRole(context.files, config.data, keys, 'admin');
     this.#contacts = new ServerContacts(context, this.#tls);
     this.#histories = new HistoryFiles(context, diskPaths(config));
     nodes.local.onStale = (staleness) => {
@@ -63,7 +63,8 @@ export class ServerRoles {
     await this.#histories.load([...context.disks.unread.keys()]);
     await this.#contacts.requireNoTwin();
     state.change({ address: { host: config.host, port: config.port } });
-    if (hasLog(config.data) || state.current.membership === 'founding') await startReplica(context);
+    if (hasLog(this.#context.files, config.data) || state.current.membership === 'founding')
+      await startReplica(context);
     // A server that believes to be alone elects itself. If it is an old copy or has been wiped, it
     // should learn that before it acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
@@ -88,6 +89,7 @@ export class ServerRoles {
     const hung = [...disks.unread.keys()];
     const { found } = await readDisks(
       diskPaths(config).filter((path) => !hung.includes(resolve(path))),
+      this.#context,
     );
     const unseen = state.current.disks.filter(
       (disk) => !found.some(({ diskId }) => diskId === disk.diskId),

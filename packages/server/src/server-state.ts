@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -11,10 +10,9 @@ import {
   required,
   requireFormat,
   splitRootKey,
-  systemFiles,
   writeDurably,
 } from '@azimuth/common';
-import type { MetadataPeer, Random } from '@azimuth/common';
+import type { FileSystem, MetadataPeer, Random } from '@azimuth/common';
 import { METADATA_ID_SUFFIX_BYTES, serverNameOf } from '@azimuth/records';
 import * as z from 'zod';
 
@@ -116,17 +114,17 @@ export function freshState(
 }
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
-export function readState(data: string): ServerState | null {
+export function readState(files: FileSystem, data: string): ServerState | null {
   const file = join(data, STATE_FILE_NAME);
-  if (!existsSync(file)) return null;
-  const flags = readSettings(file);
+  if (!files.existsSync(file)) return null;
+  const flags = readSettings(files, file);
   requireFormat(file, flags['format'], FORMAT);
-  return parseConfig(stateSchema, { flags });
+  return parseConfig(stateSchema, { flags }, files);
 }
 
-export function writeState(data: string, state: ServerState): void {
+export function writeState(files: FileSystem, data: string, state: ServerState): void {
   writeDurably(
-    systemFiles,
+    files,
     join(data, STATE_FILE_NAME),
     `${JSON.stringify({ format: FORMAT, ...state }, null, 2)}\n`,
   );
@@ -143,24 +141,26 @@ export function refuseMissing(data: string, directory: string, reason: string): 
 
 /** What a server remembers about itself between starts. */
 export class StateFile {
+  readonly #files: FileSystem;
   readonly #data: string;
   #state: ServerState;
 
   /** @throws StoreError INVALID_ARGUMENT when the settings or the files contradict the state */
-  constructor(config: ServerConfig, rootKey: Buffer, random: Random) {
+  constructor(files: FileSystem, config: ServerConfig, rootKey: Buffer, random: Random) {
     const { data } = config;
-    const kept = readState(data);
+    const kept = readState(files, data);
     const fresh = freshState(config, kept, rootKey, random);
+    this.#files = files;
     this.#data = data;
     if (kept?.cluster == null) {
-      if (hasLog(data))
+      if (hasLog(files, data))
         throw invalidArgument(`${data} has metadata, but no server.json`, 'restore that file');
       // Other founders may have seen the id already.
       this.#state = kept?.name === fresh.name ? { ...fresh, metadataId: kept.metadataId } : fresh;
       // Only a server that founds a cluster alone knows that its root key is right.
       if (config.join.length > 0) this.#state = { ...this.#state, rootKeyHash: '' };
-      writeState(data, this.#state);
-      rmSync(join(data, LOST_MARK), { force: true });
+      writeState(files, data, this.#state);
+      files.rmSync(join(data, LOST_MARK), { force: true });
       return;
     }
     if (kept.secondCluster !== undefined) {
@@ -172,7 +172,7 @@ export class StateFile {
     }
     requireSame(kept, fresh);
     this.#state = kept;
-    this.change(replicaIn(data, kept));
+    this.change(replicaIn(files, data, kept));
   }
 
   get current(): ServerState {
@@ -185,7 +185,7 @@ export class StateFile {
 
   change(change: Partial<ServerState>): void {
     const state = { ...this.#state, ...change };
-    if (!isDeepStrictEqual(state, this.#state)) writeState(this.#data, state);
+    if (!isDeepStrictEqual(state, this.#state)) writeState(this.#files, this.#data, state);
     this.#state = state;
   }
 }
@@ -194,9 +194,13 @@ export class StateFile {
  * Returns the state that the metadata directory implies. It may be older or newer than
  * `server.json`. The cluster decides later whether it still wants that replica.
  */
-export function replicaIn(data: string, kept: ServerState): Partial<ServerState> {
+export function replicaIn(
+  files: FileSystem,
+  data: string,
+  kept: ServerState,
+): Partial<ServerState> {
   const directory = metadataDirectory(data);
-  const owner = readReplicaOwner(data);
+  const owner = readReplicaOwner(files, data);
   if (owner === null) {
     if (kept.hasReplica) refuseMissing(data, directory, `the Raft log in ${directory} is missing`);
     return {};

@@ -1,5 +1,5 @@
 import { environmentName, parseConfig, readSettings, StoreError } from '@azimuth/common';
-import type { ConfigSources } from '@azimuth/common';
+import type { ConfigSources, FileSystem } from '@azimuth/common';
 import * as z from 'zod';
 
 import { serverConfigSchema } from './server-config';
@@ -21,8 +21,11 @@ const SCHEMAS: readonly (() => Promise<{ readonly shape: object }>)[] = [
  *
  * @throws StoreError INVALID_ARGUMENT when the file has a setting that no role knows
  */
-export async function checkSettingNames({ file, env = {} }: ConfigSources): Promise<string[]> {
-  const keys = new Set(file === undefined ? [] : Object.keys(readSettings(file)));
+export async function checkSettingNames(
+  files: FileSystem,
+  { file, env = {} }: ConfigSources,
+): Promise<string[]> {
+  const keys = new Set(file === undefined ? [] : Object.keys(readSettings(files, file)));
   const variables = new Set(Object.keys(env).filter((name) => name.startsWith('AZIMUTH_')));
   for (const load of SCHEMAS) {
     if (keys.size + variables.size === 0) break;
@@ -41,9 +44,12 @@ export async function checkSettingNames({ file, env = {} }: ConfigSources): Prom
  *
  * @throws StoreError INVALID_ARGUMENT
  */
-export async function requireBucketNames(sources: ConfigSources): Promise<readonly string[]> {
-  const { buckets } = parseConfig(z.object({ buckets: z.unknown().optional() }), sources);
+export async function requireBucketNames(
+  files: FileSystem,
+  sources: ConfigSources,
+): Promise<readonly string[]> {
+  const { buckets } = parseConfig(z.object({ buckets: z.unknown().optional() }), sources, files);
   if (buckets === undefined) return [];
   const { gatewayConfigSchema } = await import('@azimuth/gateway');
-  return parseConfig(gatewayConfigSchema.pick({ buckets: true }), sources).buckets;
+  return parseConfig(gatewayConfigSchema.pick({ buckets: true }), sources, files).buckets;
 }

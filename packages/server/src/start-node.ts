@@ -19,17 +19,17 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
   const { config, keys, nodes, launch } = context;
   const { data } = config;
   const identity = {
-    tls: tlsOfRole(data, keys, role),
-    adminTls: tlsOfRole(data, keys, 'admin'),
+    tls: tlsOfRole(context.files, data, keys, role),
+    adminTls: tlsOfRole(context.files, data, keys, 'admin'),
     data,
   };
   const sourcesOf = (isReplacement: boolean): ConfigSources => {
     // On an empty directory it could found a cluster, or vote a second time.
-    if (isReplacement && role === 'metadata' && !hasLog(data))
+    if (isReplacement && role === 'metadata' && !hasLog(context.files, data))
       throw new StoreError('UNAVAILABLE', { reason: `the Raft log in ${data} is gone` });
     return settingsOf(context, role);
   };
-  return nodes.start(role, role, hostIdentitiesOf(identity), (host) =>
+  return nodes.start(role, role, hostIdentitiesOf(context.files, identity), (host) =>
     launch === null
       ? startRole(role, sourcesOf(false), host)
       : startInWorkers(context, { role, identity, sourcesOf, launch }, host),

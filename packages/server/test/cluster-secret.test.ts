@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import {
   createSecret,
@@ -17,63 +18,70 @@ import { useDataDirectory } from './data-directory';
 const [SECRET, NEXT_SECRET] = ['s'.repeat(32), 'n'.repeat(32)];
 const [OLD, NEW] = ['o', 'n'].map((fill) => Buffer.alloc(32, fill).toString('base64'));
 const data = useDataDirectory();
-const configOf = (flags: object = {}) => parseServerConfig({ flags: { data: data(), ...flags } });
+const configOf = (flags: object = {}) =>
+  parseServerConfig({ flags: { data: data(), ...flags } }, systemHost);
 const stored = (): string => readFileSync(join(data(), 'cluster-secret'), 'utf8');
 
 describe('the cluster secret', () => {
   it('is created once, and never stored when the settings give it', () => {
-    createSecret(configOf({ clusterSecret: SECRET }), seededRandom(1));
-    expect(hasStoredSecret(data())).toBe(false);
-    createSecret(configOf(), seededRandom(1));
+    createSecret(systemFiles, configOf({ clusterSecret: SECRET }), seededRandom(1));
+    expect(hasStoredSecret(systemFiles, data())).toBe(false);
+    createSecret(systemFiles, configOf(), seededRandom(1));
     const first = stored();
-    createSecret(configOf(), seededRandom(2));
+    createSecret(systemFiles, configOf(), seededRandom(2));
     expect(stored()).toBe(first);
   });
 
   it('is sealed with each root key of a rotation, and opens with no other', () => {
-    createSecret(configOf(), seededRandom(1));
-    const secrets = secretsOf(configOf());
-    expect(sealStoredSecret(configOf())).toBe(false);
-    expect(sealStoredSecret(configOf({ rootKey: `${NEW},${OLD}` }))).toBe(true);
+    createSecret(systemFiles, configOf(), seededRandom(1));
+    const secrets = secretsOf(systemFiles, configOf());
+    expect(sealStoredSecret(systemFiles, configOf())).toBe(false);
+    expect(sealStoredSecret(systemFiles, configOf({ rootKey: `${NEW},${OLD}` }))).toBe(true);
     expect(stored()).not.toContain(secrets[0]);
-    for (const rootKey of [NEW, OLD]) expect(secretsOf(configOf({ rootKey }))).toEqual(secrets);
+    for (const rootKey of [NEW, OLD])
+      expect(secretsOf(systemFiles, configOf({ rootKey }))).toEqual(secrets);
 
-    sealStoredSecret(configOf({ rootKey: NEW }));
-    expect(() => secretsOf(configOf({ rootKey: OLD }))).toThrow('the root key is wrong');
-    expect(() => secretsOf(configOf())).toThrow('the root key is missing');
+    sealStoredSecret(systemFiles, configOf({ rootKey: NEW }));
+    expect(() => secretsOf(systemFiles, configOf({ rootKey: OLD }))).toThrow(
+      'the root key is wrong',
+    );
+    expect(() => secretsOf(systemFiles, configOf())).toThrow('the root key is missing');
   });
 
   it('stays as it is when a wrong root key tries to seal it', () => {
-    createSecret(configOf({ rootKey: OLD }), seededRandom(1));
+    createSecret(systemFiles, configOf({ rootKey: OLD }), seededRandom(1));
     const sealed = stored();
-    sealStoredSecret(configOf({ rootKey: NEW }));
+    sealStoredSecret(systemFiles, configOf({ rootKey: NEW }));
     expect(stored()).toBe(sealed);
   });
 
   it('lies in clear only beside the metadata and a gateway', () => {
-    const refusing = (flags: object) => () => refuseExposedSecret(configOf(flags));
+    const refusing = (flags: object) => () => refuseExposedSecret(systemFiles, configOf(flags));
     expect(refusing({})).not.toThrow();
     expect(refusing({ roles: 'storage' })).toThrow('must not keep the cluster secret');
     expect(refusing({ roles: 'storage', rootKey: NEW })).not.toThrow();
     expect(refusing({ roles: 'storage', clusterSecret: SECRET })).not.toThrow();
-    createSecret(configOf(), seededRandom(1));
+    createSecret(systemFiles, configOf(), seededRandom(1));
     expect(refusing({ roles: 'storage', clusterSecret: SECRET })).toThrow('must not keep');
   });
 });
 
 describe('the keys of a cluster', () => {
   it('need a secret, and strong credentials', () => {
-    expect(() => requireKeys(configOf())).toThrow('the cluster secret is missing');
+    expect(() => requireKeys(systemFiles, configOf())).toThrow('the cluster secret is missing');
     const weak = { clusterSecret: SECRET, secretKey: 'passwordpassword' };
-    expect(() => requireKeys(configOf(weak))).toThrow('well known');
+    expect(() => requireKeys(systemFiles, configOf(weak))).toThrow('well known');
   });
 
   it('differ by purpose, and include those of the old secret during a rotation', () => {
-    const before = requireKeys(configOf({ clusterSecret: SECRET }));
+    const before = requireKeys(systemFiles, configOf({ clusterSecret: SECRET }));
     const keys = [before.rootKey, before.fileKey, ...before.authoritySeeds];
     expect(new Set(keys.map((key) => key.toString('hex'))).size).toBe(3);
 
-    const during = requireKeys(configOf({ clusterSecret: `${NEXT_SECRET},${SECRET}` }));
+    const during = requireKeys(
+      systemFiles,
+      configOf({ clusterSecret: `${NEXT_SECRET},${SECRET}` }),
+    );
     expect(during.rootKey.subarray(32)).toEqual(before.rootKey);
     expect(during.authoritySeeds.slice(1)).toEqual(before.authoritySeeds);
     expect(during.accessKey).not.toBe(before.accessKey);

@@ -2,7 +2,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { listenOn, portOf, SET_ASIDE } from '@azimuth/common';
+import { listenOn, portOf, SET_ASIDE, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { declareLost } from '../src/declare-lost';
 import { claimDirectory, hasLog, readReplicaOwner } from '../src/joining/replica-directory';
@@ -14,7 +15,7 @@ import { touch, useDataDirectory } from './data-directory';
 const HOST = '127.0.0.1';
 const OWNER = { clusterId: 'c'.repeat(32), metadataId: 'a1-000000', recoveryEpoch: 0 };
 const data = useDataDirectory();
-const lose = (what: string) => declareLost({ flags: { data: data() } }, what);
+const lose = (what: string) => declareLost({ flags: { data: data() } }, systemHost, what);
 const setAsideNames = (): string[] => {
   const parent = join(data(), 'metadata', SET_ASIDE);
   return readdirSync(parent).flatMap((folder) => readdirSync(join(parent, folder)));
@@ -25,7 +26,7 @@ function makeServer(voters: number, changes: Partial<ServerState> = {}): void {
   const metadataPeers = Array.from({ length: voters }, (_, port) => {
     return { nodeId: `a${port + 1}-000000`, zone: 'a', host: HOST, port };
   });
-  writeState(data(), {
+  writeState(systemFiles, data(), {
     name: 'a1',
     zone: 'a',
     metadataId: OWNER.metadataId,
@@ -37,7 +38,7 @@ function makeServer(voters: number, changes: Partial<ServerState> = {}): void {
     rootKeyHash: '',
     ...changes,
   });
-  claimDirectory(data(), OWNER, 0);
+  claimDirectory(systemFiles, data(), OWNER, 0);
   touch(data(), 'metadata', 'log', 'wal-1');
 }
 
@@ -58,7 +59,7 @@ describe('declaring something lost', () => {
   it('lets the server start without a disk', async () => {
     makeServer(1);
     await lose(join(data(), 'disk'));
-    expect(readState(data())).toMatchObject({ disks: [], hasReplica: true });
+    expect(readState(systemFiles, data())).toMatchObject({ disks: [], hasReplica: true });
   });
 
   it.each([
@@ -74,15 +75,15 @@ describe('declaring something lost', () => {
   it.each([1, 2])('keeps the metadata that the quorum of %i voters needs', async (voters) => {
     makeServer(voters);
     await expect(lose(join(data(), 'metadata'))).rejects.toThrow('no quorum');
-    expect(readReplicaOwner(data())).toEqual(OWNER);
+    expect(readReplicaOwner(systemFiles, data())).toEqual(OWNER);
   });
 
   it('sets the metadata aside, and never uses its id again', async () => {
     makeServer(3);
     await lose(join(data(), 'metadata'));
-    expect([hasLog(data()), setAsideNames()]).toEqual([false, ['log', 'owner.json']]);
-    expect(readState(data())).toMatchObject({ membership: 'none', hasReplica: false });
-    expect(readState(data())?.metadataId).not.toBe(OWNER.metadataId);
+    expect([hasLog(systemFiles, data()), setAsideNames()]).toEqual([false, ['log', 'owner.json']]);
+    expect(readState(systemFiles, data())).toMatchObject({ membership: 'none', hasReplica: false });
+    expect(readState(systemFiles, data())?.metadataId).not.toBe(OWNER.metadataId);
   });
 
   it('forgets the history in every directory, and what followed from it', async () => {
@@ -91,13 +92,19 @@ describe('declaring something lost', () => {
     for (const file of files) touch(file);
     await lose('history');
     expect(files.filter((file) => existsSync(file))).toEqual([]);
-    expect(Object.keys(readState(data()) ?? {}).join()).not.toMatch(/secondCluster|hasOldDisks/);
+    expect(Object.keys(readState(systemFiles, data()) ?? {}).join()).not.toMatch(
+      /secondCluster|hasOldDisks/,
+    );
   });
 
   it('makes a new server of the data directory, and deletes nothing', async () => {
     makeServer(3);
     await lose(data());
-    expect(readState(data())).toMatchObject({ cluster: null, disks: [], hasReplica: false });
+    expect(readState(systemFiles, data())).toMatchObject({
+      cluster: null,
+      disks: [],
+      hasReplica: false,
+    });
     expect(setAsideNames()).toContain('log');
     expect(readdirSync(data()).join()).toMatch(/server-\d+\.json/);
   });
@@ -111,12 +118,12 @@ describe('declaring something lost', () => {
 describe('the directory of a replica', () => {
   it('gives a new replica no values that an interrupted removal has left', () => {
     touch(data(), 'metadata', 'values', '1');
-    claimDirectory(data(), OWNER, 0);
+    claimDirectory(systemFiles, data(), OWNER, 0);
     expect(setAsideNames()).toEqual(['values']);
   });
 
   it('is refused with a log but without an owner', () => {
     touch(data(), 'metadata', 'log', 'wal-1');
-    expect(() => readReplicaOwner(data())).toThrow('owner.json');
+    expect(() => readReplicaOwner(systemFiles, data())).toThrow('owner.json');
   });
 });

@@ -11,13 +11,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { HistoryFile, LocalNodes } from '@azimuth/clients';
-import { silentLogger } from '@azimuth/common';
+import { silentLogger, systemFiles } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { HistoryFiles } from '../src/joining/history-files';
 import type { ServerContext } from '../src/server-context';
 
-const options = { clusterId: 'ours', clock: new VirtualClock(), logger: silentLogger };
+const options = {
+  files: systemFiles,
+  clusterId: 'ours',
+  clock: new VirtualClock(),
+  logger: silentLogger,
+};
 const at = (index: number) => ({ epochs: [], index });
 let data: string;
 

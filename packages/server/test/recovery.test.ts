@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/clients';
-import { seededRandom, SET_ASIDE, silentLogger, systemClock, systemFiles } from '@azimuth/common';
+import { seededRandom, SET_ASIDE, silentLogger, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 import { FileDisk, openDiskIdentity } from '@azimuth/storage-node';
@@ -32,34 +33,41 @@ const historyOf = (epoch: number, index: number, timeMs = 0): History => {
 };
 
 function makeServer() {
-  const config = parseServerConfig(sources());
-  const { rootKey } = requireKeys(config);
+  const config = parseServerConfig(sources(), systemHost);
+  const { rootKey } = requireKeys(systemFiles, config);
   const cluster = {
     ...CLUSTER,
     metadataPeers: [{ nodeId: 'b', zone: 'b', host: '127.0.0.1', port: 2 }],
   };
   const state = { ...freshState(config, null, rootKey, seededRandom(1)), cluster };
-  writeState(data(), state);
-  return { config, state, start: () => new StateFile(config, rootKey, seededRandom(1)) };
+  writeState(systemFiles, data(), state);
+  return {
+    config,
+    state,
+    start: () => new StateFile(systemFiles, config, rootKey, seededRandom(1)),
+  };
 }
 
 it('a recovery needs a replica, and a restore a backup of the same cluster', async () => {
-  await expect(planRecovery(sources())).rejects.toThrow('no server has a cluster');
+  await expect(planRecovery(sources(), systemHost)).rejects.toThrow('no server has a cluster');
   makeServer();
-  await expect(planRecovery(sources())).rejects.toThrow('has no replica');
+  await expect(planRecovery(sources(), systemHost)).rejects.toThrow('has no replica');
   const other = { ...CLUSTER, clusterId: 'd'.repeat(32) };
-  await expect(checkRestore(sources(), { cluster: other, servers: [] })).rejects.toThrow(
-    'belongs to',
-  );
+  await expect(
+    checkRestore(sources(), systemHost, { cluster: other, servers: [] }),
+  ).rejects.toThrow('belongs to');
 });
 
 it('a restore refuses a disk that is not mounted, and says when it would set a replica aside', async () => {
   makeServer();
   const source = { cluster: CLUSTER, servers: [] };
   const withDisk = { flags: { ...sources().flags, disks: [join(data(), 'mount')] } };
-  await expect(checkRestore(withDisk, source)).rejects.toThrow('has no storage disk');
+  await expect(checkRestore(withDisk, systemHost, source)).rejects.toThrow('has no storage disk');
   touch(data(), 'metadata', 'log', 'wal-1');
-  expect(await checkRestore(sources(), source)).toMatchObject({ hasReplica: true, disks: [] });
+  expect(await checkRestore(sources(), systemHost, source)).toMatchObject({
+    hasReplica: true,
+    disks: [],
+  });
 });
 
 describe('a restore with the disk of the server x in zone b', () => {
@@ -73,15 +81,17 @@ describe('a restore with the disk of the server x in zone b', () => {
   }
 
   it('refuses another zone', async () => {
-    await expect(checkRestore(await withDisk({ zone: 'q' }), source)).rejects.toThrow('--zone b');
+    await expect(checkRestore(await withDisk({ zone: 'q' }), systemHost, source)).rejects.toThrow(
+      '--zone b',
+    );
   });
 
   it('works once a name that an earlier restore has made up is declared lost', async () => {
     makeServer();
     const settings = await withDisk();
-    await expect(checkRestore(settings, source)).rejects.toThrow('declare-lost');
-    await declareLost(sources(), data());
-    expect(await checkRestore(settings, source)).toMatchObject({
+    await expect(checkRestore(settings, systemHost, source)).rejects.toThrow('declare-lost');
+    await declareLost(sources(), systemHost, data());
+    expect(await checkRestore(settings, systemHost, source)).toMatchObject({
       name: 'x',
       zone: 'b',
       disks: settings.flags.disks,
@@ -92,11 +102,11 @@ describe('a restore with the disk of the server x in zone b', () => {
 it('a replica that was set aside only in part ends up in one folder, and the next in another', () => {
   const directory = join(data(), 'metadata');
   touch(directory, 'log', 'wal-1');
-  const folder = setAside(directory, 1)!;
+  const folder = setAside(systemFiles, directory, 1)!;
   touch(directory, 'values', 'index-0');
-  expect(setAside(directory, 2)).toBe(folder);
+  expect(setAside(systemFiles, directory, 2)).toBe(folder);
   touch(directory, 'values', 'index-0');
-  expect(setAside(directory, 3)).not.toBe(folder);
+  expect(setAside(systemFiles, directory, 3)).not.toBe(folder);
 });
 
 it('a recovery refuses while the port of a metadata node is open but silent', async () => {
@@ -104,7 +114,9 @@ it('a recovery refuses while the port of a metadata node is open but silent', as
   await once(frozen, 'listening');
   const { config, state } = makeServer();
   const other = { host: '127.0.0.1', port: (frozen.address() as AddressInfo).port - 1 };
-  await expect(requireSurvivor({ ...config, join: [other] }, state)).rejects.toThrow('frozen');
+  await expect(requireSurvivor({ ...config, join: [other] }, state, systemHost)).rejects.toThrow(
+    'frozen',
+  );
   frozen.close();
 });
 
@@ -113,7 +125,7 @@ it('a restore sets the replica aside, and the server does not start when it ends
   touch(data(), 'metadata', 'log', 'wal-1');
   const fill = () => Promise.reject(new Error('killed'));
   const source = { cluster: CLUSTER, servers: [], name: 'b', takenMs: 1, fill };
-  await expect(restoreMetadata(sources(), source)).rejects.toThrow('killed');
+  await expect(restoreMetadata(sources(), systemHost, source)).rejects.toThrow('killed');
 
   const parent = join(data(), 'metadata', SET_ASIDE);
   expect(existsSync(join(parent, readdirSync(parent)[0]!, 'log', 'wal-1'))).toBe(true);
@@ -127,7 +139,7 @@ it.each([
 ])(
   'epoch and time go beyond what %s has seen',
   async (_, [ofReplica = 0, ofFiles = 0, ofOthers = 0]) => {
-    const options = { ...CLUSTER, clock: systemClock, logger: silentLogger };
+    const options = { ...CLUSTER, ...systemHost, logger: silentLogger };
     await new HistoryFile(data(), options).flush(historyOf(ofFiles, 90, FUTURE_MS));
     const answers = { asked: [], metadataNodes: [], recoveryEpoch: ofOthers };
     const end = {
@@ -138,12 +150,14 @@ it.each([
       recoveryEpoch: ofReplica,
       isDamaged: false,
     };
-    expect(nextRecovery({ ...makeServer(), answers }, [end], null)).toMatchObject({
-      epoch: 5,
-      recoveredMs: FUTURE_MS,
-      points: [{ index: 7, timeMs: 5 }],
-      lost: { index: 90, timeMs: FUTURE_MS },
-    });
+    expect(nextRecovery({ ...makeServer(), host: systemHost, answers }, [end], null)).toMatchObject(
+      {
+        epoch: 5,
+        recoveredMs: FUTURE_MS,
+        points: [{ index: 7, timeMs: 5 }],
+        lost: { index: 90, timeMs: FUTURE_MS },
+      },
+    );
   },
 );
 
@@ -157,7 +171,9 @@ it('the epoch goes beyond one that only the operator knows of', async () => {
     recoveryEpoch: 0,
     isDamaged: false,
   };
-  expect(nextRecovery(await requireSurvivor(config, state, 4), [end], null).epoch).toBe(5);
+  expect(nextRecovery(await requireSurvivor(config, state, systemHost, 4), [end], null).epoch).toBe(
+    5,
+  );
 });
 
 it.each([
@@ -178,9 +194,14 @@ it.each([
   ['gives up a replica that only joined', undefined, { epoch: 3, recoveredMs: 100 }, false],
 ])('a server with a recovered replica %s', async (_, recoveredMs, theirs, isKept) => {
   touch(data(), 'metadata', 'log', 'wal-1');
-  writeReplicaOwner(data(), { clusterId: 'c', metadataId: 'a', recoveryEpoch: 2, recoveredMs });
+  writeReplicaOwner(systemFiles, data(), {
+    clusterId: 'c',
+    metadataId: 'a',
+    recoveryEpoch: 2,
+    recoveredMs,
+  });
   const nodes = { waitsFor: null };
-  const context = { config: { data: data() }, nodes, logger: silentLogger };
+  const context = { ...systemHost, config: { data: data() }, nodes, logger: silentLogger };
   const others = { queryRoot: () => Promise.resolve(JSON.stringify(theirs)) };
   const check = requireNoMissedRecovery(context as never, others as never);
   expect(await check.then(() => false).catch(() => true)).toBe(isKept);

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import { seededRandom } from '@azimuth/common';
+import { seededRandom, systemFiles } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { isReservedPath } from '../src/admin-settings';
 import { parseServerConfig } from '../src/server-config';
@@ -12,12 +13,12 @@ const data = mkdtempSync(join(tmpdir(), 'azimuth-reserved-'));
 
 beforeAll(() => {
   const state = freshState(
-    parseServerConfig({ flags: { data } }),
+    parseServerConfig({ flags: { data } }, systemHost),
     null,
     Buffer.alloc(32),
     seededRandom(1),
   );
-  writeState(data, { ...state, disks: [{ path: '/mnt/a', diskId: 'a' }] });
+  writeState(systemFiles, data, { ...state, disks: [{ path: '/mnt/a', diskId: 'a' }] });
 });
 afterAll(() => rmSync(data, { recursive: true }));
 
@@ -30,5 +31,5 @@ it.each([
   ['/mnt/ab', false],
   ['trail', false],
 ])('%s is reserved for the server: %s', (path, isReserved) => {
-  expect(isReservedPath(data, resolve(data, path))).toBe(isReserved);
+  expect(isReservedPath(systemFiles, data, resolve(data, path))).toBe(isReserved);
 });

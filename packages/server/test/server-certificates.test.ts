@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock } from '@azimuth/common';
+import { seededRandom, silentLogger, systemClock, systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 
 import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/admin-settings';
@@ -24,9 +24,9 @@ const sourcesOf = (flags: object = {}) => ({
 /** Does what a start does for the certificates. Returns their file. */
 async function start(flags: object = {}, laterMs = 0): Promise<string> {
   const sources = sourcesOf(flags);
-  const config = parseServerConfig(sources);
-  const [keys, random] = [requireKeys(config), seededRandom(1)];
-  const state = new StateFile(config, keys.rootKey, random);
+  const config = parseServerConfig(sources, systemHost);
+  const [keys, random] = [requireKeys(systemFiles, config), seededRandom(1)];
+  const state = new StateFile(systemFiles, config, keys.rootKey, random);
   const metadataPeers = [{ nodeId: 'a', zone: 'a', host: 'a', port: 1 }];
   state.change({
     cluster: { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
@@ -48,7 +48,7 @@ describe('the certificates of a server', () => {
   it.each([3_650, -3_650])('are valid after a start with a clock %d days off', async (days) => {
     await start();
     await start({}, days * DAY_MS);
-    const { caPem, certPem } = adminSettingsOf(sourcesOf())!.tls;
+    const { caPem, certPem } = adminSettingsOf(sourcesOf(), systemHost)!.tls;
     for (const { validFrom, validTo } of [caPem, certPem].map((pem) => new X509Certificate(pem))) {
       expect(Date.parse(validFrom)).toBeLessThan(Date.UTC(2026, 0));
       expect(Date.parse(validTo)).toBeGreaterThan(Date.UTC(2027, 0));
@@ -56,23 +56,26 @@ describe('the certificates of a server', () => {
   });
 
   it('give a copy of the data directory no identity without the secret', async () => {
-    expect(adminSettingsOf(sourcesOf())).toBeNull();
+    expect(adminSettingsOf(sourcesOf(), systemHost)).toBeNull();
     expect(await start()).not.toContain('PRIVATE KEY');
-    expect(String(adminSettingsOf(sourcesOf())?.tls.keyPem)).toContain('PRIVATE KEY');
+    expect(String(adminSettingsOf(sourcesOf(), systemHost)?.tls.keyPem)).toContain('PRIVATE KEY');
     const other = sourcesOf({ clusterSecret: 'o'.repeat(32) });
-    expect(() => adminSettingsOf(other)).toThrow('UNAUTHENTICATED');
-    expect(() => clusterSecretOf(other)).toThrow('UNAUTHENTICATED');
+    expect(() => adminSettingsOf(other, systemHost)).toThrow('UNAUTHENTICATED');
+    expect(() => clusterSecretOf(other, systemHost)).toThrow('UNAUTHENTICATED');
   });
 
   it('show only the root credentials with which the gateway has started', async () => {
     await start({ accessKey: 'OWNACCESSKEY' });
-    expect(provenCredentialsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' })).region).toBe('r');
-    expect(() => provenCredentialsOf(sourcesOf())).toThrow('other root credentials');
-    expect(adminSettingsOf(sourcesOf())?.isRootAccessKeyUnproven).toBe(true);
-    expect(adminSettingsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' }))?.isRootAccessKeyUnproven).toBe(
-      false,
+    expect(provenCredentialsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' }), systemHost).region).toBe(
+      'r',
     );
+    expect(() => provenCredentialsOf(sourcesOf(), systemHost)).toThrow('other root credentials');
+    expect(adminSettingsOf(sourcesOf(), systemHost)?.isRootAccessKeyUnproven).toBe(true);
+    expect(
+      adminSettingsOf(sourcesOf({ accessKey: 'OWNACCESSKEY' }), systemHost)
+        ?.isRootAccessKeyUnproven,
+    ).toBe(false);
     await start({ roles: 'storage' });
-    expect(() => provenCredentialsOf(sourcesOf())).toThrow('no gateway');
+    expect(() => provenCredentialsOf(sourcesOf(), systemHost)).toThrow('no gateway');
   });
 });

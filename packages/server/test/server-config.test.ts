@@ -1,6 +1,9 @@
+import { systemHost } from '@azimuth/host';
+
 import { chooseHost, parseServerConfig } from '../src/server-config';
 
-const parse = (flags: object) => parseServerConfig({ flags: { data: '/data', ...flags } });
+const parse = (flags: object) =>
+  parseServerConfig({ flags: { data: '/data', ...flags } }, systemHost);
 
 describe('the settings of a server', () => {
   it.each([

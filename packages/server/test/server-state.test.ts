@@ -2,7 +2,8 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { systemRandom } from '@azimuth/common';
+import { systemFiles, systemRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 
 import { declareLost } from '../src/declare-lost';
 import { claimDirectory } from '../src/joining/replica-directory';
@@ -19,7 +20,12 @@ beforeEach(() => {
 afterEach(() => rmSync(data, { recursive: true }));
 
 function open(flags: object = {}, rootKey = ROOT_KEY): StateFile {
-  return new StateFile(parseServerConfig({ flags: { data, ...flags } }), rootKey, systemRandom);
+  return new StateFile(
+    systemFiles,
+    parseServerConfig({ flags: { data, ...flags } }, systemHost),
+    rootKey,
+    systemRandom,
+  );
 }
 
 function voterOf(voters: number): ServerState {
@@ -36,6 +42,7 @@ function voterOf(voters: number): ServerState {
     cluster: { clusterId: 'f'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
   claimDirectory(
+    systemFiles,
     data,
     { clusterId: 'f'.repeat(32), metadataId: state.current.metadataId, recoveryEpoch: 0 },
     0,
@@ -55,7 +62,7 @@ it.each([
 ])('refuses a start with %j and changes nothing', (flags, rootKey, reason) => {
   const before = voterOf(1);
   expect(() => open(flags, rootKey)).toThrow(reason);
-  expect(readState(data)).toEqual(before);
+  expect(readState(systemFiles, data)).toEqual(before);
 });
 
 it.each([
@@ -84,7 +91,7 @@ it('refuses an empty metadata directory, and is itself again when the mount is b
 it('takes a new id for metadata that is declared lost, and the old one if it returns', async () => {
   const { metadataId } = voterOf(3);
   const directory = join(data, 'metadata');
-  await declareLost({ flags: { data } }, directory);
+  await declareLost({ flags: { data } }, systemHost, directory);
   expect(open().current.membership).toBe('none');
   expect(open().current.metadataId).not.toBe(metadataId);
 
@@ -97,14 +104,16 @@ it.each(['history', 'DIR'])('stays a second cluster until %s is declared lost', 
   voterOf(1);
   open().change({ secondCluster: 'another one calls' });
   expect(() => open()).toThrow('has founded a second cluster: another one calls');
-  await declareLost({ flags: { data } }, lost === 'DIR' ? data : lost);
+  await declareLost({ flags: { data } }, systemHost, lost === 'DIR' ? data : lost);
   expect(open().current.cluster === null).toBe(lost === 'DIR');
-  expect(readState(data)?.secondCluster).toBeUndefined();
+  expect(readState(systemFiles, data)?.secondCluster).toBeUndefined();
 });
 
 it('does not declare metadata lost that no quorum can replace', async () => {
   const before = voterOf(2);
-  await expect(declareLost({ flags: { data } }, join(data, 'metadata'))).rejects.toThrow('quorum');
+  await expect(
+    declareLost({ flags: { data } }, systemHost, join(data, 'metadata')),
+  ).rejects.toThrow('quorum');
   expect(open().current).toEqual(before);
 });
 
@@ -112,7 +121,12 @@ it.each([{ clusterId: 'e'.repeat(32) }, { metadataId: 'other-000000' }])(
   'refuses the metadata of %j',
   (other) => {
     const { metadataId } = voterOf(3);
-    claimDirectory(data, { clusterId: 'f'.repeat(32), metadataId, recoveryEpoch: 0, ...other }, 0);
+    claimDirectory(
+      systemFiles,
+      data,
+      { clusterId: 'f'.repeat(32), metadataId, recoveryEpoch: 0, ...other },
+      0,
+    );
     expect(() => open()).toThrow('belongs to the server');
   },
 );

@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 
 import { runServer } from '../src/run-server';
@@ -18,17 +19,19 @@ function fileWith(...keys: readonly string[]): string {
 
 it('refuses a file with misspelled settings, and names them', async () => {
   const file = fileWith('data', 'disk', 'joins');
-  await expect(checkSettingNames({ file })).rejects.toThrow(/settings.json: disk, joins/);
+  await expect(checkSettingNames(systemFiles, { file })).rejects.toThrow(
+    /settings.json: disk, joins/,
+  );
 });
 
 it('takes the settings of all roles', async () => {
   const file = fileWith('join', 'reserveBytes', 'bulkMode', 'httpsPort', 'copiesPerDestinationMax');
-  expect(await checkSettingNames({ file })).toEqual([]);
+  expect(await checkSettingNames(systemFiles, { file })).toEqual([]);
 });
 
 it('returns the variables of ours that no role knows', async () => {
   const env = { HOME: '', AZIMUTH_ROOT_KEY: '', AZIMUTH_ROOTKEY: '', AZIMUTH_RESERVE_BYTES: '' };
-  expect(await checkSettingNames({ env })).toEqual(['AZIMUTH_ROOTKEY']);
+  expect(await checkSettingNames(systemFiles, { env })).toEqual(['AZIMUTH_ROOTKEY']);
 });
 
 it('refuses a bad bucket name before it founds a cluster', async () => {

@@ -16,7 +16,7 @@ export async function runStorage(
   nodeHost = ownProcess(),
   openDisks: OpenDisks = openDiskGroup,
 ): Promise<Service> {
-  const config = parseConfig(storageConfigSchema, sources);
+  const config = parseConfig(storageConfigSchema, sources, nodeHost.host.files);
   return runNode('storage', config, nodeHost, async (_, runtime) => {
     const metadata = connectMetadata(config, runtime);
     const node = await startStorageNode(config, { ...runtime, metadata }, openDisks);
@@ -34,7 +34,7 @@ export async function runDisks(
   nodeHost: NodeHost,
   secret: SessionSecret,
 ): Promise<DiskGroup> {
-  const config = parseConfig(storageConfigSchema, sources);
+  const config = parseConfig(storageConfigSchema, sources, nodeHost.host.files);
   return runNode('storage', config, nodeHost, async (_, runtime) => {
     const group = await openDiskGroup(config, { ...runtime, secret });
     runtime.onClose(() => group.close());

@@ -28,7 +28,7 @@ const LOW_SPACE = { share: 1 / 1000, bytesMin: 256 * 1024 * 1024 };
 
 export interface DiskParts extends Pick<
   NodeRuntime,
-  'clock' | 'random' | 'files' | 'kv' | 'logger' | 'faults'
+  'clock' | 'random' | 'process' | 'files' | 'kv' | 'logger' | 'faults'
 > {
   readonly settings: StorageConfig;
   readonly metrics: StorageMetrics;
@@ -47,7 +47,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const { diskId } = identity;
     const disk = mountedDisk(raw, diskId);
     const space = await spaceOf(path, disk, settings);
-    const backups: BackupDisk = new BackupDisk(diskId, path, async () => {
+    const backups: BackupDisk = new BackupDisk(parts.files, diskId, path, async () => {
       await requireMounted(disk, diskId);
       const whole = await disk.freeSpace();
       const usedBytes = store.statistics().usedBytes + backups.usedBytes;

@@ -1,6 +1,6 @@
 import { EventTails } from '@azimuth/clients';
 import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
-import { silentLogger, StoreError, systemNetwork } from '@azimuth/common';
+import { silentLogger, StoreError, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
@@ -63,7 +63,7 @@ export class LocalGateway {
         random,
         dataPath: this.dataPath,
         region: 'here',
-        keys: new ObjectKeys({}, { ...options, network: systemNetwork }),
+        keys: new ObjectKeys({}, { ...options, files: systemFiles, network: systemNetwork }),
         encryptByDefault: false,
       }),
       authorizer: { isAllowed: () => true },

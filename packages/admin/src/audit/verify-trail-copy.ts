@@ -1,7 +1,7 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
+import type { FileSystem } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
 import { verifyTrail } from '@azimuth/reports';
 
@@ -18,16 +18,21 @@ const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it w
  * @throws StoreError NOT_FOUND without the directory
  */
 export async function verifyTrailCopy(
+  files: FileSystem,
   cluster: ClusterAccess,
   directory: string,
   period: { readonly sinceMs?: number | undefined; readonly untilMs?: number | undefined },
 ) {
   const { sinceMs = 0, untilMs = Infinity } = period;
-  if (!existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
+  if (!files.existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
   // Before the probe, because the copy cannot have the files that are written meanwhile.
   const chains = await callOperation(cluster, 'ListAuditTrailChains', {});
-  const { events, problems } = verifyTrail(readFiles(directory), new Map(chains), isExpected);
+  const { events, problems } = verifyTrail(
+    readFiles(files, directory),
+    new Map(chains),
+    isExpected,
+  );
   const stops = await callOperation(cluster, 'ProbeAuditTrail', period);
   return {
     events,
@@ -36,10 +41,17 @@ export async function verifyTrailCopy(
   };
 }
 
-function* readFiles(directory: string): Generator<readonly [string, string]> {
-  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (!/\.json(?:\.gz)?$/.test(name)) continue;
-    let content: Buffer = readFileSync(join(directory, name));
+function* readFiles(
+  files: FileSystem,
+  directory: string,
+  folder = '',
+): Generator<readonly [string, string]> {
+  for (const entry of files.readdirSync(join(directory, folder))) {
+    const name = join(folder, entry);
+    const { kind } = files.statSync(join(directory, name));
+    if (kind === 'directory') yield* readFiles(files, directory, name);
+    if (kind !== 'file' || !/\.json(?:\.gz)?$/.test(name)) continue;
+    let content: Buffer = files.readFileSync(join(directory, name));
     try {
       if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
     } catch {

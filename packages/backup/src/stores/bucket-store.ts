@@ -1,8 +1,7 @@
 import { hash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { Clock, NetworkContext } from '@azimuth/common';
+import type { Clock, FileSystem, NetworkContext } from '@azimuth/common';
 import { encodeKey, listBucket, S3Session, textOf } from '@azimuth/s3-client';
 import type { S3Answer, S3Call } from '@azimuth/s3-client';
 
@@ -29,7 +28,7 @@ export class BucketStore implements BackupStore {
   constructor(
     location: string,
     env: Readonly<Record<string, string | undefined>>,
-    context: NetworkContext,
+    context: NetworkContext & { readonly files: FileSystem },
   ) {
     const [, bucket, prefix = ''] = /^s3:\/\/([a-z0-9.-]+)(?:\/(.*?)\/?)?$/.exec(location) ?? [];
     if (bucket === undefined) throw invalidArgument(`${location} is not s3://BUCKET/PREFIX`);
@@ -50,7 +49,7 @@ export class BucketStore implements BackupStore {
     this.#headers = token === undefined ? {} : { 'x-amz-security-token': token };
     this.#session = new S3Session({ url, region, accessKey, secretKey }, context, {
       silentMsMax: SILENT_MS_MAX,
-      ...(caFile !== undefined && { ca: readFileSync(caFile, 'utf8') }),
+      ...(caFile !== undefined && { ca: context.files.readFileSync(caFile).toString() }),
     });
   }
 

@@ -1,7 +1,13 @@
-import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import { invalidArgument, isOutOfSpace, StoreError, systemRandom } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import {
+  invalidArgument,
+  isOutOfSpace,
+  nullIfMissing,
+  StoreError,
+  systemRandom,
+} from '@azimuth/common';
 
 import { isObjectName, OBJECT_BYTES_MAX } from '../backup-format';
 import type { BackupStore } from './backup-store';
@@ -15,28 +21,33 @@ export const BACKUP_FOLDER = 'backups';
  */
 export class DirectoryStore implements BackupStore {
   readonly name: string;
+  readonly #files: FileSystem;
 
-  constructor(directory: string) {
+  constructor(files: FileSystem, directory: string) {
+    this.#files = files;
     this.name = directory;
   }
 
   async list(): Promise<readonly string[]> {
-    const names = await this.#run(() => readdir(this.name).catch(nullIfMissing));
+    const names = await this.#run(() => this.#files.readdir(this.name).catch(nullIfMissing));
     return names?.filter(isObjectName) ?? [];
   }
 
   /** Returns 0 when the object is absent. */
   async sizeOf(name: string): Promise<number> {
-    return (await this.#run(() => stat(this.#path(name)).catch(nullIfMissing)))?.size ?? 0;
+    return (
+      (await this.#run(() => this.#files.stat(this.#path(name)).catch(nullIfMissing)))?.sizeBytes ??
+      0
+    );
   }
 
   async read(name: string): Promise<Buffer | null> {
     return this.#run(async () => {
       const path = this.#path(name);
-      const found = await stat(path).catch(nullIfMissing);
+      const found = await this.#files.stat(path).catch(nullIfMissing);
       // Only a regular file is sure to end.
-      if (found?.isFile() !== true || found.size > OBJECT_BYTES_MAX) return null;
-      return readFile(path).catch(nullIfMissing);
+      if (found?.kind !== 'file' || found.sizeBytes > OBJECT_BYTES_MAX) return null;
+      return this.#files.readFile(path).catch(nullIfMissing);
     });
   }
 
@@ -44,22 +55,22 @@ export class DirectoryStore implements BackupStore {
     // A draft that a crash leaves behind is listed, and removed like any object that nothing names.
     const draft = this.#path(`${name}.${systemRandom.bytes(4).toString('hex')}`);
     return this.#run(async () => {
-      if ((await stat(this.name).catch(nullIfMissing)) === null) {
-        await mkdir(this.name, { mode: 0o700 }).catch(unlessExists);
-        await sync(dirname(this.name));
+      if ((await this.#files.stat(this.name).catch(nullIfMissing)) === null) {
+        await this.#files.mkdir(this.name, { mode: 0o700 }).catch(unlessExists);
+        await this.#files.syncDirectory(dirname(this.name));
       }
       try {
-        await writeFile(draft, bytes, { mode: 0o600, flush: true });
-        await rename(draft, this.#path(name));
+        await this.#files.writeFile(draft, bytes, { mode: 0o600, flush: true });
+        await this.#files.rename(draft, this.#path(name));
       } finally {
-        await rm(draft, { force: true });
+        await this.#files.rm(draft, { force: true });
       }
-      await sync(this.name);
+      await this.#files.syncDirectory(this.name);
     });
   }
 
   remove(name: string): Promise<void> {
-    return this.#run(() => rm(this.#path(name), { force: true }));
+    return this.#run(() => this.#files.rm(this.#path(name), { force: true }));
   }
 
   #path(name: string): string {
@@ -78,17 +89,7 @@ export class DirectoryStore implements BackupStore {
   }
 }
 
-function nullIfMissing(error: unknown): null {
-  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-  throw error;
-}
-
 /** Another write has created it meanwhile. */
 function unlessExists(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-}
-
-async function sync(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  await handle.sync().finally(() => handle.close());
 }

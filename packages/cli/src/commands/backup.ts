@@ -75,7 +75,9 @@ export function backupCommand(context: CliContext): CliCommand {
   withServerOptions(command.command('serve'))
     .summary('let a restore on another machine read the backups on these disks')
     .option('--listen-host <address>', 'address to listen on (default: --host, or all addresses)')
-    .action((_, self: CliCommand) => runRoleProcess(context, () => serveBackups(serverOf(self))));
+    .action((_, self: CliCommand) =>
+      runRoleProcess(context, () => serveBackups(serverOf(self), context)),
+    );
   command
     .command('configure')
     .summary('show or change the schedule, and the bound for deleted shards')
@@ -110,7 +112,11 @@ function addCreate(command: CliCommand): void {
     .runs(async (admin, { to, keep, retain, thorough, timeLimit }: CreateFlags) => {
       if (to !== undefined) {
         const options = { keepMinutes: keep, retain, thorough, random };
-        const backup = await backUpElsewhere(admin.cluster, openPlace(to, { env }), options);
+        const backup = await backUpElsewhere(
+          admin.cluster,
+          openPlace(to, { env }, command.context),
+          options,
+        );
         return admin.show([{ backup }], () => renderCreated(backup));
       }
       if ((keep ?? retain) !== undefined)
@@ -149,7 +155,7 @@ function addList(command: CliCommand): void {
           },
         );
       }
-      const backups = await listBackupsIn(from, keysOf(command));
+      const backups = await listBackupsIn(from, keysOf(command), command.context);
       return admin.show([{ backups }], () =>
         renderColumns(backups, {
           BACKUP: ({ id }) => id,
@@ -164,7 +170,10 @@ function addList(command: CliCommand): void {
 function addVerify(command: CliCommand): void {
   const verify = async (admin: AdminSession, { from, id }: Choice): Promise<Verified> => {
     if (from === undefined) return admin.call('VerifyBackup', { id });
-    return { ...(await verifyBackupIn({ from, id }, keysOf(command))), missingCopies: [] };
+    return {
+      ...(await verifyBackupIn({ from, id }, keysOf(command), command.context)),
+      missingCopies: [],
+    };
   };
   command
     .summary('read every copy of a backup; exit with 2 when one is damaged')
@@ -196,7 +205,7 @@ function addRestore(command: CliCommand): void {
     .option('--yes', 'do it', false)
     .json()
     .action(async ({ from, id, aboveEpoch, yes }: RestoreFlags) => {
-      const plan = await planRestore(serverOf(command), { from, id, aboveEpoch });
+      const plan = await planRestore(serverOf(command), command.context, { from, id, aboveEpoch });
       // The plan comes first, because the restore may take long.
       await command.show([], () => renderRestorePlan(plan));
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];

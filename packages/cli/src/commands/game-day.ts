@@ -83,11 +83,12 @@ export function gameDayCommand(context: CliContext): CliCommand {
     });
 }
 
-function releaseOf({ env, clock }: CliContext): DeployedCluster {
+function releaseOf(context: CliContext): DeployedCluster {
+  const { env, clock } = context;
   const { POD_NAME: pod = '', AZIMUTH_ENDPOINT: url = '' } = env;
   return {
     faults: new PodFaults(podApi(env), pod, clock),
-    endpoint: { ...rootCredentialsOf({ env }), url },
+    endpoint: { ...rootCredentialsOf({ env }, context), url },
   };
 }
 

@@ -81,7 +81,7 @@ function addRootKeyCommands(kms: CliCommand): void {
     .option(...FROM)
     .option(...ID)
     .runs(async (admin, { from, id }: Choice) => {
-      const signed = from && (await readKeyringIn({ from, id }, keysOf(restore)));
+      const signed = from && (await readKeyringIn({ from, id }, keysOf(restore), kms.context));
       await admin.call(
         'RestoreKeyring',
         { id, ...signed },

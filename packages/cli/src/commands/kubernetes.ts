@@ -48,7 +48,10 @@ export function cosiCommand(context: CliContext): Command {
     .requiredOption('--endpoint <url>', 'S3 endpoint that applications use')
     .option('--socket <path>', 'Unix socket for the sidecar', '/var/lib/cosi/cosi.sock')
     .action((flags: Readonly<Record<'name' | 'endpoint' | 'socket', string>>) => {
-      const endpoint = { ...parseConfig(cosiSchema, { env: context.env }), url: flags.endpoint };
+      const endpoint = {
+        ...parseConfig(cosiSchema, { env: context.env }, context.files),
+        url: flags.endpoint,
+      };
       return runRoleProcess(context, () =>
         startCosiDriver({ ...flags, endpoint, clock: context.clock }),
       );

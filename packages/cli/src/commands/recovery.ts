@@ -43,10 +43,10 @@ export function addRecoverCommand(role: CliCommand): void {
       from,
       yes,
     } = command.optsWithGlobals<RecoverFlags>();
-    const plan = await planRecovery(
-      { file, flags: { data, join }, env: context.env },
-      { aboveEpoch, from },
-    );
+    const plan = await planRecovery({ file, flags: { data, join }, env: context.env }, context, {
+      aboveEpoch,
+      from,
+    });
     const lines = yes ? await plan.confirm() : ['nothing has changed; to recover, add --yes'];
     const text = (): string[] => [...renderRecoveryPlan(plan), '', ...lines];
     await command.show([{ plan, isDone: yes, lines }], text, true);

@@ -68,7 +68,7 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     .description('print the root credentials as variables for the AWS tools')
     .json()
     .action((_, self: CliCommand) => {
-      const credentials = provenCredentialsOf(sources());
+      const credentials = provenCredentialsOf(sources(), command.context);
       return self.show([credentials], () => exportLine(credentials));
     });
   command
@@ -89,7 +89,7 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     .description('print the secret that admits a server to the cluster')
     .json()
     .action((_, self: CliCommand) => {
-      const clusterSecret = clusterSecretOf(sources());
+      const clusterSecret = clusterSecretOf(sources(), command.context);
       return self.show([{ clusterSecret }], () => clusterSecret);
     });
   command
@@ -102,7 +102,7 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     .argument('<directory>', 'the directory that the server has named, or `history`')
     .json()
     .action(async (lost: string, _, self: CliCommand) => {
-      const lines = await declareLost(sources(), lost);
+      const lines = await declareLost(sources(), command.context, lost);
       await self.show([{ lines }], () => lines);
     });
 }
@@ -115,9 +115,10 @@ function workerCommand(): Command {
   });
 }
 
-async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {
+async function start({ main, files }: CliContext, sources: ConfigSources): Promise<Service> {
   const { file } = sources;
-  if (file !== undefined && 'nodes' in readSettings(file)) return runListedNodes(file, sources.env);
+  if (file !== undefined && 'nodes' in readSettings(files, file))
+    return runListedNodes(file, sources.env);
   const server = await runServer(sources, systemHost, [main, 'server', 'worker']);
   // Standard output is the log. Secrets go only to a terminal.
   const credentials = process.stderr.isTTY

@@ -1,11 +1,9 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { access, open, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
-import { isResourceExhaustion } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
+import { isResourceExhaustion, nullIfMissing } from '@azimuth/common';
+import type { Clock, FileSystem, Logger } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 
 import { NO_HISTORY } from './seen-history';
@@ -15,6 +13,7 @@ const WRITE_INTERVAL_MS = 10_000;
 
 interface HistoryFileOptions {
   readonly clusterId: string;
+  readonly files: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Nothing is written while the directory lacks this file: its mount has then gone. */
@@ -42,7 +41,7 @@ export class HistoryFile {
   /** Returns an empty history when the file is missing, damaged or of another cluster. */
   read(): History {
     try {
-      return this.#parse(readFileSync(this.#path, 'utf8'));
+      return this.#parse(this.#options.files.readFileSync(this.#path).toString());
     } catch (error) {
       if (isResourceExhaustion(error)) throw error;
       return NO_HISTORY;
@@ -51,11 +50,8 @@ export class HistoryFile {
 
   /** Like `read`, for a disk that may hang. Rejects when the file exists, but cannot be read. */
   async load(): Promise<History> {
-    const content = await readFile(this.#path, 'utf8').catch((error: unknown) => {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
-      throw error;
-    });
-    return (this.durable = this.#parse(content));
+    const content = await this.#options.files.readFile(this.#path).catch(nullIfMissing);
+    return (this.durable = this.#parse(content?.toString() ?? ''));
   }
 
   /**
@@ -87,11 +83,13 @@ export class HistoryFile {
     const draft = `${this.#path}.new`;
     const { requiredName } = this.#options;
     try {
-      if (requiredName !== undefined) await access(join(dirname(this.#path), requiredName));
-      await writeFile(draft, `${text}\n${this.#checksumOf(text)}\n`, { flush: true });
-      await rename(draft, this.#path);
-      const directory = await open(dirname(this.#path));
-      await directory.sync().finally(() => directory.close());
+      if (requiredName !== undefined)
+        await this.#options.files.stat(join(dirname(this.#path), requiredName));
+      await this.#options.files.writeFile(draft, `${text}\n${this.#checksumOf(text)}\n`, {
+        flush: true,
+      });
+      await this.#options.files.rename(draft, this.#path);
+      await this.#options.files.syncDirectory(dirname(this.#path));
       this.durable = history;
     } catch (error) {
       this.#options.logger.warn({ error, path: this.#path }, 'cannot record the history');

@@ -1,9 +1,9 @@
-import { rmSync } from 'node:fs';
-import { mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import type { Clock } from '../clock';
+import type { FileSystem } from '../files/file-system';
 import type { Logger } from '../logger';
+import type { Process } from './process';
 
 /**
  * After this many early crashes in a row, the next start discards the store. The rebuild of a large
@@ -14,6 +14,8 @@ export const CRASHES_MAX = 5;
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
+  readonly files: FileSystem;
+  readonly process: Pick<Process, 'pid' | 'isRunning'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -57,6 +59,10 @@ export class CrashLoopDetector {
   /** Counts this start durably. True when the caller must discard the store before it opens it. */
   async begin(): Promise<boolean> {
     const earlier = await this.#read();
+    const { process } = this.#options;
+    // In a container every start may have the same process id, so our own id proves nothing.
+    const isOtherAlive = (pid: number): boolean =>
+      Number.isSafeInteger(pid) && pid > 0 && pid !== process.pid && process.isRunning(pid);
     const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
     // A full disk must not stop a node. In that case this start is not counted.
@@ -75,44 +81,37 @@ export class CrashLoopDetector {
   /** Ends the count. Safe to call twice. Never rejects, and does not block on a disk that hangs. */
   async end(): Promise<void> {
     this.#cancel?.();
-    await rm(this.#path, { force: true }).catch((error: unknown) => this.#warn(error));
+    await this.#options.files
+      .rm(this.#path, { force: true })
+      .catch((error: unknown) => this.#warn(error));
   }
 
   /** Like `end`, for a process that is about to exit. */
   reset(): void {
     this.#cancel?.();
     try {
-      rmSync(this.#path, { force: true });
+      this.#options.files.rmSync(this.#path, { force: true });
     } catch (error) {
       this.#warn(error);
     }
   }
 
   async #read(): Promise<number[]> {
-    const lines = (await readFile(this.#path, 'utf8').catch(() => '')).split('\n');
+    const content = await this.#options.files.readFile(this.#path).catch(() => '');
+    const lines = content.toString().split('\n');
     return lines.filter((line) => line !== '').map(Number);
   }
 
   async #write(starts: readonly number[]): Promise<void> {
-    await mkdir(dirname(this.#path), { recursive: true });
-    await writeFile(this.#path, starts.map((pid) => `${pid}\n`).join(''), { flush: true });
-    const directory = await open(dirname(this.#path));
-    await directory.sync().finally(() => directory.close());
+    await this.#options.files.mkdir(dirname(this.#path), { recursive: true });
+    await this.#options.files.writeFile(this.#path, starts.map((pid) => `${pid}\n`).join(''), {
+      flush: true,
+    });
+    await this.#options.files.syncDirectory(dirname(this.#path));
   }
 
   #warn(error: unknown): void {
     const { logger } = this.#options;
     logger.warn({ path: this.#path, error }, 'cannot update the record of recent starts');
-  }
-}
-
-/** In a container every start may have the same process id, so our own id proves nothing. */
-function isOtherAlive(pid: number): boolean {
-  if (!Number.isSafeInteger(pid) || pid <= 0 || pid === process.pid) return false;
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }

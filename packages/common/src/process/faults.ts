@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs';
-
 import * as z from 'zod';
 
 import type { Clock } from '../clock';
+import type { FileSystem } from '../files/file-system';
 import type { Logger } from '../logger';
 import { StoreError } from '../store-error';
 
@@ -44,7 +43,11 @@ export interface FaultSource {
  */
 export function openFaults(
   config: { readonly faultsFile?: string | undefined; readonly host: string },
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  {
+    files,
+    clock,
+    logger,
+  }: { readonly files: FileSystem; readonly clock: Clock; readonly logger: Logger },
 ): FaultSource | null {
   const { faultsFile, host } = config;
   if (faultsFile === undefined) return null;
@@ -59,7 +62,7 @@ export function openFaults(
   let faults = NO_FAULTS;
   let cancel: () => void = () => undefined;
   const poll = (): void => {
-    const found = readText(faultsFile);
+    const found = readText(files, faultsFile);
     if (found !== text) {
       text = found;
       faults = parseFaults(found, logger);
@@ -99,9 +102,9 @@ export async function injectDiskFault(
   return isDiskFull && access === 'write' ? 'ENOSPC' : null;
 }
 
-function readText(path: string): string {
+function readText(files: FileSystem, path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return files.readFileSync(path).toString();
   } catch {
     return '';
   }

@@ -1,5 +1,5 @@
 import { jsonOf, StoreError } from '@azimuth/common';
-import type { NetworkContext } from '@azimuth/common';
+import type { FileSystem, NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
 import { awsDriver, awsSchema } from './aws-driver';
@@ -28,7 +28,7 @@ export const KEY_SERVER_SHAPE = { keyServer: jsonOf(keyServerSchema).optional() 
 /** Connects at the first call. Without a server, every call fails with KMS_UNAVAILABLE. */
 export function openDriver(
   config: KeyServerConfig | undefined,
-  context: NetworkContext,
+  context: NetworkContext & { readonly files: FileSystem },
 ): KeyDriver {
   if (config !== undefined)
     return new CachedDriver(driverOf(config, context), 1000 * config.cacheSeconds, context.clock);
@@ -39,7 +39,10 @@ export function openDriver(
   return { generate: refuse, unwrap: refuse };
 }
 
-function driverOf(config: KeyServerConfig, context: NetworkContext): KeyDriver {
+function driverOf(
+  config: KeyServerConfig,
+  context: NetworkContext & { readonly files: FileSystem },
+): KeyDriver {
   switch (config.driver) {
     case 'vault':
       return vaultDriver(config, context);

@@ -1,5 +1,5 @@
-import { secretSchema, sendHttp, StoreError } from '@azimuth/common';
-import type { Dictionary, HttpAnswer, NetworkContext } from '@azimuth/common';
+import { readSecret, sendHttp, StoreError } from '@azimuth/common';
+import type { Dictionary, FileSystem, HttpAnswer, NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
@@ -25,12 +25,12 @@ const REDIRECTS_MAX = 5;
  */
 export function vaultDriver(
   config: z.infer<typeof vaultSchema>,
-  context: NetworkContext,
+  context: NetworkContext & { readonly files: FileSystem },
 ): KeyDriver {
   const { url, token, mount, namespace } = config;
   const post = async (action: string, keyName: string, input: object): Promise<unknown> => {
     const headers = {
-      'x-vault-token': secretSchema.parse(token),
+      'x-vault-token': readSecret(context.files, token),
       ...(namespace !== undefined && { 'x-vault-namespace': namespace }),
     };
     const target = new URL(`/v1/${mount}/${action}/${encodeURIComponent(keyName)}`, url);

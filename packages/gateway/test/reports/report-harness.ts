@@ -1,4 +1,4 @@
-import { silentLogger } from '@azimuth/common';
+import { silentLogger, systemFiles } from '@azimuth/common';
 import type { ReportContext } from '@azimuth/reports';
 import { Registry } from 'prom-client';
 
@@ -31,6 +31,7 @@ export async function openReports(strangersEmail = '') {
   const reports: ReportContext = {
     context: s3.context,
     nodeId: 'gateway',
+    files: systemFiles,
     hostId: 'HOST',
     logger: silentLogger,
     boundary: new ErrorBoundary(silentLogger, new Registry()),

@@ -1,7 +1,7 @@
 import { accountDirectory, ANONYMOUS, PolicyAuthorizer, rootOfAccount } from '@azimuth/access';
 import type { Principal, RequestAccess } from '@azimuth/access';
 import { EventTails } from '@azimuth/clients';
-import { seededRandom, systemNetwork } from '@azimuth/common';
+import { seededRandom, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
 import { IdentityCommitter } from '@azimuth/identity';
@@ -113,7 +113,7 @@ export class Harness {
         region,
         keys: new ObjectKeys(
           { rootKey: TEST_ROOT_KEY },
-          { network: systemNetwork, metadata, view, clock },
+          { files: systemFiles, network: systemNetwork, metadata, view, clock },
         ),
         encryptByDefault: true,
       }),

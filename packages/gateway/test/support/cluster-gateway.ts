@@ -8,6 +8,7 @@ import {
   parseConfig,
   seededRandom,
   systemClock,
+  systemFiles,
   systemNetwork,
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
@@ -98,21 +99,25 @@ export class ClusterGateway {
     };
     const metadata = await MemoryMetadataClient.create({ settings, clock, random, onApplied });
     const log = new LogLines();
-    const config = parseConfig(gatewayConfigSchema, {
-      flags: {
-        clusterId: CLUSTER_ID,
-        nodeId: 'gateway-a',
-        zone: 'a',
-        tlsDirectory: '/nowhere',
-        metadataPeers: [{ nodeId: 'm', zone: 'a', host: '127.0.0.1', port: 1 }],
-        region: CLUSTER_REGION,
-        accessKey: ROOT.accessKeyId,
-        secretKey: ROOT.secretAccessKey,
-        drainMs: 10,
-        rootKey: formatRootKey(TEST_ROOT_KEY),
-        ...change,
+    const config = parseConfig(
+      gatewayConfigSchema,
+      {
+        flags: {
+          clusterId: CLUSTER_ID,
+          nodeId: 'gateway-a',
+          zone: 'a',
+          tlsDirectory: '/nowhere',
+          metadataPeers: [{ nodeId: 'm', zone: 'a', host: '127.0.0.1', port: 1 }],
+          region: CLUSTER_REGION,
+          accessKey: ROOT.accessKeyId,
+          secretKey: ROOT.secretAccessKey,
+          drainMs: 10,
+          rootKey: formatRootKey(TEST_ROOT_KEY),
+          ...change,
+        },
       },
-    });
+      systemFiles,
+    );
     const dataPath = new MemoryDataPath(random, () => clock.wallMs());
     const registry = new Registry();
     const service = await startGateway(config, {
@@ -127,6 +132,7 @@ export class ClusterGateway {
       boundary: new ErrorBoundary(log, registry),
       admin: adminOf(metadata),
       siblings: NO_SIBLINGS,
+      files: systemFiles,
       network: systemNetwork,
       listen: systemNetwork.listen,
     });
@@ -154,7 +160,13 @@ export class ClusterGateway {
     const { metadata } = this;
     return new ObjectKeys(
       { rootKey: TEST_ROOT_KEY },
-      { network: systemNetwork, metadata, view: metadata.view, clock: systemClock },
+      {
+        files: systemFiles,
+        network: systemNetwork,
+        metadata,
+        view: metadata.view,
+        clock: systemClock,
+      },
     );
   }
 

@@ -1,8 +1,6 @@
-import { readFileSync, statSync } from 'node:fs';
-
 import type { ClusterView } from '@azimuth/clients';
-import { backoffMs, hasCode, StoreError } from '@azimuth/common';
-import type { Clock, Logger, Random } from '@azimuth/common';
+import { backoffMs, fileStamp, hasCode, StoreError } from '@azimuth/common';
+import type { Clock, FileSystem, Logger, Random } from '@azimuth/common';
 import type { RootKey } from '@azimuth/encryption';
 
 import type { DeclaredIdentities } from './declared-identities';
@@ -24,6 +22,7 @@ export interface IdentitiesFileOptions {
   readonly committer: IdentityCommitter;
   readonly rootKey: RootKey;
   readonly view: Pick<ClusterView, 'ageMs'>;
+  readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -50,7 +49,7 @@ export class IdentitiesFile {
    */
   constructor(options: IdentitiesFileOptions) {
     this.#options = options;
-    this.#seen = this.#stamp();
+    this.#seen = fileStamp(this.#options.files, this.#options.path);
     this.#pending = this.#load();
     this.#schedule(0);
   }
@@ -63,7 +62,7 @@ export class IdentitiesFile {
   /** Reads the file again, even if it seems unchanged. Invalid content changes nothing. */
   reload(): void {
     try {
-      this.#seen = this.#stamp();
+      this.#seen = fileStamp(this.#options.files, this.#options.path);
       this.#pending = this.#load();
       this.#schedule(0);
     } catch (error) {
@@ -94,7 +93,10 @@ export class IdentitiesFile {
 
   async #turn(): Promise<void> {
     if (this.#abort.signal.aborted) return;
-    if (this.#pending === null && this.#stamp() !== this.#seen) {
+    if (
+      this.#pending === null &&
+      fileStamp(this.#options.files, this.#options.path) !== this.#seen
+    ) {
       this.reload();
       return;
     }
@@ -150,7 +152,7 @@ export class IdentitiesFile {
 
   #load(): DeclaredIdentities {
     const { path, rootAccessKeyId } = this.#options;
-    const declared = parseDeclaredIdentities(readText(path));
+    const declared = parseDeclaredIdentities(readText(this.#options.files, path));
     const isTaken = declared.accounts.some((account) =>
       [account, ...account.users].some(({ keys }) =>
         keys.some(({ accessKey }) => accessKey === rootAccessKeyId),
@@ -163,24 +165,14 @@ export class IdentitiesFile {
     }
     return declared;
   }
-
-  /** Returns a text that changes when the file changes, and '' when the file cannot be read. */
-  #stamp(): string {
-    try {
-      const { ino, size, mtimeMs } = statSync(this.#options.path);
-      return `${ino}/${size}/${mtimeMs}`;
-    } catch {
-      return '';
-    }
-  }
 }
 
-function readText(path: string): string {
+function readText(files: FileSystem, path: string): string {
   try {
-    if (statSync(path).size > FILE_BYTES_MAX) {
+    if (files.statSync(path).sizeBytes > FILE_BYTES_MAX) {
       throw new StoreError('INVALID_ARGUMENT', { identities: 'too large', path });
     }
-    return readFileSync(path, 'utf8');
+    return files.readFileSync(path).toString();
   } catch (error) {
     if (error instanceof StoreError) throw error;
     throw new StoreError('INVALID_ARGUMENT', { identities: 'cannot be read', path }, error);

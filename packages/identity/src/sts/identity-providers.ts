@@ -1,6 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
-
 import type { IdentitySnapshot } from '@azimuth/clients';
+import type { FileSystem } from '@azimuth/common';
 import { StoreError, trustedAuthorities } from '@azimuth/common';
 import { identityName } from '@azimuth/records';
 import type { OidcProviderRecord } from '@azimuth/records';
@@ -56,20 +55,25 @@ type Loaded = ReturnType<typeof load>;
  * roles. We never ask another server for keys, whatever a token says.
  */
 export class IdentityProviders {
+  readonly #files: FileSystem;
   readonly #settings: IdentityProviderSettings;
   readonly #keys: IssuerKeys;
   #loaded: Loaded;
 
   /** @throws StoreError INVALID_ARGUMENT with the name of the unusable setting. */
-  constructor(settings: IdentityProviderSettings, parts: IssuerKeysOptions) {
+  constructor(
+    settings: IdentityProviderSettings,
+    parts: IssuerKeysOptions & { readonly files: FileSystem },
+  ) {
+    this.#files = parts.files;
     this.#settings = settings;
     this.#keys = new IssuerKeys(parts);
-    this.#loaded = load(settings);
+    this.#loaded = load(this.#files, settings);
   }
 
   /** Reads the files again. @throws as the constructor; then nothing changes. */
   reload(): void {
-    this.#loaded = load(this.#settings);
+    this.#loaded = load(this.#files, this.#settings);
   }
 
   /**
@@ -126,10 +130,14 @@ function withoutScheme(issuer: string): string {
   return issuer.replace(/^https?:\/\//, '');
 }
 
-function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSettings) {
+function load(
+  files: FileSystem,
+  { oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSettings,
+) {
   const issuers = oidc.map(({ issuer, clientIds, jwks, jwksFile }) =>
     naming({ issuer }, () => {
-      const document = jwksFile === undefined ? jwks : (JSON.parse(readText(jwksFile)) as unknown);
+      const document =
+        jwksFile === undefined ? jwks : (JSON.parse(readText(files, jwksFile)) as unknown);
       const isReachable = issuer.startsWith('https:') || oidcLoopbackHttp;
       if (document === undefined && !isReachable) {
         throw new StoreError('INVALID_ARGUMENT', { oidc: 'http: needs oidcLoopbackHttp' });
@@ -142,7 +150,7 @@ function load({ oidc, oidcAuthorities, oidcLoopbackHttp }: IdentityProviderSetti
   const authorities =
     oidcAuthorities === undefined
       ? null
-      : naming({ oidcAuthorities }, () => trustedAuthorities(readText(oidcAuthorities)));
+      : naming({ oidcAuthorities }, () => trustedAuthorities(readText(files, oidcAuthorities)));
   return { issuers, authorities };
 }
 
@@ -156,9 +164,9 @@ function naming<T>(what: Readonly<Record<string, string>>, read: () => T): T {
   }
 }
 
-function readText(path: string): string {
-  if (statSync(path).size > FILE_BYTES_MAX) {
+function readText(files: FileSystem, path: string): string {
+  if (files.statSync(path).sizeBytes > FILE_BYTES_MAX) {
     throw new StoreError('INVALID_ARGUMENT', { file: 'too large' });
   }
-  return readFileSync(path, 'utf8');
+  return files.readFileSync(path).toString();
 }

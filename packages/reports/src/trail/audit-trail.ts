@@ -1,4 +1,3 @@
-import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { Documents } from '@azimuth/clients';
@@ -9,7 +8,6 @@ import {
   invalidArgument,
   SharedRoom,
   StoreError,
-  systemFiles,
   writeDurably,
 } from '@azimuth/common';
 
@@ -215,8 +213,11 @@ export class AuditTrail {
       // The setting may come from release 1.0, or from a server with other paths.
       if (this.#reports.isReservedPath?.(destination.directory) === true)
         throw invalidArgument(`${destination.directory} is reserved for the data of this server`);
-      await mkdir(join(destination.directory, day), { recursive: true, mode: 0o700 });
-      writeDurably(systemFiles, join(destination.directory, day, `${id}.json`), text);
+      await this.#reports.files.mkdir(join(destination.directory, day), {
+        recursive: true,
+        mode: 0o700,
+      });
+      writeDurably(this.#reports.files, join(destination.directory, day, `${id}.json`), text);
     } else {
       const target = context.targets.records.all().get(destination.target);
       if (target === undefined) throw new StoreError('NOT_FOUND', destination);

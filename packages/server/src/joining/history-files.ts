@@ -1,4 +1,3 @@
-import { access } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 
 import { HistoryFile } from '@azimuth/clients';
@@ -113,7 +112,7 @@ export class HistoryFiles {
     const file = this.#fileIn(path, DISK_IDENTITY);
     try {
       // A disk that is not formatted yet must stay empty.
-      await access(join(path, DISK_IDENTITY));
+      await this.#context.files.stat(join(path, DISK_IDENTITY));
       await file.load();
     } catch {
       this.#unread.set(path, null);

@@ -1,4 +1,10 @@
-import { createLogger, NODE_CONFIG_SHAPE, parseConfig, startAdminServer } from '@azimuth/common';
+import {
+  createLogger,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  startAdminServer,
+  systemFiles,
+} from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import * as z from 'zod';
@@ -24,7 +30,7 @@ export async function runListedNodes(
   file: string,
   env: ConfigSources['env'] = {},
 ): Promise<Service> {
-  const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file });
+  const { host, adminPort, nodes: listed } = parseConfig(listSchema, { file }, systemFiles);
   checkProcessor();
   const nodes = new NodeSet(systemHost);
   const admin = await startAdminServer(nodes.endpoints(), { host, port: adminPort }, systemHost);
@@ -35,7 +41,7 @@ export async function runListedNodes(
   }
   nodes.waitsFor = null;
   const follow = async (): Promise<void> => {
-    const kept = parseConfig(listSchema, { file }).nodes.map(({ config }) => config);
+    const kept = parseConfig(listSchema, { file }, systemFiles).nodes.map(({ config }) => config);
     for (const name of nodes.names) if (!kept.includes(name)) await nodes.stop(name);
     nodes.reload();
   };

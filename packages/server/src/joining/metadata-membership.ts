@@ -51,7 +51,7 @@ export async function followMembership(
     ...context,
     clusterId: state.cluster.clusterId,
     peers: state.cluster.metadataPeers,
-    tls: tlsOfRole(config.data, context.keys, 'admin'),
+    tls: tlsOfRole(context.files, config.data, context.keys, 'admin'),
     local: nodes.local.accessFor('admin', identityOf(state, 'admin')),
   });
   const disksAtStart = state.current.disks;
@@ -95,14 +95,15 @@ export async function followMembership(
 export async function startReplica(context: ServerContext): Promise<void> {
   const { config, state, nodes, clock, logger } = context;
   const { recoveryEpoch } = nodes.local.seen;
-  if (hasSupersededReplica(config.data, recoveryEpoch)) {
+  if (hasSupersededReplica(context.files, config.data, recoveryEpoch)) {
     const hint = 'see "A lost server returns" in docs/operations/recovery.md';
     logger.warn({ recoveryEpoch, hint }, 'metadata is from before a recovery; not starting it');
     return;
   }
   const { clusterId } = state.cluster;
   const owner = { clusterId, metadataId: state.current.metadataId, recoveryEpoch };
-  if (!hasLog(config.data)) claimDirectory(config.data, owner, clock.wallMs());
+  if (!hasLog(context.files, config.data))
+    claimDirectory(context.files, config.data, owner, clock.wallMs());
   await startNode(context, 'metadata');
   state.change({ hasReplica: true });
 }
@@ -112,7 +113,7 @@ export function giveUpReplica(context: ServerContext, membership: 'none' | 'reti
   const { config, state, clock, random, logger } = context;
   // After a crash between the two steps, the server finds the replica and decides again.
   state.change({ ...withoutReplica(state.current, random), membership });
-  const folder = setAside(metadataDirectory(config.data), clock.wallMs());
+  const folder = setAside(context.files, metadataDirectory(config.data), clock.wallMs());
   if (folder !== null) logger.warn({ folder }, 'set the replica of the metadata aside');
 }
 
@@ -136,8 +137,12 @@ async function follow(
     members,
     self,
     {
-      hasLog: hasLog(config.data),
-      isSuperseded: hasSupersededReplica(config.data, nodes.local.seen.recoveryEpoch),
+      hasLog: hasLog(context.files, config.data),
+      isSuperseded: hasSupersededReplica(
+        context.files,
+        config.data,
+        nodes.local.seen.recoveryEpoch,
+      ),
       mayJoin: state.current.membership !== 'retired' && config.roles.includes('metadata'),
       wasDisplaced: known.wasDisplaced,
     },

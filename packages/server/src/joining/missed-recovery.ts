@@ -15,10 +15,10 @@ import { readReplicaOwner } from './replica-directory';
  * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query
  */
 export async function requireNoMissedRecovery(
-  { config, nodes, logger }: Pick<ServerContext, 'config' | 'nodes' | 'logger'>,
+  { config, nodes, files, logger }: Pick<ServerContext, 'files' | 'config' | 'nodes' | 'logger'>,
   others: Pick<MetadataClient, 'root' | 'queryRoot'>,
 ): Promise<void> {
-  const { recoveredMs, recoveryEpoch = 0 } = readReplicaOwner(config.data) ?? {};
+  const { recoveredMs, recoveryEpoch = 0 } = readReplicaOwner(files, config.data) ?? {};
   if (recoveredMs === undefined) return;
   const theirs = await new RootDocuments(others, RECOVERY).read('last');
   if (theirs === null || theirs.epoch < recoveryEpoch || theirs.recoveredMs >= recoveredMs) return;

@@ -1,8 +1,8 @@
 /** The directory with this server's replica of the metadata. It may be a mount point. */
-import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { makeSetAside, parseConfig, SET_ASIDE, systemFiles, writeDurably } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import { makeSetAside, parseConfig, SET_ASIDE, writeDurably } from '@azimuth/common';
 import * as z from 'zod';
 
 const OWNER_FILE = 'owner.json';
@@ -24,62 +24,80 @@ export function metadataDirectory(data: string): string {
   return join(data, 'metadata');
 }
 
-export function hasLog(data: string): boolean {
-  return contentsOf(join(metadataDirectory(data), 'log')).length > 0;
+export function hasLog(files: FileSystem, data: string): boolean {
+  return contentsOf(files, join(metadataDirectory(data), 'log')).length > 0;
 }
 
 /** Returns null without a replica. @throws StoreError INVALID_ARGUMENT for a log without owner */
-export function readReplicaOwner(data: string): ReplicaOwner | null {
-  return ownerIn(metadataDirectory(data));
+export function readReplicaOwner(files: FileSystem, data: string): ReplicaOwner | null {
+  return ownerIn(files, metadataDirectory(data));
 }
 
 /** As {@link readReplicaOwner}, for a metadata directory in any place. */
-export function ownerIn(directory: string): ReplicaOwner | null {
+export function ownerIn(files: FileSystem, directory: string): ReplicaOwner | null {
   const file = join(directory, OWNER_FILE);
-  return contentsOf(join(directory, 'log')).length > 0 ? parseConfig(ownerSchema, { file }) : null;
+  return contentsOf(files, join(directory, 'log')).length > 0
+    ? parseConfig(ownerSchema, { file }, files)
+    : null;
 }
 
 /** Prepares the directory for a new replica. */
-export function claimDirectory(data: string, owner: ReplicaOwner, nowMs: number): void {
+export function claimDirectory(
+  files: FileSystem,
+  data: string,
+  owner: ReplicaOwner,
+  nowMs: number,
+): void {
   const directory = metadataDirectory(data);
   // A crash may have interrupted `setAside`.
-  if (existsSync(join(directory, 'values'))) setAside(directory, nowMs);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  writeReplicaOwner(data, owner);
+  if (files.existsSync(join(directory, 'values'))) setAside(files, directory, nowMs);
+  files.mkdirSync(directory, { recursive: true, mode: 0o700 });
+  writeReplicaOwner(files, data, owner);
 }
 
-export function writeReplicaOwner(data: string, owner: ReplicaOwner): void {
-  writeDurably(systemFiles, join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
+export function writeReplicaOwner(files: FileSystem, data: string, owner: ReplicaOwner): void {
+  writeDurably(files, join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
 }
 
 /** True when the directory has a replica that the recovery with this epoch has given up. */
-export function hasSupersededReplica(data: string, recoveryEpoch: number): boolean {
-  return (readReplicaOwner(data)?.recoveryEpoch ?? Infinity) < recoveryEpoch;
+export function hasSupersededReplica(
+  files: FileSystem,
+  data: string,
+  recoveryEpoch: number,
+): boolean {
+  return (readReplicaOwner(files, data)?.recoveryEpoch ?? Infinity) < recoveryEpoch;
 }
 
 /** Empties a directory without deleting anything. Returns the new place of its files, if any. */
-export function setAside(directory: string, nowMs: number): string | null {
+export function setAside(files: FileSystem, directory: string, nowMs: number): string | null {
   // A replica ends with its log, so that a crash cannot leave a log without its values.
-  const names = contentsOf(directory).sort((a, b) => Number(b === 'log') - Number(a === 'log'));
+  const names = contentsOf(files, directory).sort(
+    (a, b) => Number(b === 'log') - Number(a === 'log'),
+  );
   if (names.length === 0) return null;
-  const folder = interruptedFolder(directory, names) ?? makeSetAside(systemFiles, directory, nowMs);
+  const folder =
+    interruptedFolder(files, directory, names) ?? makeSetAside(files, directory, nowMs);
   for (const name of names) {
-    renameSync(join(directory, name), join(folder, name));
-    for (const each of [folder, directory]) systemFiles.fsyncSync(each);
+    files.renameSync(join(directory, name), join(folder, name));
+    for (const each of [folder, directory]) files.fsyncSync(each);
   }
   return folder;
 }
 
 /** The folder into which a call that was killed has moved the log, but none of these names. */
-function interruptedFolder(directory: string, names: readonly string[]): string | null {
-  const last = contentsOf(join(directory, SET_ASIDE)).sort().at(-1);
+function interruptedFolder(
+  files: FileSystem,
+  directory: string,
+  names: readonly string[],
+): string | null {
+  const last = contentsOf(files, join(directory, SET_ASIDE)).sort().at(-1);
   if (last === undefined) return null;
   const folder = join(directory, SET_ASIDE, last);
-  const has = (name: string): boolean => existsSync(join(folder, name));
+  const has = (name: string): boolean => files.existsSync(join(folder, name));
   return has('log') && !names.some(has) ? folder : null;
 }
 
-function contentsOf(directory: string): string[] {
-  const names = existsSync(directory) ? readdirSync(directory) : [];
+function contentsOf(files: FileSystem, directory: string): string[] {
+  const names = files.existsSync(directory) ? files.readdirSync(directory) : [];
   return names.filter((name) => !NO_DATA.has(name));
 }

@@ -1,14 +1,7 @@
 /** What a command on the files of a stopped server asks the network first. */
 import { StorageStubs } from '@azimuth/clients';
-import {
-  formatAddress,
-  hasCode,
-  isPortFree,
-  mapLimited,
-  StoreError,
-  systemNetwork,
-} from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { formatAddress, hasCode, isPortFree, mapLimited, StoreError } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import { askIdentity } from '@azimuth/rpc';
 import type { Address, PeerIdentity, RpcAccess } from '@azimuth/rpc';
 
@@ -32,13 +25,13 @@ export interface ServerAnswers {
 }
 
 /** @throws StoreError UNAVAILABLE while the server runs on this machine */
-export async function requireStopped(state: ServerState | null): Promise<void> {
+export async function requireStopped(state: ServerState | null, { network }: Host): Promise<void> {
   const { host, port } = state?.address ?? {};
   if (host === undefined || port === undefined) return;
   // The first check fails for an address of another machine, and the second one for a busy port.
   if (
-    !(await isPortFree(systemNetwork, host, 0)) ||
-    (await isPortFree(systemNetwork, host, port + PORT_OFFSETS.admin))
+    !(await isPortFree(network, host, 0)) ||
+    (await isPortFree(network, host, port + PORT_OFFSETS.admin))
   )
     return;
   throw new StoreError('UNAVAILABLE', { reason: 'the server is running', hint: 'stop it first' });
@@ -52,12 +45,13 @@ export async function requireStopped(state: ServerState | null): Promise<void> {
 export async function askServers(
   config: ServerConfig,
   state: ClusterMember,
+  host: Host,
 ): Promise<ServerAnswers> {
   const { name, zone, address } = state;
   const { clusterId } = state.cluster;
-  const issue = await openIssuer(requireKeys(config), systemHost);
+  const issue = await openIssuer(requireKeys(host.files, config), host);
   const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
-  const caller = { rpc: systemHost.rpc, tls, clusterId };
+  const caller = { rpc: host.rpc, tls, clusterId };
   const known = [
     ...knownMetadataNodes(state).map(({ host, port }) => ({
       host,

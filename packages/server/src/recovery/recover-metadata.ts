@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 
 import { backupTimeOf } from '@azimuth/backup';
 import { invalidArgument } from '@azimuth/common';
-import type { ConfigSources } from '@azimuth/common';
+import type { ConfigSources, FileSystem } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import type { GroupEnd } from '@azimuth/metadata-raft';
 import type { Recovery } from '@azimuth/records';
 
@@ -54,32 +55,38 @@ export interface RecoveryPlan {
  */
 export async function planRecovery(
   sources: ConfigSources,
+  host: Host,
   choice: {
     readonly aboveEpoch?: number | undefined;
     readonly from?: readonly string[] | undefined;
   } = {},
 ): Promise<RecoveryPlan> {
-  const config = parseServerConfig(sources);
+  const config = parseServerConfig(sources, host);
   const { data } = config;
-  const kept = readState(data);
+  const kept = readState(host.files, data);
   if (kept?.cluster == null)
     throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');
-  if (!hasLog(data)) {
+  if (!hasLog(host.files, data)) {
     throw invalidArgument(
       `${metadataDirectory(data)} has no replica`,
       'mount it, recover on a server that has one, or restore a backup',
     );
   }
-  requireCertificates(data, requireKeys(config));
-  const state = { ...kept, ...replicaIn(data, kept), cluster: kept.cluster };
-  const others = (choice.from ?? []).map((path) => requireSibling(resolve(path), data));
-  const survivor = { ...(await requireSurvivor(config, state, choice.aboveEpoch)), others };
+  requireCertificates(host.files, data, requireKeys(host.files, config));
+  const state = { ...kept, ...replicaIn(host.files, data, kept), cluster: kept.cluster };
+  const others = (choice.from ?? []).map((path) => requireSibling(host.files, resolve(path), data));
+  const survivor = { ...(await requireSurvivor(config, state, host, choice.aboveEpoch)), others };
   const ends = await inspect(survivor);
   const recovery = nextRecovery(survivor, ends, null);
   const members = knownMetadataNodes(state).map(({ nodeId }) => nodeId);
   const [rootMs = 0, ...indexTimes] = recovery.points.map(({ timeMs }) => timeMs);
   const keptMs = Math.max(...recovery.points.map(({ timeMs }) => timeMs));
-  const newer = (await backupsOnDisks(state.disks.map(({ path }) => path))).findLast(
+  const newer = (
+    await backupsOnDisks(
+      host.files,
+      state.disks.map(({ path }) => path),
+    )
+  ).findLast(
     ({ id, clusterId }) => clusterId === state.cluster.clusterId && backupTimeOf(id) > keptMs,
   );
   return {
@@ -97,7 +104,7 @@ export async function planRecovery(
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
     async confirm() {
       // Reading large snapshots takes minutes, in which a server may have started.
-      await requireSurvivor(config, state);
+      await requireSurvivor(config, state, host);
       return beginRecovery(survivor, recovery);
     },
   };
@@ -106,14 +113,17 @@ export async function planRecovery(
 /**
  * @throws StoreError INVALID_ARGUMENT unless `directory` has another replica of the same history
  */
-function requireSibling(directory: string, data: string): string {
+function requireSibling(files: FileSystem, directory: string, data: string): string {
   const refuse = (reason: string): never => {
     throw invalidArgument(
       `${directory} ${reason}`,
       'pass the directory `metadata` of another stopped server, or a copy of it',
     );
   };
-  const [theirs, ours] = [ownerIn(directory) ?? refuse('has no replica'), readReplicaOwner(data)];
+  const [theirs, ours] = [
+    ownerIn(files, directory) ?? refuse('has no replica'),
+    readReplicaOwner(files, data),
+  ];
   if (theirs.clusterId !== ours?.clusterId)
     return refuse(`belongs to the cluster ${theirs.clusterId}`);
   if (theirs.metadataId === ours.metadataId) refuse('has the replica of this server');

@@ -1,11 +1,10 @@
 /** The step with which a recovery and a restore both end. See docs/decisions/0029-recovery.md. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/clients';
-import { createLogger, invalidArgument, StoreError, systemClock } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import type { Host } from '@azimuth/host';
 import type { GroupEnd } from '@azimuth/metadata-raft';
 import { RECOVERY_EPOCH_MAX, recoveryEpochOf, withLostHistory } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
@@ -21,6 +20,7 @@ import type { ServerAnswers } from './ask-servers';
 
 /** A stopped server that may become the only voter, because no metadata node answers. */
 export interface Survivor {
+  readonly host: Host;
   readonly config: ServerConfig;
   readonly state: ClusterMember;
   readonly answers: ServerAnswers;
@@ -36,14 +36,15 @@ export interface Survivor {
 export async function requireSurvivor(
   config: ServerConfig,
   state: ClusterMember,
+  host: Host,
   aboveEpoch = 0,
 ): Promise<Survivor> {
   requireEpoch(aboveEpoch + 1);
-  await requireStopped(state);
-  const answers = await askServers(config, state);
+  await requireStopped(state, host);
+  const answers = await askServers(config, state, host);
   const recoveryEpoch = Math.max(answers.recoveryEpoch, aboveEpoch);
   if (answers.metadataNodes.length === 0)
-    return { config, state, answers: { ...answers, recoveryEpoch } };
+    return { host, config, state, answers: { ...answers, recoveryEpoch } };
   const flag = recoveryEpoch === 0 ? '' : `, and add --above-epoch ${recoveryEpoch}`;
   throw new StoreError('PRECONDITION_FAILED', {
     reason: `metadata nodes still answer: ${answers.metadataNodes.join(', ')}`,
@@ -78,7 +79,7 @@ export function nextRecovery(
   const server = survivor.state.name;
   const recovery = {
     epoch,
-    recoveredMs: Math.max(Math.floor(systemClock.wallMs()), timeMs, unknownMs),
+    recoveredMs: Math.max(Math.floor(survivor.host.clock.wallMs()), timeMs, unknownMs),
     server,
     backup: backup?.name ?? null,
     points: ends.map((end) => ({
@@ -97,18 +98,18 @@ export function nextRecovery(
  * command that was killed can only be run again. Returns the next steps, for the operator.
  */
 export async function beginRecovery(survivor: Survivor, recovery: Recovery): Promise<string[]> {
-  const { config, state } = survivor;
+  const { host, config, state } = survivor;
   const { metadataId, cluster } = state;
   const node = ownNode(config, state);
   const { recoverReplica } = await import('@azimuth/metadata-raft');
-  writeState(config.data, { ...state, isRecovering: true });
+  writeState(host.files, config.data, { ...state, isRecovering: true });
   const history = await recoverReplica(replicaOf(survivor), node, recovery);
   const { clusterId } = cluster;
   const { epoch: recoveryEpoch, recoveredMs } = recovery;
-  writeReplicaOwner(config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
+  writeReplicaOwner(host.files, config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
   // From its first moment, no role of the server follows a lost node that has returned.
   for (const file of historyFiles(survivor)) await file.flush(history);
-  writeState(config.data, {
+  writeState(host.files, config.data, {
     ...state,
     membership: 'voter',
     hasReplica: true,
@@ -136,18 +137,18 @@ function requireEpoch(epoch: number): void {
     throw invalidArgument(`a cluster can be recovered ${RECOVERY_EPOCH_MAX} times`);
 }
 
-function replicaOf({ config, state, others = [] }: Survivor) {
+function replicaOf({ host, config, state, others = [] }: Survivor) {
   const { indexGroups } = state.cluster;
-  return { ...systemHost, directory: metadataDirectory(config.data), others, indexGroups };
+  return { ...host, directory: metadataDirectory(config.data), others, indexGroups };
 }
 
 /** A disk may be missing here, such as in a pod that has only the data volume. */
-function historyFiles({ config, state }: Survivor): HistoryFile[] {
+function historyFiles({ host, config, state }: Survivor): HistoryFile[] {
   const disks = [...state.disks.map(({ path }) => path), ...diskPaths(config)].filter((path) =>
-    existsSync(join(path, 'disk.json')),
+    host.files.existsSync(join(path, 'disk.json')),
   );
-  const logger = createLogger('warn', { role: 'server' });
-  const options = { clusterId: state.cluster.clusterId, clock: systemClock, logger };
+  const logger = host.process.createLogger('warn', { role: 'server' });
+  const options = { ...host, clusterId: state.cluster.clusterId, logger };
   return [metadataDirectory(config.data), config.data, ...new Set(disks)].map(
     (directory) => new HistoryFile(directory, options),
   );

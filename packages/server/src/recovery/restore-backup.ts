@@ -1,6 +1,6 @@
 import { findBackups, StoredBackup } from '@azimuth/backup';
 import type { ConfigSources } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import type { Host } from '@azimuth/host';
 
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';
@@ -29,6 +29,7 @@ export interface RestorePlan {
  */
 export async function planRestore(
   sources: ConfigSources,
+  host: Host,
   choice: {
     readonly from?: readonly string[] | undefined;
     readonly id?: string | undefined;
@@ -36,27 +37,30 @@ export async function planRestore(
     readonly aboveEpoch?: number | undefined;
   },
 ): Promise<RestorePlan> {
-  const config = parseServerConfig(sources);
-  const [disk] = await findDisks(diskPaths(config));
-  const clusterId = disk?.clusterId ?? readState(config.data)?.cluster?.clusterId;
-  const stores = await openPlaces(choice.from, sources);
-  const backup = await StoredBackup.open(stores, rootKeyOf(sources), { id: choice.id, clusterId });
+  const config = parseServerConfig(sources, host);
+  const [disk] = await findDisks(diskPaths(config), host);
+  const clusterId = disk?.clusterId ?? readState(host.files, config.data)?.cluster?.clusterId;
+  const stores = await openPlaces(choice.from, sources, host);
+  const backup = await StoredBackup.open(stores, rootKeyOf(sources, host), {
+    id: choice.id,
+    clusterId,
+  });
   const { id, asOfMs, cluster, nodes, groups } = backup.manifest;
   const servers = (['metadata', 'storage'] as const).flatMap((role) =>
     nodes[role].map(({ host, port }) => ({ host, port: port - PORT_OFFSETS[role] })),
   );
   const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
-  const server = await checkRestore(sources, source);
+  const server = await checkRestore(sources, host, source);
   await backup.requireWhole();
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');
     for (const { group, snapshot } of groups) {
-      const store = await openSnapshots(systemHost, directory, group);
+      const store = await openSnapshots(host, directory, group);
       await store.add(snapshot, (file) => backup.read(group, file));
     }
   };
-  const run = () => restoreMetadata(sources, { ...source, fill });
-  const own = await backupsOnDisks(server.disks);
+  const run = () => restoreMetadata(sources, host, { ...source, fill });
+  const own = await backupsOnDisks(host.files, server.disks);
   const newer = [...(await findBackups(stores)), ...own]
     .filter((each) => each.clusterId === cluster.clusterId && each.id > id)
     .map((each) => each.id);

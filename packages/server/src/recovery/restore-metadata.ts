@@ -1,8 +1,8 @@
-import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { invalidArgument, systemClock, systemRandom } from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
 import type { Address } from '@azimuth/rpc';
 
 import { requireKeys } from '../cluster-secret';
@@ -47,11 +47,12 @@ export interface RestoringServer {
  */
 export async function checkRestore(
   sources: ConfigSources,
+  host: Host,
   source: Pick<RestoreSource, 'cluster' | 'servers' | 'aboveEpoch'>,
 ): Promise<RestoringServer> {
-  const { config, state, answers } = await restoringServer(sources, source);
+  const { config, state, answers } = await restoringServer(sources, host, source);
   const { name, zone, disks } = state;
-  const hasReplica = hasLog(config.data);
+  const hasReplica = hasLog(host.files, config.data);
   return { name, zone, disks: disks.map(({ path }) => path), hasReplica, asked: answers.asked };
 }
 
@@ -63,16 +64,17 @@ export async function checkRestore(
  */
 export async function restoreMetadata(
   sources: ConfigSources,
+  host: Host,
   source: RestoreSource,
 ): Promise<string[]> {
-  const survivor = await restoringServer(sources, source);
+  const survivor = await restoringServer(sources, host, source);
   const { config, state } = survivor;
   const directory = metadataDirectory(config.data);
-  mkdirSync(config.data, { recursive: true, mode: 0o700 });
-  writeState(config.data, { ...state, isRecovering: true });
-  const folder = setAside(directory, systemClock.wallMs());
+  host.files.mkdirSync(config.data, { recursive: true, mode: 0o700 });
+  writeState(host.files, config.data, { ...state, isRecovering: true });
+  const folder = setAside(host.files, directory, host.clock.wallMs());
   const owner = { clusterId: state.cluster.clusterId, metadataId: state.metadataId };
-  claimDirectory(config.data, { ...owner, recoveryEpoch: 0 }, systemClock.wallMs());
+  claimDirectory(host.files, config.data, { ...owner, recoveryEpoch: 0 }, host.clock.wallMs());
   await source.fill(directory);
   const recovery = nextRecovery(survivor, await inspect(survivor), source);
   const steps = await beginRecovery(survivor, recovery);
@@ -81,15 +83,16 @@ export async function restoreMetadata(
 
 async function restoringServer(
   sources: ConfigSources,
+  host: Host,
   source: Pick<RestoreSource, 'cluster' | 'servers' | 'aboveEpoch'>,
 ): Promise<Survivor> {
   const { clusterId, region, indexGroups } = source.cluster;
-  const config = parseServerConfig(sources);
+  const config = parseServerConfig(sources, host);
   const { data } = config;
-  const found = readState(data);
+  const found = readState(host.files, data);
   // After `declare-lost`, the disks know better who this server is.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
-  const disks = await findDisks(diskPaths(config));
+  const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;
   if (kept !== null) requireSameServer(data, kept, clusterId, disk);
   // The first start would format a missing mount.
@@ -98,7 +101,7 @@ async function restoringServer(
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
   const known = kept ?? (disk === undefined ? found : { name: disk.nodeId, zone: disk.zone });
   // The restored log is another log, so it gets a new id.
-  const fresh = freshState(config, known, requireKeys(config).rootKey, systemRandom);
+  const fresh = freshState(config, known, requireKeys(host.files, config).rootKey, host.random);
   requireZone(fresh.zone, disk ?? kept);
   const metadataPeers = kept?.cluster.metadataPeers ?? [ownNode(config, fresh)];
   const cluster = { clusterId, region, indexGroups, metadataPeers };
@@ -107,7 +110,7 @@ async function restoringServer(
   const keptDisks = kept?.disks ?? disks.map(({ path, diskId }) => ({ path, diskId }));
   const join = [...config.join, ...source.servers];
   const state = { ...fresh, address, disks: keptDisks, cluster, indexHosts: kept?.indexHosts };
-  return requireSurvivor({ ...config, join }, state, source.aboveEpoch);
+  return requireSurvivor({ ...config, join }, state, host, source.aboveEpoch);
 }
 
 function requireZone(zone: string, known: { readonly zone: string } | null): void {

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import type { Server } from 'node:net';
 
-import { getOrAdd, invalidArgument, required, StoreError } from '@azimuth/common';
+import { getOrAdd, invalidArgument, required, StoreError, systemFiles } from '@azimuth/common';
 import type { Listen, Siblings } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import type { DiskGroup } from '@azimuth/storage-node';
@@ -102,7 +102,7 @@ class HostedWorker {
     local.onStale = (staleness) => main.tell('onStale', staleness);
     local.onUnreachable = ({ host, port }) => main.tell('onUnreachable', { host, port });
     const worker = { siblings: this.#siblingsAt(index), listen: this.#listen };
-    await nodes.start(role, role, hostIdentitiesOf(identity), async (host) => {
+    await nodes.start(role, role, hostIdentitiesOf(systemFiles, identity), async (host) => {
       if (sessionSecret === undefined) return startRole(role, sources, { ...host, worker });
       const { runDisks } = await import('@azimuth/storage-node');
       return (this.#group = await runDisks(sources, { ...host, worker }, sessionSecret));

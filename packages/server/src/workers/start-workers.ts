@@ -7,7 +7,7 @@ import {
   throwUncaught,
   usableMachine,
 } from '@azimuth/common';
-import type { ConfigSources, Service } from '@azimuth/common';
+import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
 
 import type { NodeIdentity } from '../node-identity';
 import type { NodeRole } from '../roles';
@@ -66,13 +66,13 @@ export function startInWorkers(
 async function planGateways(context: ServerContext, node: NodeInWorkers) {
   const { defaultBodyMemoryBytes, gatewayConfigSchema } = await import('@azimuth/gateway');
   const sources = node.sourcesOf(false);
-  const settings = parseConfig(gatewayConfigSchema, sources);
+  const settings = parseConfig(gatewayConfigSchema, sources, context.files);
   const count = splitOf(context).gateway;
   // The default of the memory is capped for each process, not for the server.
   const defaultShareMin = defaultBodyMemoryBytes(usableMachine().memoryBytes / count);
   const bodyMemoryBytes = { ...GATEWAY_LIMITS.bodyMemoryBytes, defaultShareMin };
   const limits = { ...GATEWAY_LIMITS, bodyMemoryBytes };
-  return divideLimits(count, limits, settings, givenOf(limits, sources));
+  return divideLimits(count, limits, settings, givenOf(context.files, limits, sources));
 }
 
 /** The storage node stays in this process, and only its disks are in workers. */
@@ -84,7 +84,7 @@ async function startStorage(
   const { runStorage } = await import('@azimuth/storage-node');
   const sources = node.sourcesOf(false);
   return runStorage(sources, host, (settings, { secret }) => {
-    const given = givenOf(DISK_LIMITS, sources);
+    const given = givenOf(context.files, DISK_LIMITS, sources);
     const { count, shares } = divideLimits(splitOf(context).storage, DISK_LIMITS, settings, given);
     const options: WorkerPoolOptions = {
       ...poolOptionsOf(context, node),
@@ -117,8 +117,8 @@ function specOf({ identity, sourcesOf }: NodeInWorkers, isReplacement: boolean, 
 }
 
 /** The names of the limits that the operator has set. */
-function givenOf(limits: object, { file, env, flags }: ConfigSources): string[] {
-  const ofFile = file === undefined ? {} : readSettings(file);
+function givenOf(files: FileSystem, limits: object, { file, env, flags }: ConfigSources): string[] {
+  const ofFile = file === undefined ? {} : readSettings(files, file);
   return Object.keys(limits).filter(
     (name) => (flags?.[name] ?? env?.[environmentName(name)] ?? ofFile[name]) !== undefined,
   );

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 
 import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/backup';
 import type { BackupSpace } from '@azimuth/backup';
+import type { FileSystem } from '@azimuth/common';
 import { invalidArgument, StoreError } from '@azimuth/common';
 
 import type { FreeSpace } from '../disk/disk';
@@ -27,8 +28,8 @@ export class BackupDisk {
   readonly #changes = new KeyedMutex();
   #usedBytes: number | null = null;
 
-  constructor(diskId: string, path: string, measure: MeasureSpace) {
-    this.files = new DirectoryStore(join(path, BACKUP_FOLDER));
+  constructor(files: FileSystem, diskId: string, path: string, measure: MeasureSpace) {
+    this.files = new DirectoryStore(files, join(path, BACKUP_FOLDER));
     this.#diskId = diskId;
     this.#measure = measure;
   }

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
+
 import { BackupDisk } from '../../src/backups/backup-disk';
 
 let path: string;
@@ -9,7 +11,9 @@ beforeEach(() => (path = mkdtempSync(join(tmpdir(), 'azimuth-backup-disk-'))));
 afterEach(() => rmSync(path, { recursive: true }));
 
 const open = (freeBytes: number) =>
-  new BackupDisk('d', path, () => Promise.resolve({ capacityBytes: 1_000, freeBytes }));
+  new BackupDisk(systemFiles, 'd', path, () =>
+    Promise.resolve({ capacityBytes: 1_000, freeBytes }),
+  );
 const write = (disk: BackupDisk, n: number, sizeBytes: number) =>
   disk.write(`chunk-cccccccc-${n}`, Buffer.alloc(sizeBytes));
 

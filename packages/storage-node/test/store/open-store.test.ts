@@ -4,10 +4,12 @@ import { join } from 'node:path';
 
 import {
   CRASHES_MAX,
+  CrashLoopDetector,
   seededRandom,
   silentLogger,
   systemClock,
-  CrashLoopDetector,
+  systemFiles,
+  systemProcess,
 } from '@azimuth/common';
 import { makeShard, putShard, VirtualClock } from '@azimuth/testkit';
 
@@ -28,7 +30,12 @@ describe('a shard index that ends the process', () => {
   async function start(
     indexBackend: IndexBackend,
   ): Promise<{ readonly store: SegmentStore; readonly starts: CrashLoopDetector }> {
-    const shared = { clock: new VirtualClock(), logger: silentLogger };
+    const shared = {
+      files: systemFiles,
+      process: systemProcess,
+      clock: new VirtualClock(),
+      logger: silentLogger,
+    };
     const starts = new CrashLoopDetector(join(directory, 'index.starts'), shared);
     const options = {
       disk: machine.disk,

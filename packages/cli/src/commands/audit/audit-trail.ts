@@ -51,7 +51,10 @@ export function addAuditTrail(audit: CliCommand): void {
 
 async function verify(admin: AdminSession, values: VerifyValues): Promise<void> {
   const { directory, since: sinceMs, until: untilMs } = values;
-  const result = await verifyTrailCopy(admin.cluster, directory, { sinceMs, untilMs });
+  const result = await verifyTrailCopy(admin.context.files, admin.cluster, directory, {
+    sinceMs,
+    untilMs,
+  });
   const { events, chains, problems } = result;
   const ends = [...chains].map(([id, { length, timeMs, isClosed }]) => {
     const state = isClosed ? 'closed' : 'open (its gateway runs, or has crashed)';

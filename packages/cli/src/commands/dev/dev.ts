@@ -196,7 +196,10 @@ function addEndpointOptions(command: CliCommand): CliCommand {
 }
 
 async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void> {
-  const buckets = await requireBucketNames({ flags: { buckets: flags.buckets }, env: context.env });
+  const buckets = await requireBucketNames(context.files, {
+    flags: { buckets: flags.buckets },
+    env: context.env,
+  });
   const cluster = new DevCluster({
     ...context,
     ...flags,

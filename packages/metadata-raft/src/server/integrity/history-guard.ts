@@ -1,7 +1,7 @@
 import { HistoryFile } from '@azimuth/clients';
 import type { SeenHistory, Staleness } from '@azimuth/clients';
 import { StoreError, sumOf } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
+import type { Clock, FileSystem, Logger } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 import { recoveryEpochOfTerm } from '@azimuth/records';
 import type { Greeting, History, SessionRequest } from '@azimuth/records';
@@ -45,6 +45,7 @@ interface Floor {
 }
 
 export interface HistoryGuardOptions {
+  readonly files: FileSystem;
   readonly nodeId: string;
   readonly host: string;
   readonly rpcPort: number;
