@@ -9,18 +9,7 @@ import { gzipSync } from 'node:zlib';
 
 import { buildSync } from 'esbuild';
 
-/** These modules find their binaries by their own path. */
-const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract', 'reed-solomon-erasure'];
-/** Most servers never load these, so they should not parse them either. */
-const RARELY_USED = [
-  '@aws-sdk/*',
-  '@smithy/*',
-  '@nats-io/*',
-  '@platformatic/kafka',
-  '@redis/client',
-  'amqplib',
-  'hyparquet-writer',
-];
+import { NODE_BUNDLE } from './bundle-options';
 
 const PACKAGES = join(__dirname, '..', 'packages');
 
@@ -36,13 +25,7 @@ const program = buildSync({
     'server/dist/server-thread.bundle': './server/src/server-thread.ts',
   },
   outdir: '.',
-  bundle: true,
-  platform: 'node',
-  target: 'node20',
-  // A script from bytecode cannot call `import()`. `require` loads ES modules too.
-  supported: { 'dynamic-import': false },
-  conditions: ['source'],
-  external: [...NATIVE, ...RARELY_USED],
+  ...NODE_BUNDLE,
   // Names stay, for stack traces and profiles. Without comments the text is ASCII, which V8 keeps in
   // half the memory.
   minifyWhitespace: true,

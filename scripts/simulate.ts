@@ -1,57 +1,41 @@
-/**
- * Runs the deterministic simulation of the metadata service with one seed after the other. Stops at
- * the first seed that fails.
- *
- * Usage: npm run simulate -- [--seed N] [--seeds COUNT] [--time-limit SECONDS]
- *   [--ending healed|core] [--splits] [--trace]
- *
- * With the ending `core`, only a quorum of the nodes recovers and all others are lost permanently.
- * By default, one in four seeds ends like this.
- * With `--splits`, index groups split under the faults.
- */
-import { parseArgs } from 'node:util';
+/** Bundles the simulator with the current sources, and runs it. See `npm run simulate -- --help`. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 
-import { runRaftSimulation } from '../test/simulation/raft/raft-simulation';
-import type { Ending } from '../test/simulation/raft/raft-simulation';
-import { runSplitSimulation } from '../test/simulation/splits/split-simulation';
-import { wholeNumberOption } from './number-option';
+import { build } from 'esbuild';
+import type { Plugin } from 'esbuild';
 
-function endingOf(text: string | undefined): Ending | null {
-  if (text === undefined) return null;
-  if (text === 'healed' || text === 'core') return text;
-  throw new RangeError(`--ending takes healed or core, not "${text}"`);
-}
+import { NODE_BUNDLE } from './bundle-options';
+
+const PACKAGE = join(__dirname, '..', 'packages', 'simulator');
+const BUNDLE = join(PACKAGE, 'dist', 'simulate.bundle.js');
+
+/** Replaces the two adapters that are not part of the Host: docs/decisions/0045-one-host.md. */
+const deterministicAdapters: Plugin = {
+  name: 'deterministic-adapters',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^\..*\/(gzip|secure-bytes)$/ }, ({ path }) => ({
+      path: join(PACKAGE, 'src', 'host', 'linked', `${basename(path)}.ts`),
+    }));
+  },
+};
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
-    options: {
-      seed: { type: 'string', default: '1' },
-      seeds: { type: 'string', default: '1' },
-      'time-limit': { type: 'string', default: '3600' },
-      ending: { type: 'string' },
-      splits: { type: 'boolean', default: false },
-      trace: { type: 'boolean', default: false },
-    },
+  const { outputFiles } = await build({
+    ...NODE_BUNDLE,
+    entryPoints: [join(PACKAGE, 'src', 'simulation', 'main.ts')],
+    plugins: [deterministicAdapters],
+    write: false,
   });
-  const first = wholeNumberOption('seed', values.seed, 0);
-  const count = wholeNumberOption('seeds', values.seeds, 1);
-  const limitS = wholeNumberOption('time-limit', values['time-limit'], 1);
-  const ending = endingOf(values.ending);
-  const onTrace = (line: string): void => void process.stdout.write(`${line}\n`);
-  const endMs = performance.now() + limitS * 1000;
-  for (let seed = first; seed < first + count && performance.now() < endMs; seed += 1) {
-    const startMs = performance.now();
-    const report = await (values.splits ? runSplitSimulation : runRaftSimulation)({
-      seed,
-      ...(ending === null ? {} : { ending }),
-      ...(values.trace ? { onTrace } : {}),
-    });
-    const tookMs = Math.round(performance.now() - startMs);
-    process.stdout.write(`${JSON.stringify({ ...report, tookMs })}\n`);
-  }
+  // Atomically, because another run may be loading the bundle.
+  mkdirSync(dirname(BUNDLE), { recursive: true });
+  writeFileSync(`${BUNDLE}.${process.pid}`, outputFiles[0]!.contents);
+  renameSync(`${BUNDLE}.${process.pid}`, BUNDLE);
+  const { status } = spawnSync(process.execPath, [BUNDLE, ...process.argv.slice(2)], {
+    stdio: 'inherit',
+  });
+  process.exitCode = status ?? 1;
 }
 
-main().catch((error: unknown) => {
-  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 1;
-});
+void main();

@@ -37,5 +37,5 @@ export const EXPLORATION: Suite = {
 
 export const SIMULATION: Suite = {
   name: 'simulate',
-  args: [...TSX, 'scripts/simulate.ts', '--seed', '1', '--seeds', '200'],
+  args: [...TSX, 'scripts/simulate-raft.ts', '--seed', '1', '--seeds', '200'],
 };

@@ -43,7 +43,7 @@ describe('the checkers of the simulation', () => {
         ? { ...sent, lastLogIndex: sent.lastLogIndex + 1_000, lastLogTerm: sent.term }
         : sent;
     expect(await failureOf({ tamper })).toMatch(
-      /^seed=\d+ steps=\d+ · replay: npm run simulate -- --seed \d+/,
+      /^seed=\d+ steps=\d+ · replay: npm run simulate:raft -- --seed \d+/,
     );
   });
 

@@ -131,7 +131,6 @@ function abortable(clock: Clock, signal: AbortSignal): Clock {
     monotonicMs: () => clock.monotonicMs(),
     schedule: (delayMs, callback) => clock.schedule(delayMs, callback),
     defer: (callback) => clock.defer(callback),
-    offload: (work) => clock.offload(work),
     idleMs: () => clock.idleMs(),
     sleep: (delayMs, own = signal) => clock.sleep(delayMs, own),
   };

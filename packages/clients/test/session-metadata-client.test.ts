@@ -12,7 +12,6 @@ type Propose = Extract<SessionRequest, { kind: 'propose' }>;
 /** Time passes only in sleeps and time-outs. */
 class StepClock implements Clock {
   readonly defer: Clock['defer'] = (callback) => void setImmediate(callback);
-  readonly offload: Clock['offload'] = (work) => work();
   readonly idleMs = (): number => this.monotonicMs();
   nowMs = 1_800_000_000_000;
   wallMs = () => this.nowMs;

@@ -16,11 +16,6 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
   /** Runs `callback` after the I/O events that are pending now, like `setImmediate`. */
   defer(callback: () => void): void;
-  /**
-   * Runs a computation that completes outside the event loop, such as compression in the thread
-   * pool. Virtual time stands still meanwhile, so `work` must not wait for a timer or for I/O.
-   */
-  offload<Result>(work: () => Promise<Result>): Promise<Result>;
   /** How long the event loop has waited for events since an arbitrary start, in milliseconds. */
   idleMs(): number;
 }

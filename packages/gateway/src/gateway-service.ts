@@ -43,6 +43,7 @@ import { WebsiteEndpoint } from './http/website-endpoint';
 import { downloadsMax, s3RequestsMax } from './machine-limits';
 import { destinationInspector } from './s3/configuration/replication/destination-inspector';
 import { bulkDeleteSlots } from './s3/object/delete/delete-objects';
+import { formUploadSlots } from './s3/object/form/post-object';
 import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
 import { loadServerCertificate, watchCertificate } from './server-certificate';
@@ -262,6 +263,7 @@ function operationContextOf(
     // Each request sets it in a copy. V8 copies fast only when the field exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteSlots(),
+    formUploads: formUploadSlots(),
     allowLockWithoutDigest: allowLockWithoutDigest || minioCompatibility,
     minioCompatibility,
   };

@@ -46,10 +46,6 @@ export class VirtualClock implements Clock {
     setImmediate(callback);
   }
 
-  offload<Result>(work: () => Promise<Result>): Promise<Result> {
-    return work();
-  }
-
   idleMs(): number {
     return this.#nowMs;
   }

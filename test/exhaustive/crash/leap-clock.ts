@@ -7,7 +7,6 @@ import { VirtualClock } from '@azimuth/testkit';
  */
 export class LeapClock implements Clock {
   readonly defer: Clock['defer'] = (callback) => void setImmediate(callback);
-  readonly offload: Clock['offload'] = (work) => work();
   readonly idleMs = (): number => this.monotonicMs();
   readonly #clock = new VirtualClock();
   #leaptMs = 0;

@@ -14,6 +14,7 @@ import { accountDirectory } from '../../../packages/access/src/principals/accoun
 import { ANONYMOUS, rootOfAccount } from '../../../packages/access/src/principals/principal';
 import { VersionDecision } from '../../../packages/access/src/version-decision';
 import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete/delete-objects';
+import { formUploadSlots } from '../../../packages/gateway/src/s3/object/form/post-object';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
 import { IdentityCommitter } from '../../../packages/identity/src/iam/identity-committer';
@@ -70,6 +71,7 @@ export class LocalGateway {
       targets: new Targets({ network: systemNetwork, metadata, view, clock }),
       tails: new EventTails({ metadata, view, clock }),
       bulkDeletes: bulkDeleteSlots(),
+      formUploads: formUploadSlots(),
       accounts: accountDirectory(view, OWNER),
       committer: new IdentityCommitter({ metadata, view, clock }),
       destinations: { inspect: () => Promise.resolve('missing') },

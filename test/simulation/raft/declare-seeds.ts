@@ -2,7 +2,7 @@ import { runRaftSimulation } from './raft-simulation';
 
 const SEEDS_PER_TEST = 20;
 
-/** The number of seeds that `npm test` runs. Use `npm run simulate` for a long run. */
+/** The number of seeds that `npm test` runs. Use `npm run simulate:raft` for a long run. */
 export const SEEDS = Number(process.env['AZIMUTH_SIMULATION_SEEDS'] ?? '60');
 
 /**

@@ -57,7 +57,7 @@ export class RaftSimulationError extends Error {
   constructor(seed: number, steps: number, cause: unknown, flags = '') {
     const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     super(
-      `seed=${String(seed)} steps=${String(steps)} · replay: npm run simulate -- --seed ` +
+      `seed=${String(seed)} steps=${String(steps)} · replay: npm run simulate:raft -- --seed ` +
         `${String(seed)}${flags}\n${what}`,
       { cause },
     );

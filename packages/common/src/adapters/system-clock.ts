@@ -12,6 +12,5 @@ export const systemClock: Clock = {
   },
   sleep: (delayMs, signal) => sleepOn(systemClock, delayMs, signal),
   defer: (callback) => void setImmediate(callback),
-  offload: (work) => work(),
   idleMs: () => performance.eventLoopUtilization().idle,
 };

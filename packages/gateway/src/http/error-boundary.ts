@@ -62,7 +62,6 @@ export class ErrorBoundary {
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
       schedule: (delayMs, callback) => clock.schedule(delayMs, guarded(callback)),
       defer: (callback) => clock.defer(guarded(callback)),
-      offload: (work) => clock.offload(work),
       idleMs: () => clock.idleMs(),
     };
   }

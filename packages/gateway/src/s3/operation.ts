@@ -17,6 +17,7 @@ export interface OperationContext extends DeliveryContext {
   readonly tails: EventTails;
   /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
+  readonly formUploads: FairSemaphore;
   readonly bulkDeletes: FairSemaphore;
   readonly allowLockWithoutDigest?: boolean;
   readonly minioCompatibility?: boolean;

@@ -17,6 +17,7 @@ import type {
   InspectedDestination,
 } from '../../src/s3/configuration/replication/destination-inspector';
 import { bulkDeleteSlots } from '../../src/s3/object/delete/delete-objects';
+import { formUploadSlots } from '../../src/s3/object/form/post-object';
 import type { OperationContext } from '../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 import type { FormSender, S3Request, SignedForm } from '../../src/s3/request';
@@ -132,6 +133,7 @@ export class Harness {
       }),
       tails: new EventTails({ metadata, view, clock }),
       bulkDeletes: bulkDeleteSlots(),
+      formUploads: formUploadSlots(),
       accounts,
       committer: new IdentityCommitter({ metadata, view, clock }),
       destinations: {

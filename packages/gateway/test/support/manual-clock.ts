@@ -3,7 +3,6 @@ import type { Clock } from '@azimuth/common';
 /** Time that moves only when a test says so. */
 export class ManualClock implements Clock {
   readonly defer: Clock['defer'] = (callback) => void setImmediate(callback);
-  readonly offload: Clock['offload'] = (work) => work();
   readonly idleMs = (): number => this.monotonicMs();
   #nowMs: number;
   readonly #timers = new Set<{ readonly dueMs: number; readonly callback: () => void }>();

@@ -39,7 +39,6 @@ export class Scheduler {
   readonly #queue = new EventQueue<Event>();
   #sequence = 0;
   #lastPid = 0;
-  #offloaded: Promise<unknown> | null = null;
 
   /** Starts a process. @param wallOffsetMs returns the error of its machine's wall clock */
   spawn(name: string, wallOffsetMs: () => number = () => 0): SimulatedProcess {
@@ -66,26 +65,22 @@ export class Scheduler {
     };
   }
 
-  /** Runs no further event until real asynchronous work has settled. Call it from an event. */
-  pauseFor(work: Promise<unknown>): void {
-    this.#offloaded = work;
-  }
-
   /**
    * Runs events until `goal` settles, and settles like it.
    *
+   * @param onError takes what an event throws, so that the run goes on
    * @throws the error of an event; Error when no event is left, which is a deadlock
    */
-  async run<Result>(goal: Promise<Result>): Promise<Result> {
+  async run<Result>(goal: Promise<Result>, onError?: (error: unknown) => void): Promise<Result> {
     const state = { isSettled: false };
     const settle = (): void => void (state.isSettled = true);
     goal.then(settle, settle);
     while (!state.isSettled) {
       await new Promise<void>((resolve, reject: (error: Error) => void) => {
         const step = (): void => {
-          if (state.isSettled || this.#offloaded !== null) return;
+          if (state.isSettled) return;
           try {
-            this.#step();
+            this.#step(onError);
           } catch (error) {
             settle();
             reject(error as Error);
@@ -94,13 +89,11 @@ export class Scheduler {
         for (let count = 0; count < EVENTS_PER_TURN; count += 1) setImmediate(step);
         setImmediate(resolve);
       });
-      await this.#offloaded;
-      this.#offloaded = null;
     }
     return goal;
   }
 
-  #step(): void {
+  #step(onError?: (error: unknown) => void): void {
     for (;;) {
       const event = this.#queue.pop();
       if (event === undefined) throw new Error('deadlock: no event is left');
@@ -110,7 +103,12 @@ export class Scheduler {
       this.current = process;
       this.eventCount += 1;
       this.traceHash = Math.imul(this.traceHash ^ (atMs * 1024), FNV_PRIME) ^ (process?.pid ?? 0);
-      callback();
+      try {
+        callback();
+      } catch (error) {
+        if (onError === undefined) throw error;
+        onError(error);
+      }
       return;
     }
   }
@@ -149,10 +147,6 @@ export class SimulatedProcess {
       },
       sleep: (delayMs, signal) => sleepOn(this.clock, delayMs, signal),
       defer: (callback) => void this.post(TURN_MS, callback),
-      offload: (work) =>
-        new Promise((resolve, reject) => {
-          this.post(TURN_MS, () => scheduler.pauseFor(work().then(resolve, reject)));
-        }),
     };
   }
 

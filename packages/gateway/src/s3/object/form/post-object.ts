@@ -52,11 +52,15 @@ const FORMS_IN_FLIGHT_MAX = 96;
 const FORMS_SHARE_MAX = 2 / 3;
 /** Of one access key. Each holds its fields in memory. */
 const FORMS_WAITING_MAX = 256;
-const forms = new FairSemaphore({
-  permits: FORMS_IN_FLIGHT_MAX,
-  share: FORMS_SHARE_MAX,
-  waitingMax: FORMS_WAITING_MAX,
-});
+
+/** Creates the concurrency limiter for the form uploads of one gateway. */
+export function formUploadSlots(): FairSemaphore {
+  return new FairSemaphore({
+    permits: FORMS_IN_FLIGHT_MAX,
+    share: FORMS_SHARE_MAX,
+    waitingMax: FORMS_WAITING_MAX,
+  });
+}
 
 /**
  * An upload from an HTML form. The credentials and the attributes are in the form and not in the
@@ -90,7 +94,7 @@ export const postObject: Operation = {
       const sender = senderOf(upload.request.principal, upload.location.bucket);
       const timeout = admissionTimeout('formsInFlightMax', context.clock);
       const write = () => store(form, upload, requestBytes, context);
-      return await forms.run(write, sender, 1, request.signal, timeout);
+      return await context.formUploads.run(write, sender, 1, request.signal, timeout);
     } finally {
       await source.close();
     }

@@ -1,0 +1,24 @@
+/**
+ * Replaces `common/src/adapters/gzip.ts` in the simulator's bundle. The thread pool would finish at
+ * a virtual time that depends on the speed of the real machine.
+ */
+import { gunzipSync, gzipSync } from 'node:zlib';
+
+import type * as common from '@azimuth/common';
+
+export const gzip: typeof common.gzip = (plain) => Promise.resolve(gzipSync(plain));
+
+export const gunzip: typeof common.gunzip = (packed, limits) =>
+  new Promise((resolve) => resolve(gunzipSync(packed, limits)));
+
+export function openGzipWriter(): common.GzipWriter {
+  let plain = '';
+  return {
+    write(text) {
+      plain += text;
+      return Promise.resolve();
+    },
+    plainBytes: () => Buffer.byteLength(plain),
+    finish: () => gzip(plain),
+  };
+}

@@ -1,0 +1,17 @@
+/** Replaces `common/src/adapters/secure-bytes.ts` in the simulator's bundle, and nowhere else. */
+import { createHash } from 'node:crypto';
+
+let state = { seed: 0, count: 0 };
+
+/** Restarts the sequence, so that a replay stores the same ciphertext. */
+export function seedSecureBytes(seed: number): void {
+  state = { seed, count: 0 };
+}
+
+/** Bytes that never repeat within a run, and that anyone can predict. */
+export function secureBytes(sizeBytes: number): Buffer {
+  state.count += 1;
+  return createHash('shake128', { outputLength: sizeBytes })
+    .update(`${state.seed} ${state.count}`)
+    .digest();
+}

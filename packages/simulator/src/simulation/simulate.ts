@@ -1,0 +1,57 @@
+import { seededRandom } from '@azimuth/common';
+
+import type { Participant } from '../action';
+import { nextSeed } from '../choice';
+import { execute } from '../execute';
+import { MACHINE_FAULTS } from '../faults/machine-faults';
+import { Fabric } from '../host/fabric';
+import { seedSecureBytes } from '../host/linked/secure-bytes';
+import { Scheduler } from '../host/scheduler';
+import type { Plan } from '../plan';
+import { Recorder } from '../recorder';
+import type { Violation } from '../recorder';
+import { workload } from '../workload';
+import { SimulatedDeployment } from './simulated-deployment';
+import { endProcess } from './simulated-server';
+
+export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [workload, MACHINE_FAULTS];
+
+/** The result of one simulated run. */
+export interface Outcome {
+  readonly violation: Violation | null;
+  /** A hash over all events and the timeline. The same plan always gives the same hash. */
+  readonly traceHash: string;
+  readonly simulatedMs: number;
+  readonly eventCount: number;
+  readonly coverage: ReadonlyMap<string, number>;
+  readonly timeline: readonly string[];
+}
+
+/** Runs a plan in virtual time. It takes the uncaught errors of this process, so runs must not overlap. */
+export async function simulate(plan: Plan): Promise<Outcome> {
+  seedSecureBytes(plan.seed);
+  const scheduler = new Scheduler();
+  const random = seededRandom(~plan.seed);
+  const recorder = new Recorder({ monotonicMs: () => scheduler.nowMs });
+  const world = { scheduler, random, recorder, fabric: new Fabric(seededRandom(nextSeed(random))) };
+  const deployment = new SimulatedDeployment(world, plan.topology);
+  const onUncaught = (error: unknown): void => {
+    const { current } = scheduler;
+    if (current === null || current.pid === deployment.client.process.pid)
+      recorder.crash('the simulator', error);
+    else endProcess(world, current, 'uncaught error', error);
+  };
+  process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
+  try {
+    const violation = await scheduler.run(
+      execute(plan, deployment, PARTICIPANTS, recorder),
+      onUncaught,
+    );
+    const { nowMs: simulatedMs, eventCount } = scheduler;
+    const { coverage, timeline } = recorder;
+    const traceHash = recorder.digest(`${scheduler.traceHash} ${eventCount}`);
+    return { violation, traceHash, simulatedMs, eventCount, coverage, timeline };
+  } finally {
+    process.off('uncaughtException', onUncaught).off('unhandledRejection', onUncaught);
+  }
+}

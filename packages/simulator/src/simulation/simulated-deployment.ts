@@ -1,0 +1,94 @@
+import { assert } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
+
+import type { Deployment, Region, Server, Settings, Topology } from '../deployment';
+import { Machine } from '../host/machine';
+import type { World } from '../host/machine';
+import { SimulatedServer } from './simulated-server';
+
+const CLIENT_ADDRESS = '10.0.0.1';
+
+/** The regions of a topology and their clients, on simulated machines. */
+export class SimulatedDeployment implements Deployment {
+  readonly world: World;
+  readonly client: Host;
+  readonly regions: readonly SimulatedRegion[];
+
+  constructor(world: World, topology: Topology) {
+    this.world = world;
+    this.client = new Machine(world, CLIENT_ADDRESS).spawn('client').host;
+    this.regions = topology.regions.map(
+      (region, index) => new SimulatedRegion(world, topology, region, index + 1),
+    );
+  }
+}
+
+/** Narrows a server of a {@link SimulatedDeployment}. */
+export function simulated(server: Server): SimulatedServer {
+  assert(server instanceof SimulatedServer, 'not a simulated server');
+  return server;
+}
+
+class SimulatedRegion implements Region {
+  readonly name: string;
+  /** The same in both regions, so that one command line can address both. */
+  readonly accessKey = 'SIMULATEDROOTKEY0001';
+  readonly secretKey = 'q7Hn2vXc9LmR4tYb8KdW3sZf6GpJ1aUe5oNi0xCy';
+  servers: readonly SimulatedServer[] = [];
+  readonly #world: World;
+  readonly #number: number;
+  readonly #diskCount: number;
+  #serverCount = 0;
+
+  constructor(
+    world: World,
+    topology: Topology,
+    { name, zones }: Topology['regions'][number],
+    number: number,
+  ) {
+    this.name = name;
+    this.#world = world;
+    this.#number = number;
+    this.#diskCount = topology.disksPerServer;
+    const settings = {
+      ...topology.settings,
+      region: name,
+      accessKey: this.accessKey,
+      secretKey: this.secretKey,
+      clusterSecret: world.random.bytes(32).toString('hex'),
+      join: zones.length === 1 ? [] : zones.map((_, index) => this.#addressOf(index + 1)),
+      // SSE-C requires HTTPS, so the clients act as a proxy that has terminated TLS.
+      trustedProxies: [CLIENT_ADDRESS],
+    };
+    for (const zone of zones) this.#provision(zone, settings);
+  }
+
+  addServer(zone: string): Server {
+    const join = this.servers.map(({ machine }) => machine.address);
+    return this.#provision(zone, { ...this.servers[0]?.settings, join });
+  }
+
+  removeServer(server: Server): Promise<void> {
+    this.servers = this.servers.filter((each) => each !== server);
+    simulated(server).losePower();
+    return Promise.resolve();
+  }
+
+  #provision(zone: string, settings: Settings): Server {
+    const ordinal = (this.#serverCount += 1);
+    const server = new SimulatedServer(this.#world, {
+      region: this,
+      name: `r${this.#number}-${zone}${ordinal}`,
+      zone,
+      address: this.#addressOf(ordinal),
+      diskCount: this.#diskCount,
+      settings,
+    });
+    this.servers = [...this.servers, server];
+    return server;
+  }
+
+  #addressOf(ordinal: number): string {
+    return `10.0.${this.#number}.${ordinal}`;
+  }
+}

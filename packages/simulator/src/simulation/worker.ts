@@ -1,0 +1,80 @@
+import { fork } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+
+import { systemClock } from '@azimuth/common';
+import { BodyDigests } from '@azimuth/data-path';
+
+import type { Plan } from '../plan';
+import { simulate } from './simulate';
+import type { Outcome } from './simulate';
+
+/** An outcome, and the CPU time that it took. */
+export interface TimedOutcome extends Outcome {
+  readonly cpuMs: number;
+}
+
+/** The argument that makes the simulator's program a worker. */
+export const WORKER_FLAG = '--worker';
+/** Only a loop that never yields, or in which virtual time stands still, takes this long. */
+const HANG_MS = 20 * 60_000;
+/** Each core has a worker, so helper threads of the garbage collector would only take turns. */
+const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=32'];
+
+/** A child process that simulates one plan at a time, so that a crash or a hang costs one seed. */
+export class Worker {
+  #child: ChildProcess | null = null;
+
+  /** Never rejects: the end of the process is a violation. */
+  run(plan: Plan): Promise<TimedOutcome> {
+    const child = (this.#child ??= fork(__filename, [WORKER_FLAG], {
+      execArgv: [...process.execArgv, ...V8_FLAGS],
+      serialization: 'advanced',
+    }));
+    return new Promise((resolve) => {
+      const cancel = systemClock.schedule(HANG_MS, () => child.kill('SIGKILL'));
+      const finish = (outcome: TimedOutcome): void => {
+        cancel();
+        child.removeAllListeners('exit').removeAllListeners('message');
+        resolve(outcome);
+      };
+      child.on('message', finish).on('exit', (code, signal) => {
+        this.#child = null;
+        finish(aborted(`the worker ended with ${signal ?? String(code)}`));
+      });
+      child.send(plan);
+    });
+  }
+
+  close(): void {
+    this.#child?.disconnect();
+    this.#child = null;
+  }
+}
+
+/** The other end of a {@link Worker}. */
+export function serveWorker(): void {
+  // The first use of these compiles WebAssembly in real time, which must not happen within a run.
+  const warm = BodyDigests.open(['XXHASH64', 'XXHASH3', 'XXHASH128']);
+  process.on('disconnect', () => process.exit(0));
+  process.on('message', (plan: Plan) => {
+    const before = process.cpuUsage();
+    void warm.then(async () => {
+      const outcome = await simulate(plan);
+      const { user, system } = process.cpuUsage(before);
+      process.send?.({ ...outcome, cpuMs: (user + system) / 1_000 } satisfies TimedOutcome);
+    });
+  });
+}
+
+function aborted(detail: string): TimedOutcome {
+  const violation = { property: 'liveness', rule: 'the simulation ends', detail, atMs: 0 } as const;
+  return {
+    violation,
+    traceHash: '',
+    simulatedMs: 0,
+    eventCount: 0,
+    cpuMs: 0,
+    coverage: new Map(),
+    timeline: [],
+  };
+}

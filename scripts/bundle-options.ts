@@ -1,0 +1,25 @@
+import type { BuildOptions } from 'esbuild';
+
+/** These modules find their binaries by their own path. */
+const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract', 'reed-solomon-erasure'];
+/** Most servers never load these, so they should not parse them either. */
+const RARELY_USED = [
+  '@aws-sdk/*',
+  '@smithy/*',
+  '@nats-io/*',
+  '@platformatic/kafka',
+  '@redis/client',
+  'amqplib',
+  'hyparquet-writer',
+];
+
+/** How our programs are bundled for Node.js. */
+export const NODE_BUNDLE = {
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  // A script from bytecode cannot call `import()`. `require` loads ES modules too.
+  supported: { 'dynamic-import': false },
+  conditions: ['source'],
+  external: [...NATIVE, ...RARELY_USED],
+} satisfies BuildOptions;
