@@ -39,8 +39,8 @@ function main() {
   const [task, ...args] = process.argv.slice(2);
   checkNode();
   installIfNeeded();
-  // The tests use the sources and the bundled program. `npm run verify` checks the types.
-  run('npm', ['run', '--silent', task === 'test' ? 'bundle' : 'build'], 'building');
+  // Both tasks need only the sources and the bundle. `npm run verify` checks the types.
+  run('npm', ['run', '--silent', 'bundle'], 'building');
   if (task === 'start') start(args);
   else if (task === 'test') void test(args);
   else fail(`unknown task ${task}; expected start or test`);

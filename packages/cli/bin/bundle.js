@@ -14,7 +14,7 @@ const BYTECODE = `${BUNDLE}.bytecode`;
 /** With `keepsBytecode`, stores the bytecode of all that has run when the process ends. */
 exports.runBundle = function runBundle({ keepsBytecode = false } = {}) {
   if (!existsSync(BUNDLE)) {
-    process.stderr.write('azimuth: the program is not built; run `npm ci && npm run build`\n');
+    process.stderr.write('azimuth: the program is not built; run `npm ci && npm run bundle`\n');
     process.exit(1);
   }
   const cachedData = existsSync(BYTECODE) ? readFileSync(BYTECODE) : undefined;
