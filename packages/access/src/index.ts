@@ -76,7 +76,7 @@ export {
   rootOfAccount,
 } from './principals/principal';
 export type { Principal, PrincipalSession } from './principals/principal';
-export { ANONYMOUS_SENDER, controlSenderOf, senderOf } from './principals/sender';
+export { ANONYMOUS_SENDER, controlSenderOf, senderAccountOf, senderOf } from './principals/sender';
 export {
   makeTokenKey,
   openSessionToken,

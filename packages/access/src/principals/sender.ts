@@ -13,8 +13,14 @@ export const ANONYMOUS_SENDER = 'anonymous/';
  * account's buckets are one further account.
  */
 export function senderOf(principal: Principal, bucket: BucketRecord | null = null): string {
+  const account = senderAccountOf(principal, bucket);
+  return principal.kind === 'anonymous' ? account : credentialIn(account, principal);
+}
+
+/** The account of the sender of an S3 request: the top level of {@link senderOf}. */
+export function senderAccountOf(principal: Principal, bucket: BucketRecord | null): string {
   if (principal.kind === 'anonymous') return ANONYMOUS_SENDER + (bucket?.owner ?? '');
-  return credentialIn(principal.canonicalId, principal);
+  return principal.canonicalId;
 }
 
 /**

@@ -153,13 +153,14 @@ export class Pipeline {
 
   /**
    * Disconnects the S3 requests whose credential was revoked, or an upload that a thief holds open
-   * could commit after the recovery. Listeners and admin calls check their own access.
+   * could commit after the recovery. Endless operations and admin calls check their own access.
    */
   endRevokedRequests(): void {
-    const { authenticator } = this.#options;
+    const { authenticator, operations } = this.#options;
     for (const { isS3, operation, principal, response } of this.#inFlight.items()) {
-      if (isS3 && operation !== 'ListenBucketNotification' && authenticator.isRevoked(principal))
-        response.destroy();
+      if (!isS3 || !authenticator.isRevoked(principal)) continue;
+      const known = operations.get(operation);
+      if (known === undefined || isRefused(known) || known.isEndless !== true) response.destroy();
     }
   }
 

@@ -1,3 +1,5 @@
+import { hasApplyVersion } from '../cluster/apply-version';
+
 /** Records of an import from another store. See docs/decisions/0041-import.md. */
 
 /** The lease of the gateway that runs the import. */
@@ -63,10 +65,6 @@ export function isNumericVersionId(versionId: string): boolean {
 }
 
 /** True once no metadata node runs 1.0, whose state would diverge on a numeric version id. */
-export function storesNumericIds({
-  applyVersion = 0,
-}: {
-  readonly applyVersion?: number;
-}): boolean {
-  return applyVersion >= NUMERIC_IDS_APPLY_VERSION;
+export function storesNumericIds(settings: { readonly applyVersion?: number }): boolean {
+  return hasApplyVersion(settings, NUMERIC_IDS_APPLY_VERSION);
 }

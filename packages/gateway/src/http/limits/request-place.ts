@@ -1,5 +1,12 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
-import { ANONYMOUS, ANONYMOUS_SENDER, controlSenderOf, senderOf, Turns } from '@azimuth/access';
+import {
+  ANONYMOUS,
+  ANONYMOUS_SENDER,
+  controlSenderOf,
+  senderAccountOf,
+  senderOf,
+  Turns,
+} from '@azimuth/access';
 import type { Authorizer, Principal } from '@azimuth/access';
 import {
   accountOf,
@@ -120,8 +127,7 @@ export class RequestPlaces {
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
-        const sender = senderOf(request.principal, request.target.bucket);
-        const slice = this.slices.pass(accountOf(sender));
+        const slice = this.slices.pass(senderAccountOf(request.principal, request.target.bucket));
         return slice?.then(() => authorizer.isAllowed(request)) ?? authorizer.isAllowed(request);
       },
     };
