@@ -14,6 +14,7 @@ import type { BucketWork, ImportContext } from './import-context';
 import { ImportDocuments, SOURCE } from './import-documents';
 import { isOlderVersion, isSameVersion } from './keys/plan-key';
 import { recordOf, syncKey, UNSEEN } from './keys/sync-key';
+import type { KeyOutcome } from './keys/sync-key';
 import { listPages } from './source/source-listing';
 import type { SourceEntry } from './source/source-listing';
 import { SourceError } from './source/source-store';
@@ -37,7 +38,7 @@ export class ReadThrough implements ImportSource {
   readonly #documents: ImportDocuments;
   readonly #links: SourceLinks;
   readonly #stop = new AbortController();
-  readonly #fetching = new Map<string, Promise<void>>();
+  readonly #fetching = new Map<string, Promise<KeyOutcome>>();
   readonly #fetches = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: LIMITS.socketsMax });
   #failedMs = -Infinity;
   #isProbing = false;
@@ -120,26 +121,31 @@ export class ReadThrough implements ImportSource {
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
     if (!isMissing) return;
-    await this.fetch(at, waitMs);
-    if (here === null && isPlainKey(at.key)) await this.#requireArrival(at, versionId, signal);
-  }
-
-  /** `fetch` skips a version that can never be copied. Its overwrite would leave no trace. */
-  async #requireArrival(at: Args<'fetch'>[0], versionId: string | null, signal: AbortSignal) {
-    const { group, address } = locateObject(at.bucket, at.key, this.#context);
-    const query = { ...address, versionId: 'null', withBody: false };
-    if (await this.#context.metadata.queryIndex(group, 'GetVersion', query, { signal })) return;
-    if (await this.find(at, { versionId, here: null }, signal))
+    const outcome = await this.#sync(at, waitMs);
+    if (here !== null || outcome === null) return;
+    // The overwrite of a version that was not copied would leave no trace.
+    const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
+    if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
   }
 
-  async fetch({ bucket, key }: Args<'fetch'>[0], waitMs = FETCH_WAIT_MS): Promise<void> {
+  async fetch(at: Args<'fetch'>[0], waitMs?: number): Promise<void> {
+    await this.#sync(at, waitMs);
+  }
+
+  /** Copies a key, once for all concurrent callers. Returns null for a sealed key. */
+  async #sync(
+    { bucket, key }: Args<'fetch'>[0],
+    waitMs = FETCH_WAIT_MS,
+  ): Promise<KeyOutcome | null> {
     const { signal } = this.#stop;
-    if ((await this.#statesOf(bucket, [key], signal))[0] === 'sealed') return;
+    if ((await this.#statesOf(bucket, [key], signal))[0] === 'sealed') return null;
     const id = `${bucket.bucketId}/${key}`;
-    const sync = async (work: BucketWork): Promise<void> => {
-      if ((await syncKey(work, key, { depth: 'listing', isForClient: true })).isIncomplete)
+    const sync = async (work: BucketWork): Promise<KeyOutcome> => {
+      const outcome = await syncKey(work, key, { depth: 'listing', isForClient: true });
+      if (outcome.isIncomplete)
         throw new SourceError('a version of this key cannot be copied from the source');
+      return outcome;
     };
     const run = () => this.#ask(bucket, signal, sync);
     const fetching =
@@ -147,7 +153,7 @@ export class ReadThrough implements ImportSource {
       this.#fetches.run(run, bucket.name, 1, signal).finally(() => this.#fetching.delete(id));
     this.#fetching.set(id, fetching);
     // The copy goes on, so a retry finds it done.
-    await withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
+    return withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
       const message = 'The key is being copied from the source of the import. Please try again.';
       throw hasCode(error, 'TIMEOUT') ? new S3Error('SlowDown', {}, { message }) : error;
     });

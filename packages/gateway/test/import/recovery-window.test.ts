@@ -70,14 +70,14 @@ it('the write fails and changes nothing while the object cannot be copied', asyn
   expect(await textIn(s.here, 'put')).toBe('old put');
 });
 
-it('the write also fails when the import rejects the object for its ETag', async () => {
+it.each(['put', 'ambiguous//key'])('a write to %s fails when its ETag is rejected', async (key) => {
   await start();
   await setWindow();
   s.fault = (_, answer) => {
     answer.headers.etag = '"not valid"';
     answer.body = Buffer.from(String(answer.body).replaceAll(/<ETag>[^<]*/g, '<ETag>not valid'));
   };
-  expect(await refusalOf(WRITES['put']!(s.here, 'put'))).toBe('ServiceUnavailable');
+  expect(await refusalOf(WRITES['put']!(s.here, key))).toBe('ServiceUnavailable');
 });
 
 it('a rewind restores an object that the source has dated in the future', async () => {

@@ -36,12 +36,16 @@ export interface KeyPlan {
   /** Newest first, so that the current version is right at every moment. */
   readonly additions: readonly Addition[];
   readonly pairs: readonly Pair[];
+  /** The ids of versions that belong here, but cannot be added. Each has a problem. */
+  readonly rejectedIds: readonly string[];
   /** Imported versions that the listing lacks, oldest first. */
   readonly removals: readonly VersionHead[];
   /** True when such versions stay, because a client has the key. */
   readonly keepsDeleted: boolean;
   readonly problems: readonly string[];
 }
+
+type Findings = Record<'problems' | 'rejectedIds', string[]>;
 
 /** A version of the source in the order of the key. Without `head`, it needs a place. */
 interface Slot {
@@ -60,7 +64,9 @@ export function planKey(sides: KeySides): KeyPlan {
   const { there, here, sealedMs = Infinity } = sides;
   const own = here.filter(({ isImported }) => isImported !== true);
   const ownedMs = Math.min(sealedMs, own.at(-1)?.lastModifiedMs ?? Infinity);
-  const { slots, problems } = slotsOf(sides, ownedMs, new Set(own.flatMap(echoesOf)));
+  const findings: Findings = { problems: [], rejectedIds: [] };
+  const { problems } = findings;
+  const slots = slotsOf(sides, ownedMs, new Set(own.flatMap(echoesOf)), findings);
   if (there.length > VERSIONS_PER_KEY_MAX)
     problems.push(`it has more than ${VERSIONS_PER_KEY_MAX} versions; older ones are left out`);
   const listed = new Set(there.map(({ versionId }) => versionId));
@@ -69,14 +75,19 @@ export function planKey(sides: KeySides): KeyPlan {
   const pairs = slots.flatMap(({ entry, head }) => (head === undefined ? [] : { entry, head }));
   if (pairs.some(({ head }, at) => head.sequence >= (pairs[at - 1]?.head.sequence ?? Infinity)))
     problems.push('the source has changed the order of its versions');
-  const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, problems);
-  return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, problems };
+  const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, findings);
+  return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
 /** The versions of the source that are here, or belong here (K1). */
-function slotsOf(sides: KeySides, ownedMs: number, echoes: ReadonlySet<string>) {
+function slotsOf(
+  sides: KeySides,
+  ownedMs: number,
+  echoes: ReadonlySet<string>,
+  findings: Findings,
+) {
   const byId = new Map(sides.here.map((head) => [head.versionId, head]));
-  const [slots, problems] = [[] as Slot[], [] as string[]];
+  const slots: Slot[] = [];
   const isSealed = sides.sealedMs !== undefined;
   let isBelowEcho = false;
   for (const entry of sides.there) {
@@ -87,15 +98,13 @@ function slotsOf(sides: KeySides, ownedMs: number, echoes: ReadonlySet<string>) 
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
       // Below a replica of ours, it may be the replica of a version that a client has deleted.
-      if (!isEcho && !(isSealed && isBelowEcho)) problems.push(about(entry, LATE));
+      if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
       isBelowEcho ||= isEcho;
     } else if (!isOwn) {
-      const { slot, refusal } = newSlot(entry, head, sides);
-      slots.push(...slot);
-      problems.push(...refusal);
+      slots.push(...newSlot(entry, head, sides, findings));
     }
   }
-  return { slots, problems };
+  return slots;
 }
 
 function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry): boolean {
@@ -103,12 +112,22 @@ function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry)
 }
 
 /** A sealed key gets no version. But no client can have deleted one that could never come. */
-function newSlot(entry: SourceEntry, head: VersionHead | undefined, sides: KeySides) {
+function newSlot(
+  entry: SourceEntry,
+  head: VersionHead | undefined,
+  sides: KeySides,
+  findings: Findings,
+) {
   const isSealed = sides.sealedMs !== undefined;
   const reason = isSealed && entry.versionId === 'null' ? null : whyNotAdded(entry, head, sides);
   const slot: Slot = { entry, place: 0, ...(head && { replaces: head.sequence }) };
-  if (reason === null) return { slot: isSealed ? [] : [slot], refusal: [] };
-  return { slot: [], refusal: [about(entry, reason)] };
+  if (reason !== null) reject(entry, reason, findings);
+  return reason === null && !isSealed ? [slot] : [];
+}
+
+function reject(entry: SourceEntry, reason: string, { problems, rejectedIds }: Findings): void {
+  problems.push(about(entry, reason));
+  rejectedIds.push(entry.versionId);
 }
 
 /** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */
@@ -151,7 +170,7 @@ function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: K
 }
 
 /** Gives each new version the free place that is nearest to its time and keeps the order (K2). */
-function placeSlots(slots: readonly Slot[], { here, nowMs }: KeySides, problems: string[]) {
+function placeSlots(slots: readonly Slot[], { here, nowMs }: KeySides, findings: Findings) {
   const taken = new Set(here.map(placeOf));
   const top = here.find(({ isImported }) => isImported === true);
   const bottom = here.findLast(({ isImported }) => isImported !== true);
@@ -180,7 +199,7 @@ function placeSlots(slots: readonly Slot[], { here, nowMs }: KeySides, problems:
     const sequence = (place + 1 / 2) * SEQUENCES_PER_PLACE;
     const origin = { versionId, lastModifiedMs, sequence, ...(replaces && { replaces }) };
     if (place > (floors.get(slot) ?? 0)) additions.push({ entry, origin });
-    else problems.push(about(entry, 'no place is left between its neighbours'));
+    else reject(entry, 'no place is left between its neighbours', findings);
   }
   return additions;
 }

@@ -73,7 +73,7 @@ export interface SyncOptions {
   readonly isForClient?: boolean;
 }
 
-export interface KeyOutcome {
+export interface KeyOutcome extends Pick<KeyPlan, 'rejectedIds'> {
   readonly counts: PassCounts;
   /** True when a version that belongs here could not be copied. */
   readonly isIncomplete: boolean;
@@ -105,7 +105,8 @@ export async function syncKey(
   }
   if (attempt.hasFailed) await requireSource(work);
   if (options.isForClient !== true) await attempt.report();
-  return { counts, isIncomplete: attempt.isIncomplete, view: attempt.view };
+  const { isIncomplete, rejectedIds } = attempt;
+  return { counts, isIncomplete, rejectedIds, view: attempt.view };
 }
 
 /** True when a listing alone shows that there is work, or something to report. */
@@ -147,6 +148,7 @@ export async function recordOf(
 class Attempt {
   hasFailed = false;
   isIncomplete = false;
+  rejectedIds: readonly string[] = [];
   view: KeyView = { there: [], here: [] };
   readonly #work: BucketWork;
   readonly #location: ObjectLocation;
@@ -174,6 +176,7 @@ class Attempt {
     const there = await this.#confirmEtags(isRetry);
     const plan = planKey({ ...view, there, ...this.#options, sealedMs, nowMs });
     this.#note(plan, view);
+    this.rejectedIds = plan.rejectedIds;
     for (const addition of plan.additions) await this.#add(this.#dated(addition));
     for (const [at, pair] of plan.pairs.entries())
       await this.#step(pair.head, () => this.#compare(pair, this.#depthOf(pair, at)));
