@@ -35,6 +35,9 @@ export const RECEIVE_WINDOW_BYTES = 4 * 1024 * 1024;
 /** The first and the longest delay between the connection attempts of a channel. */
 export const CHANNEL_BACKOFF = { baseMs: 50, maxMs: 1_000 };
 
+/** A channel that stays unconnected for this long is replaced: gRPC's MIN_CONNECT_TIMEOUT. */
+export const CHANNEL_TIMEOUT_MS = 20_000;
+
 /** How long a closing server lets its open calls finish. */
 export const CLOSE_GRACE_MS = 200;
 

@@ -4,7 +4,7 @@ import { dialedAddress } from './address-map';
 import type { Address } from './address-map';
 import { checkPeerIdentity } from './identity';
 import type { ExpectedPeer, TlsMaterial } from './identity';
-import { KEEPALIVE_INTERVAL_MS } from './limits';
+import { CHANNEL_TIMEOUT_MS, KEEPALIVE_INTERVAL_MS } from './limits';
 import type { Methods, RequestOf, ResponseOf } from './method';
 import { errorOfStatus } from './status';
 import type { CallOptions, Channel, ChannelOptions, ClientCall, RpcTransport } from './transport';
@@ -33,7 +33,10 @@ interface StreamOptions<Response> extends CallOptions {
 /** A client of one service on one peer. It connects at the first call, and must be closed. */
 export class RpcClient<Service extends Methods<keyof Service>> {
   readonly #service: Service;
-  readonly #channel: Channel;
+  readonly #rpc: RpcTransport;
+  readonly #channelOptions: ChannelOptions;
+  #channel: Channel;
+  #isConnecting = false;
   #isClosed = false;
 
   constructor(
@@ -42,18 +45,20 @@ export class RpcClient<Service extends Methods<keyof Service>> {
     options: Partial<Pick<ChannelOptions, 'pingIntervalMs' | 'handshakeTimer'>> = {},
   ) {
     this.#service = service;
-    this.#channel = peer.rpc.createChannel({
+    this.#rpc = peer.rpc;
+    this.#channelOptions = {
       ...dialedAddress(peer.tls.addressMap, peer),
       tls: peer.tls,
       checkPeer: (certificate) => checkPeerIdentity(certificate, peer),
       pingIntervalMs: KEEPALIVE_INTERVAL_MS,
       ...options,
-    });
+    };
+    this.#channel = this.#rpc.createChannel(this.#channelOptions);
   }
 
   /** Connects now. @throws StoreError UNAVAILABLE at the first failed attempt; TIMEOUT */
   connect(timeoutMs: number): Promise<void> {
-    return this.#channel.connect(timeoutMs);
+    return this.#channel.connect(timeoutMs, { failsFast: true });
   }
 
   /** Makes a unary call. @throws StoreError the server's, or UNAVAILABLE, TIMEOUT, CANCELLED */
@@ -87,6 +92,7 @@ export class RpcClient<Service extends Methods<keyof Service>> {
     options: StreamOptions<ResponseOf<Service[Name]>>,
   ): ClientCall<RequestOf<Service[Name]>> {
     if (this.#isClosed) throw new StoreError('UNAVAILABLE', { reason: 'the client is closed' });
+    if (!this.#isConnecting) void this.#replaceStuckChannel();
     const method = this.#service[name];
     let failure: StoreError | null = null;
     const call = this.#channel.startCall(method.path, options, {
@@ -113,5 +119,22 @@ export class RpcClient<Service extends Methods<keyof Service>> {
   close(): void {
     this.#isClosed = true;
     this.#channel.close();
+  }
+
+  /**
+   * grpc-js has no timeout for the TCP handshake, and the kernel doubles the time between its SYNs.
+   * After a long partition, a channel could stay unconnected for another minute.
+   */
+  async #replaceStuckChannel(): Promise<void> {
+    this.#isConnecting = true;
+    try {
+      await this.#channel.connect(CHANNEL_TIMEOUT_MS, { failsFast: false });
+    } catch {
+      if (this.#isClosed) return;
+      const { handshakeTimer } = this.#channel;
+      this.#channel.close();
+      this.#channel = this.#rpc.createChannel({ ...this.#channelOptions, handshakeTimer });
+    }
+    this.#isConnecting = false;
   }
 }

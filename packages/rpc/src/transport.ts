@@ -52,14 +52,20 @@ export interface ChannelOptions extends Address {
   readonly checkPeer: (certificate: Certificate) => Error | undefined;
   /** The time between keepalive pings while a call is open. */
   readonly pingIntervalMs: number;
-  /** For a caller that creates a new channel for each connection attempt. */
+  /** The timer of the channel that this one replaces. */
   readonly handshakeTimer?: HandshakeTimer;
 }
 
 /** A client's connection to one server. After a failed attempt, calls fail until one succeeds. */
 export interface Channel {
-  /** Connects. @throws StoreError UNAVAILABLE at the first failed attempt; TIMEOUT */
-  connect(timeoutMs: number): Promise<void>;
+  readonly handshakeTimer: HandshakeTimer;
+  /**
+   * Resolves when the channel is connected.
+   *
+   * @throws StoreError TIMEOUT; UNAVAILABLE after `close`, and with `failsFast` after a failed
+   * attempt
+   */
+  connect(timeoutMs: number, options: { readonly failsFast: boolean }): Promise<void>;
   startCall(path: string, options: CallOptions, listener: ResponseListener): ClientCall;
   /** Closes the connection once the calls on it have ended. No call may start afterwards. */
   close(): void;

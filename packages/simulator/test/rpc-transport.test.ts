@@ -340,4 +340,14 @@ describe('the simulated transport under faults', () => {
       serverProcess.resume();
     }),
   );
+
+  it(
+    'a client reconnects within seconds after a long partition',
+    story(async ({ serve, connect, until, scheduler, fabric, clock }) => {
+      const stub = await connect(await serve(echo));
+      clock.schedule(65_000, fabric.partition(CLIENT, SERVER));
+      await until(async () => (await run(stub)) === 'OK');
+      expect(scheduler.nowMs).toBeLessThan(65_000 + 8_000);
+    }),
+  );
 });

@@ -17,23 +17,25 @@ const { READY, TRANSIENT_FAILURE, SHUTDOWN } = grpc.connectivityState;
 
 /** A grpc-js channel with its own connection. */
 export class GrpcChannel implements Channel {
+  readonly handshakeTimer: HandshakeTimer;
   readonly #channel: grpc.Channel;
 
   constructor(options: ChannelOptions) {
     const timer = options.handshakeTimer ?? new HandshakeTimer(systemClock);
+    this.handshakeTimer = timer;
     this.#channel = new grpc.Channel(formatAddress(options), clientCredentials(options, timer), {
       ...CLIENT_CHANNEL_OPTIONS,
       'grpc.keepalive_time_ms': options.pingIntervalMs,
     });
   }
 
-  async connect(timeoutMs: number): Promise<void> {
+  async connect(timeoutMs: number, { failsFast }: { readonly failsFast: boolean }): Promise<void> {
     const deadlineMs = systemClock.wallMs() + timeoutMs;
     // Asking a closed channel to connect would restart its resolver.
     while (this.#channel.getConnectivityState(false) !== SHUTDOWN) {
       const state = this.#channel.getConnectivityState(true);
       if (state === READY) return;
-      if (state === TRANSIENT_FAILURE) break;
+      if (failsFast && state === TRANSIENT_FAILURE) break;
       const error = await new Promise((resolve) => {
         this.#channel.watchConnectivityState(state, deadlineMs, resolve);
       });

@@ -18,8 +18,6 @@ import { Stream } from './stream';
 /** https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md */
 const BACKOFF_MULTIPLIER = 1.6;
 const BACKOFF_JITTER = 0.2;
-/** A grpc-js channel stops reconnecting after this long without a call. */
-const IDLE_TIMEOUT_MS = 30 * 60_000;
 
 type State =
   | { readonly kind: 'idle' | 'connecting' | 'closed' }
@@ -31,32 +29,37 @@ type Waiter = (outcome: Session | string) => void;
 
 /** A channel with the connectivity states of the `pick_first` policy of grpc-js. */
 export class SimulatedChannel implements Channel {
+  readonly handshakeTimer: HandshakeTimer;
   readonly #tcp: TcpStack;
   readonly #clock: Clock;
   readonly #options: ChannelOptions;
-  readonly #handshakeTimer: HandshakeTimer;
   readonly #waiters = new Set<Waiter>();
   #state: State = { kind: 'idle' };
   /** Why the last attempt failed. Calls fail at once until an attempt succeeds. */
   #failure: string | null = null;
-  #usedMs = 0;
   #lastId = 0;
 
   constructor(tcp: TcpStack, options: ChannelOptions) {
     this.#tcp = tcp;
     this.#clock = tcp.process.clock;
     this.#options = options;
-    this.#handshakeTimer = options.handshakeTimer ?? new HandshakeTimer(this.#clock);
+    this.handshakeTimer = options.handshakeTimer ?? new HandshakeTimer(this.#clock);
   }
 
-  connect(timeoutMs: number): Promise<void> {
+  connect(timeoutMs: number, { failsFast }: { readonly failsFast: boolean }): Promise<void> {
+    if (this.#state.kind === 'ready') return Promise.resolve();
     return new Promise((resolve, reject) => {
       const cancel = this.#clock.schedule(timeoutMs, () => reject(new StoreError('TIMEOUT')));
-      this.#awaitSession((outcome) => {
+      const waiter: Waiter = (outcome) => {
+        if (typeof outcome === 'string' && !failsFast && this.#state.kind !== 'closed') {
+          this.#waiters.add(waiter);
+          return;
+        }
         cancel();
         if (typeof outcome === 'string') reject(new StoreError('UNAVAILABLE'));
         else resolve();
-      });
+      };
+      this.#awaitSession(waiter);
     });
   }
 
@@ -101,11 +104,7 @@ export class SimulatedChannel implements Channel {
   }
 
   #awaitSession(waiter: Waiter): void {
-    this.#usedMs = this.#clock.monotonicMs();
-    if (this.#state.kind === 'idle') {
-      this.#failure = null;
-      this.#attempt(CHANNEL_BACKOFF.baseMs);
-    }
+    if (this.#state.kind === 'idle') this.#attempt(CHANNEL_BACKOFF.baseMs);
     if (this.#state.kind === 'ready') waiter(this.#state.session);
     else if (this.#failure !== null) waiter(this.#failure);
     else this.#waiters.add(waiter);
@@ -113,8 +112,9 @@ export class SimulatedChannel implements Channel {
 
   #settle(outcome: Session | string): void {
     this.#failure = typeof outcome === 'string' ? outcome : null;
-    for (const waiter of this.#waiters) waiter(outcome);
+    const waiters = [...this.#waiters];
     this.#waiters.clear();
+    for (const waiter of waiters) waiter(outcome);
   }
 
   /** As in grpc-js, only the kernel limits the TCP handshake. */
@@ -124,7 +124,7 @@ export class SimulatedChannel implements Channel {
     let endHandshake: ((isComplete: boolean) => void) | undefined;
     const connection = this.#tcp.connect<Frame>(this.#options, {
       onOpen: () => {
-        endHandshake = this.#handshakeTimer.start(() => session.destroy('handshake timed out'));
+        endHandshake = this.handshakeTimer.start(() => session.destroy('handshake timed out'));
         session.send({ kind: 'clientHello', certPem: tls.certPem });
       },
       onMessage: (frame) => {
@@ -166,9 +166,7 @@ export class SimulatedChannel implements Channel {
     const jitter = 1 + BACKOFF_JITTER * (2 * this.#tcp.random.next() - 1);
     const delayMs = Math.max(0, startedMs + backoffMs * jitter - this.#clock.monotonicMs());
     const cancel = this.#clock.schedule(delayMs, () => {
-      if (this.#clock.monotonicMs() - this.#usedMs > IDLE_TIMEOUT_MS)
-        this.#state = { kind: 'idle' };
-      else this.#attempt(Math.min(backoffMs * BACKOFF_MULTIPLIER, CHANNEL_BACKOFF.maxMs));
+      this.#attempt(Math.min(backoffMs * BACKOFF_MULTIPLIER, CHANNEL_BACKOFF.maxMs));
     });
     this.#state = { kind: 'backoff', cancel };
     this.#settle(reason);
