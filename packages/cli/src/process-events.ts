@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 
-import { containUncaught, StoreError } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 
 /** Writes an event of the process itself, in the same format as the role's log. */
 export type LogEvent = (
@@ -11,7 +11,7 @@ export type LogEvent = (
 
 /**
  * Logs events that Node.js would otherwise print as text: warnings, including deprecations, and
- * unhandled errors. Calls `end` after it has logged an unhandled error that no role claims.
+ * unhandled errors. Calls `end` after it has logged an unhandled error.
  */
 export function logProcessEvents(
   process: Pick<EventEmitter, 'on' | 'removeAllListeners'>,
@@ -22,7 +22,6 @@ export function logProcessEvents(
   process.removeAllListeners('warning');
   process.on('warning', (warning: Error) => log('warn', describeError(warning), 'Node.js warning'));
   const fail = (what: string) => (error: unknown) => {
-    if (containUncaught(error)) return;
     log('fatal', describeError(error), what);
     end();
   };

@@ -32,7 +32,7 @@ export type { DiskAccess, DiskFaultOptions, Faults, FaultSource } from './proces
 export { silentLogger } from './logger';
 export type { LogFields, Logger, LogLevel } from './logger';
 export { mapLimited, tryAll } from './limits/map-limited';
-export { offAbort, onAbort, unlessAborted } from './on-abort';
+export { GuardedAbortController, offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
 export {
@@ -90,7 +90,7 @@ export {
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
 export { Tally } from './limits/tally';
-export { claimUncaught, containUncaught, throwUncaught } from './process/uncaught';
+export { throwDeferred, throwUncaught } from './process/rethrow';
 export { descriptorBudget } from './process/descriptor-budget';
 export { descriptorLimit, usableMachine } from './adapters/usable-machine';
 export type { Machine, Process } from './process/process';

@@ -1,10 +1,43 @@
 import { StoreError } from './store-error';
 
+/** Set only during the synchronous `abort` of a {@link GuardedAbortController}. */
+let onListenerError: ((error: unknown) => void) | null = null;
+
+/**
+ * An error boundary for {@link onAbort} listeners, including those of the signals that they abort
+ * in turn. A `try` around `abort` catches nothing: Node rethrows their errors as uncaught.
+ */
+export class GuardedAbortController extends AbortController {
+  readonly #onError: (error: unknown) => void;
+
+  constructor(onError: (error: unknown) => void) {
+    super();
+    this.#onError = onError;
+  }
+
+  override abort(reason?: unknown): void {
+    const outer = onListenerError;
+    onListenerError = this.#onError;
+    try {
+      super.abort(reason);
+    } finally {
+      onListenerError = outer;
+    }
+  }
+}
+
 /** All callbacks that wait for one signal. The signal itself has only one listener. */
 class Waiting {
   readonly listeners = new Set<() => void>();
   readonly notify = (): void => {
-    for (const listener of this.listeners) listener();
+    for (const listener of this.listeners) {
+      try {
+        listener();
+      } catch (error) {
+        if (onListenerError === null) throw error;
+        onListenerError(error);
+      }
+    }
   };
 }
 

@@ -1,6 +1,14 @@
 import { PAGE_BYTES } from '@azimuth/clients';
 import type { ReadShardOptions } from '@azimuth/clients';
-import { hasCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import {
+  GuardedAbortController,
+  hasCode,
+  offAbort,
+  onAbort,
+  required,
+  StoreError,
+  throwDeferred,
+} from '@azimuth/common';
 import { VECTOR_BYTES } from '@azimuth/erasure';
 import { chooseReaders, isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { DiskId, PlacementGroup, ShardReader } from '@azimuth/placement';
@@ -93,6 +101,7 @@ export class StripeReader {
   #running: Promise<void> = Promise.resolve();
   #lastError: unknown = null;
   #wake: (() => void) | null = null;
+  readonly #onBug = (error: unknown): void => throwDeferred(this.#context.clock, error);
 
   constructor(context: DataPathContext, window: ShardWindow, signal: AbortSignal, sender?: string) {
     this.#context = context;
@@ -421,7 +430,7 @@ export class StripeReader {
     const { shardIndex } = reader;
     const { clock } = this.#context;
     this.#candidates = this.#candidates.filter((other) => other.shardIndex !== shardIndex);
-    const abort = new AbortController();
+    const abort = new GuardedAbortController(this.#onBug);
     if (this.#signal.aborted) abort.abort();
     const reading = this.#readShard(reader, this.#window.isUnchecked, {
       target: this.#targetOf(shardIndex),
@@ -453,9 +462,13 @@ export class StripeReader {
     const read = this.#reading.get(shardIndex);
     if (read === undefined) return;
     this.#reading.delete(shardIndex);
-    if (bytes !== null) this.#recordPace(read);
-    if (bytes !== null) this.#done.set(shardIndex, { reader: read.reader, bytes });
-    else this.#onFailure(read.reader, error);
+    try {
+      if (bytes !== null) this.#recordPace(read);
+      if (bytes !== null) this.#done.set(shardIndex, { reader: read.reader, bytes });
+      else this.#onFailure(read.reader, error);
+    } catch (bug) {
+      this.#onBug(bug);
+    }
     this.#wake?.();
   }
 

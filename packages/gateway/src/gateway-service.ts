@@ -6,12 +6,13 @@ import type { ClusterAccess } from '@azimuth/admin';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
 import { Documents, EventTails, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
-import { listenHostOf, startService } from '@azimuth/common';
+import { isBug, listenHostOf, startService } from '@azimuth/common';
 import type { FileSystem, Listen, Logger, Service } from '@azimuth/common';
 import { ConsoleServer, PublicUrls } from '@azimuth/console';
 import type { DataPath } from '@azimuth/data-path';
 import { awaitedRootKey } from '@azimuth/encryption';
-import { JobRunner } from '@azimuth/jobs';
+import { JobRunner, logJobFailure } from '@azimuth/jobs';
+import type { JobHost } from '@azimuth/jobs';
 import { isOwnRequest } from '@azimuth/messages';
 import { Targets } from '@azimuth/notifications';
 import { objectContextOf } from '@azimuth/objects';
@@ -118,7 +119,10 @@ export function startGateway(
     urls.learnPorts(ports);
     const buckets = declaredBuckets(config, parts);
     const listing = listGatewayJob(parts, config.nodeId, { host: config.host, port: server.port });
-    const jobs = new JobRunner([...(parts.admin == null ? [] : [listing]), buckets], parts);
+    const jobs = new JobRunner(
+      [...(parts.admin == null ? [] : [listing]), buckets],
+      jobHostOf(parts),
+    );
     jobs.start();
     onClose(() => jobs.close());
     onClose(() => pipeline.endListeners());
@@ -146,6 +150,14 @@ export function startGateway(
   });
 }
 
+function jobHostOf(parts: GatewayParts): JobHost {
+  const onFailure: JobHost['onFailure'] = (error, fields) => {
+    if (isBug(error)) parts.boundary.report('background', error, fields);
+    else logJobFailure(parts.logger, error, fields);
+  };
+  return { ...parts, onFailure };
+}
+
 function reportsOf(config: GatewayConfig, parts: GatewayParts, context: OperationContext): Reports {
   const { files, boundary, registry } = parts;
   const [{ nodeId }, hostId] = [config, hostIdOf(config)];
@@ -160,7 +172,7 @@ function reportsOf(config: GatewayConfig, parts: GatewayParts, context: Operatio
 }
 
 function endpointsOf(
-  { registry, view }: GatewayParts,
+  { registry, view, boundary }: GatewayParts,
   isServing: () => boolean,
   { keys, isStarting }: GatewayIdentity,
   pendingBuckets: ReadonlySet<string>,
@@ -174,7 +186,19 @@ function endpointsOf(
   };
   const whyNotActive = (): string | null =>
     whyNotReady() === null && takesWrites(view) ? null : 'this region to become active';
-  return { registry, whyNotReady, conditions: { '/active': whyNotActive } };
+  const guarded = (condition: () => string | null) => () => {
+    try {
+      return condition();
+    } catch (error) {
+      boundary.report('request', error);
+      return 'a health check without an internal error';
+    }
+  };
+  return {
+    registry,
+    whyNotReady: guarded(whyNotReady),
+    conditions: { '/active': guarded(whyNotActive) },
+  };
 }
 
 function hasDisks({ view, random }: GatewayParts): boolean {

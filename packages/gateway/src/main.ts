@@ -1,7 +1,6 @@
 import { connectCluster, ownProcess, runNode, watchLeaders } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeRuntime } from '@azimuth/clients';
 import {
-  claimUncaught,
   descriptorLimit,
   parseConfig,
   requireStrongCredentials,
@@ -23,8 +22,6 @@ import type { GatewayParts, GatewayService } from './gateway-service';
 import { ErrorBoundary } from './http/error-boundary';
 import { transfersMax } from './machine-limits';
 
-/** Packages that no other role runs. */
-const OWN_PACKAGES = ['gateway', 'notifications'];
 const RECOMMENDED_DESCRIPTORS_MIN = 8_192;
 
 /**
@@ -55,7 +52,6 @@ export async function runGateway(
 function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   const { logger, registry, siblings, listen, onClose } = runtime;
   const boundary = new ErrorBoundary(logger, registry);
-  onClose(claimUncaught(OWN_PACKAGES, (error) => boundary.report('uncaught', error)));
   const clock = boundary.guardTimers(runtime.clock);
   const clients = connectCluster(config, { ...runtime, clock }, { withIdentities: true });
   const leaders = watchLeaders(clients);

@@ -4,7 +4,7 @@ export type { ScanJob } from './bucket-scans';
 export { BucketSchedule } from './bucket-schedule';
 export type { Job, Partition } from './job';
 export { createJobMetrics } from './job-metrics';
-export { JobRunner } from './job-runner';
+export { JobRunner, logJobFailure } from './job-runner';
 export type { JobHost } from './job-runner';
 export { Lease, RENEW_INTERVAL_MS } from './lease';
 export { OnCallGroup } from './on-call-group';

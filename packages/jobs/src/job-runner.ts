@@ -242,7 +242,7 @@ class JobLoop {
     } catch (error) {
       if (signal.aborted && !isBug(error)) return false;
       this.#count('failed');
-      const { logger, onFailure = logFailure.bind(null, logger) } = this.#host;
+      const { logger, onFailure = logJobFailure.bind(null, logger) } = this.#host;
       onFailure(error, { job: this.job.name, ...fields });
       return false;
     }
@@ -257,7 +257,8 @@ function cancel(abort: AbortController): void {
   if (!abort.signal.aborted) abort.abort(new StoreError('CANCELLED'));
 }
 
-function logFailure(logger: Logger, error: unknown, fields: LogFields): void {
+/** The default of `JobHost.onFailure`. It rethrows a failed assertion. */
+export function logJobFailure(logger: Logger, error: unknown, fields: LogFields): void {
   if (error instanceof AssertionError) throw error;
   const isExpected = hasCode(
     error,

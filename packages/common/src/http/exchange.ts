@@ -69,7 +69,13 @@ export class Exchange {
     onAbort(limits.signal, this.#cancel);
     // Afterwards, the response says whether it is complete.
     request.on('error', (error) => this.#isAnswering || this.#fail(connectionError(error)));
-    request.on('response', (response) => this.#receive(response));
+    request.on('response', (response) => {
+      try {
+        this.#receive(response);
+      } catch (error) {
+        this.#fail(error);
+      }
+    });
   }
 
   run(body: Buffer | StreamedBody | undefined): Promise<HttpAnswer> {

@@ -1,5 +1,5 @@
 import type { ShardWriter } from '@azimuth/clients';
-import { hasCode, offAbort, onAbort, required, StoreError } from '@azimuth/common';
+import { hasCode, offAbort, onAbort, required, StoreError, throwDeferred } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 import {
   isDiskReadable,
@@ -276,6 +276,11 @@ export class StripeWriter {
         cancelWait?.();
         resolve();
       };
+      const onBug = (error: unknown): void => {
+        throwDeferred(clock, error);
+        // `finish` counts only the acknowledgements that have arrived.
+        end();
+      };
       this.#onFailure = end;
       if (this.#failure !== null || pending === 0) {
         end();
@@ -291,16 +296,18 @@ export class StripeWriter {
           }
         };
         this.#waitedMs.set(shardIndex, 0);
-        endShard(writer).then(
-          () => {
-            acked.add(shardIndex);
-            settle();
-          },
-          (error: unknown) => {
-            this.#drop(shardIndex, error);
-            settle();
-          },
-        );
+        endShard(writer)
+          .then(
+            () => {
+              acked.add(shardIndex);
+              settle();
+            },
+            (error: unknown) => {
+              this.#drop(shardIndex, error);
+              settle();
+            },
+          )
+          .catch(onBug);
       }
     });
   }

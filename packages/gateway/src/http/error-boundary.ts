@@ -1,15 +1,16 @@
 import type { EventEmitter } from 'node:events';
 
+import { GuardedAbortController } from '@azimuth/common';
 import type { Clock, LogFields, Logger } from '@azimuth/common';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-const SCOPES = ['request', 'connection', 'background', 'uncaught'] as const;
+const SCOPES = ['request', 'connection', 'background'] as const;
 
 /**
  * Keeps the bugs of a gateway from ending its process, in which metadata and storage may run too. A
  * gateway stores nothing, so it is enough to end the request, the connection or the round of
- * background work (docs/decisions/0022-one-server.md).
+ * background work (docs/decisions/0022-one-server.md). An error that escapes ends the process.
  */
 export class ErrorBoundary {
   readonly #logger: Logger;
@@ -45,6 +46,11 @@ export class ErrorBoundary {
         return true;
       }
     };
+  }
+
+  /** Creates the abort controller of a request. It reports what its listeners throw. */
+  createAbortController(): AbortController {
+    return new GuardedAbortController((error) => this.report('request', error));
   }
 
   /** Returns a clock that reports what the callbacks of its timers throw. */

@@ -312,7 +312,7 @@ export class Pipeline {
   #abortOf(connection: object): AbortController {
     const known = this.#aborts.get(connection);
     if (known !== undefined && !known.signal.aborted) return known;
-    const abort = new AbortController();
+    const abort = this.#options.boundary.createAbortController();
     this.#aborts.set(connection, abort);
     return abort;
   }

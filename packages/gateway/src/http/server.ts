@@ -134,7 +134,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
   const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
   const port = await (options.listen ?? network.listen)(server, options);
-  boundary.guardEvents(server, destroyStreams);
+  guardServer(server, boundary);
 
   return {
     port,
@@ -188,6 +188,13 @@ function serveGuarded(
     boundary.report('request', error);
     end();
   });
+}
+
+/** A bug in a listener of the server, or of one of its sockets, ends only that connection. */
+function guardServer(server: Server, boundary: ErrorBoundary): void {
+  boundary.guardEvents(server, destroyStreams);
+  const guard = (socket: Socket): void => boundary.guardEvents(socket, () => socket.destroy());
+  server.on('connection', guard).on('secureConnection', guard);
 }
 
 /** Ends the sockets and requests among the values of an event of the server. */

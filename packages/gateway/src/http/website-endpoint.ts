@@ -86,7 +86,7 @@ export class WebsiteEndpoint {
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { clock, metrics, requestIds, logger, boundary } = this.#options;
     const startedMs = clock.monotonicMs();
-    const abort = new AbortController();
+    const abort = this.#options.boundary.createAbortController();
     const requestId = requestIds.next();
     const visit: Visit = {
       request,

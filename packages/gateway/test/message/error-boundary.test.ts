@@ -1,4 +1,4 @@
-import { AssertionError } from '@azimuth/common';
+import { AssertionError, onAbort, systemClock, throwDeferred } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
 import { ErrorBoundary } from '../../src/http/error-boundary';
@@ -64,6 +64,29 @@ describe('a bug in a gateway', () => {
     expect(await call('PUT', Buffer.from('body'))).toBe('cut');
     expect(await call('GET')).toBe(404);
     expect(await countOf(gateway.registry)).toBe(1);
+  });
+
+  it('in an abort listener is counted, and the other listeners run', async () => {
+    const handle: Parameters<typeof operation>[2] = ({ signal }) =>
+      new Promise((_, reject) => {
+        const inner = new AbortController();
+        onAbort(inner.signal, bug);
+        onAbort(inner.signal, () => reject(signal.reason as Error));
+        onAbort(signal, () => inner.abort());
+        gateway!.pipeline.abortAll();
+      });
+    gateway = await startTestGateway({ operations: [operation('PutObject', 'stream', handle)] });
+    expect(await call('PUT')).toBe(503);
+    expect(await countOf(gateway.registry)).toBe(1);
+  });
+
+  it('in detached work is contained by its clock, and by no other', async () => {
+    const registry = new Registry();
+    const clock = { ...systemClock, defer: (callback: () => void) => callback() };
+    const error = new AssertionError('a bug');
+    throwDeferred(new ErrorBoundary(new LogLines(), registry).guardTimers(clock), error);
+    expect(await countOf(registry)).toBe(1);
+    expect(() => throwDeferred(clock, error)).toThrow(error);
   });
 
   it('in a timer is logged with its stack', async () => {
