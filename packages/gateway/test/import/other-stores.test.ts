@@ -44,6 +44,18 @@ it('copies a key that the listing omits, and does not finish while the listings 
   expect(await s.verify()).toEqual([]);
 });
 
+it('with versioning, the last pass before the end also clears an omission', async () => {
+  await enableVersioning();
+  for (const key of ['a', 'omitted']) await put(key);
+  rewriteListings((xml, line) => (line.includes('prefix=') ? xml : without(xml, 'omitted')));
+  await s.start();
+  const finish = async () => (await s.call('FinishImport', { skipVerify: true })).result.isFinished;
+
+  expect(await finish()).toBe(false);
+  s.fault = () => undefined;
+  expect(await finish()).toBe(true);
+}, 30_000);
+
 it('names a key that is listed but not served, and a version that is served but not listed', async () => {
   await enableVersioning();
   for (const key of ['k', 'renamed']) await put(key);

@@ -114,7 +114,7 @@ export async function takeTurn(
     return null;
   const peakVersions = mayRemove ? pass.counts.versions : record.peakVersions;
   const last = { ...pass, endedMs: clock.wallMs() };
-  await save({ running: null, last, peakVersions, ...verdictOf(record, pass, audit) });
+  await save({ running: null, last, peakVersions, ...verdictOf(bucket, record, pass, audit) });
   return pass;
 }
 
@@ -123,11 +123,22 @@ function isSamePosition(a: Pass, b: Pass): boolean {
 }
 
 /** Only a requested pass gives a verdict, and a flat listing does not overrule a walk by folder. */
-function verdictOf(record: BucketImport, pass: Pass, audit: ListingAudit): Disagreements {
+function verdictOf(
+  bucket: BucketRecord,
+  record: BucketImport,
+  pass: Pass,
+  audit: ListingAudit,
+): Disagreements {
   if (pass.crossCheck === undefined) return {};
   const found = audit.disagreements();
-  const { omittedKeys = found.omittedKeys } = pass.depth === 'listing' ? record : found;
+  const { omittedKeys = found.omittedKeys } = walksByFolder(bucket, pass) ? found : record;
   return { ...found, omittedKeys };
+}
+
+/** True when the pass lists the source folder by folder, instead of with one flat listing. */
+function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
+  // ListObjectsV2 shows no history, so only the walk by folder cross-checks that.
+  return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
 /** A request replaces the running pass, except for the first, which does most of the copying. */
@@ -296,12 +307,11 @@ async function* reportTasks(
 /** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
 async function* bothSides(
   work: BucketWork,
-  { id, afterKey, depth, crossCheck }: Pass,
+  pass: Pass,
 ): AsyncGenerator<KeyView & { readonly key: string }> {
   const { source, name, signal } = work.there;
-  // ListObjectsV2 shows no history, so only the walk by folder cross-checks that.
-  const checksHistory = crossCheck !== undefined && work.bucket.versioning !== 'unversioned';
-  const byFolder = depth !== 'listing' || checksHistory;
+  const { id, afterKey } = pass;
+  const byFolder = walksByFolder(work.bucket, pass);
   const limit = required(FOLDER_PAGE_SIZES[id % FOLDER_PAGE_SIZES.length], 'page size');
   const listing = { bucket: name, afterKey, ...(byFolder && { byFolder, limit }) };
   const ours = keysHere(work.context, work.bucket.bucketId, afterKey, work.caller);
