@@ -1,5 +1,4 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import { networkInterfaces } from 'node:os';
 
 import {
   ALL_ADDRESSES,
@@ -105,12 +104,7 @@ export function parseServerConfig(sources: ConfigSources, host: Host): ServerCon
   }
   return {
     ...config,
-    host:
-      config.host ??
-      chooseHost(
-        config,
-        Object.values(networkInterfaces()).flatMap((each) => each ?? []),
-      ),
+    host: config.host ?? chooseHost(config, host.network.interfaces()),
     listenHost: config.listenHost ?? config.host ?? ALL_ADDRESSES,
     workers: config.workers ?? defaultWorkerCount(usableMachine()),
   };
