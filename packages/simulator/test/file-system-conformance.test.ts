@@ -114,6 +114,9 @@ const STORIES: Record<string, Story> = {
     await files.rm(at('a'), { force: true });
     expect(files.existsSync(at('a'))).toBe(false);
   },
+  'a directory sync that cannot start fails in open': async (files, at) => {
+    await expect(files.syncDirectory(at('none'))).rejects.toMatchObject({ syscall: 'open' });
+  },
   'an allocation grows and shrinks': async (files, at) => {
     for (const sizeBytes of [1_500_000, 10, 0]) {
       files.allocateSync(at('reserve'), sizeBytes);

@@ -46,7 +46,7 @@ export interface FileSystem {
   rmdir(path: string): Promise<void>;
   rm(path: string, options?: RmOptions): Promise<void>;
   rmSync(path: string, options?: RmOptions): void;
-  /** Makes the names in a directory durable. */
+  /** Makes the names in a directory durable. An error with `syscall: 'open'` has lost nothing. */
   syncDirectory(path: string): Promise<void>;
   /** Makes the content of a file, or the names in a directory, durable. */
   fsyncSync(path: string): void;

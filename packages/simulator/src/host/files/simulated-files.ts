@@ -205,8 +205,13 @@ export class SimulatedFiles implements FileSystem {
   }
 
   #beginSync(path: string): () => void {
-    const { volume, inode } = this.#machine.locate(path);
-    if (inode?.kind !== 'directory') {
+    const { volume, inode, errorCode = 'ENOENT' } = this.#machine.locate(path);
+    if (inode === undefined) {
+      return () => {
+        throw Object.assign(systemError(errorCode, path), { syscall: 'open' });
+      };
+    }
+    if (inode.kind === 'file') {
       return () => this.#withFile(path, 'read', (file) => file.datasyncSync());
     }
     const complete = volume.beginSync(inode);
@@ -253,7 +258,8 @@ export class SimulatedFiles implements FileSystem {
   }
 
   #requireDescriptor(path: string): void {
-    if (this.#process.isOutOfDescriptors) throw systemError('EMFILE', path);
+    if (this.#process.isOutOfDescriptors)
+      throw Object.assign(systemError('EMFILE', path), { syscall: 'open' });
   }
 
   #enter(operation: FileOperation, path: string): Volume {
