@@ -172,14 +172,8 @@ class PowerLoss implements Run {
     for (const [zone, fileSystem] of FILE_SYSTEMS) {
       const disk = makeImageDisk(join(this.#directory, 'disks'), zone, fileSystem);
       this.#disks.push(disk);
-      const nodes = [
-        [`${zone}-metadata-1`, 'data'],
-        [`${zone}-storage-1`, 'disk-1'],
-        [`${zone}-storage-2`, 'disk-1'],
-      ] as const;
-      for (const [node, name] of nodes) {
-        placeOnDisk(disk, join(this.#clusterDirectory, REGION, node, name), node);
-      }
+      for (const name of [`${zone}-server`, `${zone}-storage-1`, `${zone}-storage-2`])
+        placeOnDisk(disk, join(this.#clusterDirectory, REGION, name), name);
     }
     this.#cluster = await this.#start(0);
     const client = makeClient(this.#cluster, 8);
@@ -189,8 +183,6 @@ class PowerLoss implements Run {
 
   async runCycle(cycle: number): Promise<void> {
     const cluster = this.#requireCluster();
-    // Every second cut meets two servers beside a zone with a process for each node.
-    if (cycle % 2 === 0) await cluster.zone('separate', 'b');
     const random = seededRandom(this.#seed + cycle);
     const workload = new Workload(cluster, BUCKET, this.#seed + cycle * 1_000);
     this.#workloads.push(workload);

@@ -12,7 +12,7 @@ import { BenchClient } from './s3-client';
  * alternate in the order A B B A. The cases are: GET while the disk of a storage node is 200 ms
  * slower, GET while a storage node is frozen, and PUT with 1 ms delay between zones.
  *
- * Needs a cluster that `azimuth dev --links --faults` runs in `--data`.
+ * Needs a cluster that `azimuth dev --links --faults --separate-roles` runs in `--data`.
  */
 const { values: flags } = parseArgs({
   options: {

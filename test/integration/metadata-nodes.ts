@@ -6,9 +6,10 @@ import { createMetadataClient } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 import type { MetadataPeer, Service } from '@azimuth/common';
-import { runMetadata } from '@azimuth/metadata-raft';
+import { systemHost } from '@azimuth/host';
 import { createAuthority, issueCertificate, systemRpc } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role, TlsMaterial } from '@azimuth/rpc';
+import { runServer } from '@azimuth/server';
 import { freePort } from '@azimuth/testkit';
 
 export const CLUSTER_ID = '0123456789abcdef0123456789abcdef';
@@ -70,6 +71,7 @@ export class MetadataCluster {
   async startPeer(peer: MetadataPeer, more: Record<string, unknown> = {}): Promise<void> {
     const { nodeId } = peer;
     const flags = {
+      roles: ['metadata'],
       clusterId: CLUSTER_ID,
       nodeId,
       zone: peer.zone,
@@ -82,7 +84,7 @@ export class MetadataCluster {
       logLevel: 'silent',
       ...more,
     };
-    this.nodes.set(nodeId, await runMetadata({ flags }));
+    this.nodes.set(nodeId, await runServer({ flags }, systemHost));
   }
 
   async stopNode(nodeId: string): Promise<void> {

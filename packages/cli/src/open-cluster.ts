@@ -5,7 +5,7 @@ import type { ClusterAccess } from '@azimuth/admin';
 import { createClusterView, createMetadataClient } from '@azimuth/clients';
 import { NODE_CONFIG_SHAPE, parseConfig, silentLogger, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { adminConfigPath, clusterDocumentPath, readClusterDocument } from '@azimuth/dev-cluster';
+import { clusterDocumentPath, readClusterDocument, serverSourcesOf } from '@azimuth/dev-cluster';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import { adminSettingsOf, isReservedPath, serverFaultsOf } from '@azimuth/server';
@@ -52,13 +52,9 @@ function adminSettings(
   if (ofServer !== null) return ofServer;
   if (server !== undefined)
     throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
-  const settings = parseConfig(
-    adminConfigSchema,
-    {
-      file: config ?? adminConfigPath(data, region),
-    },
-    files,
-  );
+  if (config === undefined)
+    return adminSettings({ server: serverSourcesOf(data, region)[0] ?? {} }, context);
+  const settings = parseConfig(adminConfigSchema, { file: config }, files);
   return { ...settings, tls: loadTlsMaterial(files, settings.tlsDirectory) };
 }
 

@@ -1,10 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ownProcess } from '@azimuth/clients';
 import { invalidArgument } from '@azimuth/common';
-import type { Service } from '@azimuth/common';
-import { checkProcessor, checkSettingNames, ROLES, startRole } from '@azimuth/server';
+import { ROLES } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
@@ -38,20 +36,19 @@ import { profileCommand } from './commands/profile';
 import { repairCommand } from './commands/repair';
 import { regionCommand } from './commands/replication/region';
 import { addReplicationCommands } from './commands/replication/replication';
-import { serverCommand } from './commands/server';
+import { runServerProcess, serverCommand } from './commands/server';
 import { statusCommand } from './commands/status';
 import { storageClassCommand } from './commands/storage-class';
 import { topologyCommand } from './commands/topology';
 import { traceCommand } from './commands/trace';
-import { runRoleProcess } from './role-process';
 
 const BUCKETS = 'Buckets and accounts:';
 const ROLE_SUMMARY: Readonly<Record<NodeRole, string>> = {
   gateway: 'run a gateway, which serves S3 over HTTP',
-  metadata: 'list, change and recover the metadata nodes; or run one',
+  metadata: 'list, change and recover the metadata nodes',
   storage: 'run a storage node, which keeps shards on disks',
   curator: 'run a curator, which repairs, re-stripes and deletes blobs in the background',
-  replication: 'set up, watch and verify the copies in other regions; or run a replication worker',
+  replication: 'set up, watch and verify the copies in other regions',
 };
 
 /** Creates the command line program. */
@@ -97,7 +94,8 @@ export function createProgram(context: CliContext): Command {
   add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
   for (const role of ROLES) {
     const command = roleCommand(role, context);
-    add(command.commands.length > 0 ? 'Change the cluster:' : 'Single roles:', command);
+    if (command.commands.length > 0) add('Change the cluster:', command);
+    else program.addCommand(command, { hidden: true });
   }
   add('Shell:', completionCommand(program, context));
   return program;
@@ -115,6 +113,7 @@ function ownVersion(): string {
   return (JSON.parse(manifest) as { version: string }).version;
 }
 
+/** `azimuth ROLE --config FILE` is an alias of `azimuth server --roles ROLE --config FILE`. */
 function roleCommand(role: NodeRole, context: CliContext): Command {
   const command = new CliCommand(role, context)
     .description(ROLE_SUMMARY[role])
@@ -131,12 +130,9 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)
       throw invalidArgument(`a ${role} needs its settings`, 'pass them with --config FILE');
-    const start = async (): Promise<Service> => {
-      await checkSettingNames(context.files, { file: config });
-      const sources = { file: config, flags: settingsOf(flags), env: context.env };
-      checkProcessor();
-      return startRole(role, sources, ownProcess());
-    };
-    return runRoleProcess(context, start, exitWithParent);
+    // Null hides AZIMUTH_DATA, which these commands have never read.
+    const settings = { ...settingsOf(flags), roles: [role], data: null };
+    const sources = { file: config, flags: settings, env: context.env };
+    return runServerProcess(context, sources, exitWithParent);
   });
 }

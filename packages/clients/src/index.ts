@@ -63,7 +63,6 @@ export { LocalNodes } from './metadata/local-nodes';
 export type { LocalAccess, LocalShards, Staleness } from './metadata/local-nodes';
 export { HISTORY_FILE_NAME, HistoryFile } from './metadata/history-file';
 export { NO_HISTORY, SeenHistory } from './metadata/seen-history';
-export { ownProcess } from './node-host';
 export type { NodeEndpoints, NodeHost } from './node-host';
 export { Documents, RootDocuments } from './view/documents';
 export type { DocumentAccess } from './view/documents';

@@ -1,24 +1,18 @@
-import {
-  collectProcessMetrics,
-  invalidArgument,
-  listenHostOf,
-  startAdminServer,
-} from '@azimuth/common';
+import { invalidArgument } from '@azimuth/common';
 import type { AdminEndpoints, Listen, NodeConfig, Siblings } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import type { Host } from '@azimuth/host';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 import type { Registry } from 'prom-client';
 
-import { LocalNodes } from './metadata/local-nodes';
+import type { LocalNodes } from './metadata/local-nodes';
 
 /** What a node shows on an admin port. */
 export interface NodeEndpoints extends AdminEndpoints {
   readonly registry: Registry;
 }
 
-/** The process around a node. A node has a process of its own, or shares one with other nodes. */
+/** What a node gets from the server or worker in which it runs. */
 export interface NodeHost {
   readonly host: Host;
   readonly local: LocalNodes;
@@ -41,22 +35,6 @@ export interface NodeHost {
     endpoints: NodeEndpoints,
     config: Pick<NodeConfig, 'host' | 'listenHost' | 'adminPort'>,
   ): Promise<{ readonly port: number; close(): Promise<void> }>;
-}
-
-/** The host of a node that has a process of its own. */
-export function ownProcess(): NodeHost {
-  return {
-    host: systemHost,
-    local: new LocalNodes(),
-    serveAdmin(endpoints, config) {
-      collectProcessMetrics(endpoints.registry);
-      return startAdminServer(
-        endpoints,
-        { host: listenHostOf(config), port: config.adminPort },
-        systemHost,
-      );
-    },
-  };
 }
 
 /** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */

@@ -1,4 +1,5 @@
-import { awaitedView, ownProcess } from '@azimuth/clients';
+import { awaitedView } from '@azimuth/clients';
+import type { NodeHost } from '@azimuth/clients';
 import { BEAT_MS, FairSemaphore, Pace, Throttle } from '@azimuth/common';
 import type { FileSystem, NetworkContext, Service } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
@@ -42,7 +43,7 @@ const QUIET_INTERVAL_MS = 6_000;
 export async function startCurator(
   config: CuratorConfig,
   parts: CuratorParts,
-  nodeHost = ownProcess(),
+  nodeHost: NodeHost,
 ): Promise<Service> {
   const { metadata, view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);

@@ -1,5 +1,6 @@
 import { openDisks } from '@azimuth/backup';
-import { connectCluster, ownProcess, runNode, StorageStubs } from '@azimuth/clients';
+import { connectCluster, runNode, StorageStubs } from '@azimuth/clients';
+import type { NodeHost } from '@azimuth/clients';
 import { parseConfig } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 
@@ -14,10 +15,7 @@ import { createStorageControl } from './storage-control';
  * @throws StoreError INVALID_ARGUMENT with the name of each invalid setting, or the error of a file
  *   or port that cannot be used.
  */
-export async function runCurator(
-  sources: ConfigSources,
-  nodeHost = ownProcess(),
-): Promise<Service> {
+export async function runCurator(sources: ConfigSources, nodeHost: NodeHost): Promise<Service> {
   const config = parseConfig(curatorConfigSchema, sources, nodeHost.host.files);
   return runNode('curator', config, nodeHost, async (_, runtime) => {
     const clients = connectCluster(config, runtime);

@@ -2,7 +2,7 @@ import { seededRandom, silentLogger, systemFiles, systemNetwork } from '@azimuth
 import type { Service } from '@azimuth/common';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { fieldsExcept, indexSlotOfKey } from '@azimuth/records';
-import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
+import { MemoryMetadataClient, testNodeHost, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { curatorConfigSchema } from '../src/curator-config';
@@ -63,7 +63,11 @@ describe('startCurator', () => {
       });
       const parts = { ...common, metadata, view: metadata.view, storage, control, backups };
       services.push(
-        await startCurator(config, { ...parts, files: systemFiles, network: systemNetwork }),
+        await startCurator(
+          config,
+          { ...parts, files: systemFiles, network: systemNetwork },
+          testNodeHost(),
+        ),
       );
       return registry;
     };

@@ -13,7 +13,7 @@ const SILENT_PROBES_MAX = 8;
 /** A region, at the address of its front door. */
 export interface DoorRegion extends Address {
   /** Base URLs of the admin ports of its gateways. */
-  readonly gateways: readonly string[];
+  readonly gateways: () => readonly string[];
 }
 
 /** What the gateways of a region say. `silent`: none is ready. */
@@ -74,7 +74,7 @@ export async function openActiveDoor(
 
 async function healthOf({ gateways }: DoorRegion, door: Door): Promise<RegionHealth> {
   const isAny = async (path: string): Promise<boolean> =>
-    (await Promise.all(gateways.map((url) => door.statusOf(`${url}${path}`)))).includes(200);
+    (await Promise.all(gateways().map((url) => door.statusOf(`${url}${path}`)))).includes(200);
   if (await isAny('/active')) return 'active';
   return (await isAny('/readyz')) ? 'passive' : 'silent';
 }

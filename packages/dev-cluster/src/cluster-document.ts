@@ -42,6 +42,8 @@ export interface RegionDocument {
   /** True when the links can be slowed, not only cut. */
   readonly canDelayLinks: boolean;
   readonly hasFaults: boolean;
+  /** False when the metadata node and the storage nodes of a zone can only fail together. */
+  readonly hasStorageServers: boolean;
   readonly accessKey: string;
   readonly secretKey: string;
   readonly processes: readonly ProcessDocument[];
@@ -55,7 +57,12 @@ export interface ProcessDocument {
   readonly admin: string;
   /** `host:port` where other nodes reach the process; absent for roles that accept no calls. */
   readonly rpc?: string;
+  /** The name for `azimuth dev node`. */
   readonly node: string;
+  /** The name in `azimuth status`. The disks of one server share it. */
+  readonly id: string;
+  /** The data directory of its server, with `config.json` and `log`. */
+  readonly data: string;
   readonly state: 'running' | 'frozen';
   /** The nodes inside a process with the role `server`. */
   readonly nodes?: readonly ProcessDocument[];

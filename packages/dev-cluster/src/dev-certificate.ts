@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import type { Clock } from '@azimuth/common';
-import { issueServerCertificate } from '@azimuth/rpc';
+import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
+import type { AuthorityMaterial } from '@azimuth/rpc';
 
 import { writeAtomically } from './cluster-document';
 import { LOOPBACK } from './dev-layout';
-import { readAuthority } from './dev-state';
 
 const RENEWED_BEFORE_MS = 30 * 24 * 3_600_000;
 /**
@@ -30,13 +30,25 @@ export async function ensureServerCertificate(
   };
   if (existsSync(files.httpsKey) && isCurrent(files.httpsCertificate, clock)) return files;
   mkdirSync(join(directory, 'https'), { recursive: true, mode: 0o700 });
-  const authority = readAuthority(join(directory, 'authority'));
+  const authority = await ensureAuthority(directory, clock);
   const names = { dnsNames: DNS_NAMES, addresses: [LOOPBACK, '::1'] };
   const { certPem, keyPem } = await issueServerCertificate(authority, names, clock);
   writeFileSync(files.httpsKey, keyPem, { mode: 0o600 });
   // Write this file last: its presence means that both files are complete.
   writeAtomically(files.httpsCertificate, certPem, 0o644);
   return files;
+}
+
+async function ensureAuthority(region: string, clock: Clock): Promise<AuthorityMaterial> {
+  const directory = join(region, 'authority');
+  const [certPath, keyPath] = [join(directory, 'ca.pem'), join(directory, 'ca-key.pem')];
+  if (existsSync(keyPath))
+    return { certPem: readFileSync(certPath, 'utf8'), keyPem: readFileSync(keyPath, 'utf8') };
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const authority = await createAuthority(basename(region), clock);
+  writeFileSync(certPath, authority.certPem);
+  writeAtomically(keyPath, authority.keyPem, 0o600);
+  return authority;
 }
 
 function isCurrent(certificateFile: string, clock: Clock): boolean {

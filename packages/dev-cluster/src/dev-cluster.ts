@@ -17,13 +17,14 @@ import { openControlSocket } from './control-socket';
 import type { ControlRequest } from './control-socket';
 import { ensureServerCertificate } from './dev-certificate';
 import {
-  CONSOLE_PORT_DISTANCE,
   LOOPBACK,
+  PORT_OFFSETS,
   REGION_PORT_STEP,
   regionName,
   replicationNodes,
 } from './dev-layout';
 import type { DevRegionPlan, DevShape, DoorPorts } from './dev-layout';
+import { signalServer } from './dev-process';
 import type { DevProcess } from './dev-process';
 import { DevRegion } from './dev-region';
 import type { DevRegionOptions } from './dev-region';
@@ -52,11 +53,11 @@ const NETNS_NOTE = 'the links connect network namespaces, one for each node';
 
 export interface DevClusterOptions
   extends
-    Pick<DevRegionPlan, 'bulkMode' | 'logLevel' | 'overrides' | 'withFaults' | 'gateway'>,
     Pick<
-      DevRegionOptions,
-      'directory' | 'runTool' | 'separatesRoles' | 'main' | 'env' | 'clock' | 'random'
-    > {
+      DevRegionPlan,
+      'bulkMode' | 'logLevel' | 'directory' | 'overrides' | 'withFaults' | 'gateway'
+    >,
+    Pick<DevRegionOptions, 'runTool' | 'separatesRoles' | 'main' | 'env' | 'clock' | 'random'> {
   /** Ports of the first region. Each further region adds `REGION_PORT_STEP`. */
   readonly port: number;
   readonly consolePort?: number;
@@ -125,7 +126,6 @@ export class DevCluster {
       if (links.kind !== 'netns')
         this.#gameDay = await openGameDayPort(this.#options.random, (order) => this.#accept(order));
       for (let i = 0; i < this.#options.regions; i += 1) await this.#prepareRegion(i, links);
-      this.#writeTargets();
       this.#writeDocument();
       await Promise.all(this.regions.map((region) => region.start(this.#abort.signal)));
       if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
@@ -183,7 +183,7 @@ export class DevCluster {
   }
 
   async #prepareRegion(index: number, links: LinkChoice): Promise<void> {
-    const { regions, shape, credentials, gateway, clock } = this.#options;
+    const { regions, shape, credentials, gateway, clock, random } = this.#options;
     const doorPorts = this.#doorPorts(index);
     for (const [name, port] of Object.entries(doorPorts)) {
       await requireFreePort(port, PORT_FLAGS[name as keyof DoorPorts]);
@@ -192,17 +192,20 @@ export class DevCluster {
     const name = regionName(index);
     const directory = join(this.#directory, name);
     const requested = { shape, credentials: this.regions[0]?.describe() ?? credentials };
-    const state = await openRegionState(directory, requested, this.#options);
+    // Each node has a network namespace of its own, and a process can be in only one.
+    const separatesRoles = this.#options.separatesRoles || links.kind === 'netns';
+    const state = openRegionState(directory, { ...requested, separatesRoles }, random);
     const isIssued = doorPorts.httpsPort !== undefined && gateway.httpsCertificate === undefined;
     const allDoorPorts = names.flatMap((_, i) => Object.values(this.#doorPorts(i)));
     const region = await DevRegion.prepare({
       ...this.#options,
-      directory,
       plan: {
         ...this.#options,
         ...state,
         nodes: [...nodesOf(state), ...(regions > 1 ? replicationNodes(state.shape) : [])],
         name,
+        directory,
+        doorPorts,
         otherRegions: names.filter((other) => other !== name),
         gateway: {
           ...gateway,
@@ -211,9 +214,7 @@ export class DevCluster {
         },
       },
       links,
-      // Each node has a network namespace of its own, and a process can be in only one.
-      separatesRoles: this.#options.separatesRoles || links.kind === 'netns',
-      doorPorts,
+      separatesRoles,
       reservedPorts: new Set([...allDoorPorts, this.#activePort]),
       onCrash: (process, how) => this.#printCrash(process, how),
       onChange: () => this.#writeDocument(),
@@ -252,7 +253,7 @@ export class DevCluster {
       port,
       httpsPort,
       websitePort,
-      consolePort = port + CONSOLE_PORT_DISTANCE,
+      consolePort = port + PORT_OFFSETS.consolePort,
     } = this.#options;
     const step = index * REGION_PORT_STEP;
     return {
@@ -277,7 +278,7 @@ export class DevCluster {
     switch (request.action) {
       case 'set-links':
         announce(`links ${request.rules.map(({ from, to }) => `${from}->${to}`).join(' ')}`);
-        await region.requireLinks().set(request.rules);
+        await region.setLinks(request.rules);
         return [];
       case 'heal-links':
         announce('repair all links');
@@ -288,10 +289,10 @@ export class DevCluster {
         return region.setFaults(request.names, request.faults);
       case 'add-node':
         announce(`add a ${request.role} node in zone ${request.zone}`);
-        return region.addNode(request.role, request.zone).finally(() => this.#writeTargets());
+        return region.addNode(request.role, request.zone);
       case 'remove-node':
         announce(`remove ${request.name}`);
-        return region.removeNode(request.name).finally(() => this.#writeTargets());
+        return region.removeNode(request.name);
       default:
         announce(`${request.action} ${request.scope} ${request.names.join(' ')}`);
         return region.act(request.action, request.scope, request.names);
@@ -310,9 +311,6 @@ export class DevCluster {
       ...(this.activeEndpoint === null ? {} : { activeEndpoint: this.activeEndpoint }),
     };
     this.#write(clusterDocumentPath(this.#directory), document, 0o600);
-  }
-
-  #writeTargets(): void {
     const targets = this.regions.flatMap((region) => region.prometheusTargets());
     this.#write(join(this.#directory, 'prometheus-targets.json'), targets, 0o644);
   }
@@ -335,10 +333,8 @@ export class DevCluster {
     }
   }
 
-  #printCrash({ node, logFile }: DevProcess, how: string): void {
-    this.#options.print(
-      `${node.nodeId} ended unexpectedly (${how}); the last lines of ${logFile}:`,
-    );
+  #printCrash({ name, logFile }: DevProcess, how: string): void {
+    this.#options.print(`${name} ended unexpectedly (${how}); the last lines of ${logFile}:`);
     const lines = existsSync(logFile) ? readFileSync(logFile, 'utf8').trimEnd().split('\n') : [];
     for (const line of lines.slice(-5)) this.#options.print(`  ${line.slice(0, 500)}`);
   }
@@ -357,7 +353,7 @@ export class DevCluster {
     while ((alive = alive.filter((pid) => this.#isOurs(pid))).length > 0) {
       if (clock.monotonicMs() > deadlineMs) {
         print(`killing ${counted(alive.length, 'process', 'processes')} of the previous run`);
-        for (const pid of alive) killIfAlive(pid);
+        for (const pid of alive) signalServer(pid, 'SIGKILL');
       }
       await clock.sleep(LEFTOVER_POLL_MS);
     }
@@ -374,14 +370,6 @@ export class DevCluster {
     } catch {
       return false;
     }
-  }
-}
-
-function killIfAlive(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL');
-  } catch {
-    // The process has already ended.
   }
 }
 

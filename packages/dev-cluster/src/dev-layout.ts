@@ -1,5 +1,6 @@
-import { invalidArgument, StoreError } from '@azimuth/common';
-import type { MetadataPeer } from '@azimuth/common';
+import { join } from 'node:path';
+
+import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import type { Role } from '@azimuth/rpc';
 
@@ -7,9 +8,17 @@ import type { Role } from '@azimuth/rpc';
 export type DevRole = Exclude<Role, 'admin'>;
 
 export const LOOPBACK = '127.0.0.1';
-export const ADMIN_NODE_ID = 'admin';
-/** As on a server. */
-export const CONSOLE_PORT_DISTANCE = 5;
+/** Distances from the first port of a server. The first six are those of `azimuth server`. */
+export const PORT_OFFSETS = {
+  httpPort: 0,
+  metadata: 1,
+  storage: 2,
+  shards: 3,
+  admin: 4,
+  consolePort: 5,
+  httpsPort: 6,
+  websitePort: 7,
+} as const;
 export const ZONES_MAX = 7;
 export const STORAGE_PER_ZONE_MAX = 16;
 /** Distance between the front door ports of the first and the second region. */
@@ -26,7 +35,7 @@ export interface DevShape {
   readonly indexGroups: number;
 }
 
-/** One process of a region. */
+/** One role or one disk of a server. The `azimuth dev` commands address it by `nodeId`. */
 export interface DevNode {
   readonly nodeId: string;
   readonly role: DevRole;
@@ -42,17 +51,15 @@ export interface DevNode {
 export const ADDABLE_ROLES = ['metadata', 'storage'] as const satisfies readonly DevRole[];
 export type AddableRole = (typeof ADDABLE_ROLES)[number];
 
-/** The ports of one process, by their names in its configuration. */
-export type DevPorts = Readonly<Record<string, number>>;
-
-const PORT_NAMES: Readonly<Record<DevRole | 'server', readonly string[]>> = {
-  server: ['adminPort'],
-  metadata: ['rpcPort', 'adminPort'],
-  storage: ['rpcPort', 'bulkPort', 'adminPort'],
-  gateway: ['adminPort'],
-  curator: ['adminPort'],
-  replication: ['adminPort'],
-};
+/** One `azimuth server` of a region. */
+export interface DevServer {
+  /** Its name in the cluster, and the name of its data directory. */
+  readonly name: string;
+  readonly zone: string;
+  /** The node whose address and ports it uses. */
+  readonly owner: string;
+  readonly nodes: readonly DevNode[];
+}
 
 export function regionName(index: number): string {
   const name = REGION_NAMES[index];
@@ -86,7 +93,7 @@ export function defaultProfiles({ zones, storagePerZone }: DevShape) {
 }
 
 /**
- * The processes that found a region. Each zone has one metadata node, its storage nodes, one
+ * The nodes that found a region. Each zone has one metadata node, its storage nodes, one
  * gateway and one curator.
  */
 export function devNodes(shape: DevShape): DevNode[] {
@@ -116,11 +123,6 @@ export type DoorPorts = Readonly<{
   websitePort?: number;
 }>;
 
-/** @param doors the names of the ports on which gateways serve clients. */
-export function portNames(role: DevRole | 'server', doors = ['httpPort']): readonly string[] {
-  return role === 'gateway' ? [...doors, ...PORT_NAMES.gateway] : PORT_NAMES[role];
-}
-
 /** Settings of the gateways, by their names in the configuration. Paths are absolute. */
 export interface DevGatewaySettings {
   /** PEM files for HTTPS. Without them, the region's own authority issues a certificate. */
@@ -142,9 +144,10 @@ export interface DevRegionPlan {
   readonly name: string;
   /** The other regions of the development cluster. */
   readonly otherRegions: readonly string[];
-  readonly clusterId: string;
+  /** Has a directory for each server, and for each disk. */
+  readonly directory: string;
+  readonly clusterSecret: string;
   readonly shape: DevShape;
-  /** All processes of the region. */
   readonly nodes: readonly DevNode[];
   readonly accessKey: string;
   readonly secretKey: string;
@@ -153,12 +156,16 @@ export interface DevRegionPlan {
   readonly bulkMode: 'crc' | 'secure';
   readonly logLevel: string;
   readonly gateway: DevGatewaySettings;
-  readonly ports: ReadonlyMap<string, DevPorts>;
+  readonly doorPorts: DoorPorts;
   /**
-   * True when the region has been ready once. After that, a metadata node without data has lost its
-   * data, and must not vote like a new node (pitfall 17).
+   * True when each storage node is a server. Otherwise it is a disk of its zone's server. This is
+   * fixed at the first start, because a disk cannot move to another server.
    */
-  readonly isFormed: boolean;
+  readonly hasStorageServers: boolean;
+  /** The stateless nodes that have left the server of their zone. */
+  readonly separated: readonly string[];
+  /** The first of the ports that are reserved for a node. */
+  readonly portOf: (nodeId: string) => number;
   /** Settings by role and key. They are applied last. */
   readonly overrides: Readonly<Partial<Record<DevRole, Readonly<Record<string, unknown>>>>>;
   /** The address that a node listens on. */
@@ -167,104 +174,103 @@ export interface DevRegionPlan {
    * Other nodes' addresses that a node must replace, because the connection goes through a link.
    */
   readonly addressMapOf: (nodeId: string) => Readonly<Record<string, string>>;
-  /** True when every process applies the `faults.json` in its directory. */
+  /** True when every node applies the file of `faultsPath`. */
   readonly withFaults: boolean;
-  /** Directory with all files of a node. */
-  readonly nodeDirectory: (nodeId: string) => string;
 }
 
-export function metadataPeers(plan: DevRegionPlan): MetadataPeer[] {
-  return plan.nodes
-    .filter((node) => node.role === 'metadata')
-    .map(({ nodeId, zone }) => ({
-      nodeId,
-      zone,
-      host: plan.hostOf(nodeId),
-      port: requiredPort(plan, nodeId, 'rpcPort'),
-    }));
+type Placement = Pick<DevRegionPlan, 'nodes' | 'hasStorageServers' | 'separated'>;
+
+/** True for the roles that keep no data, and so can move between servers. */
+export function isStateless({ role }: DevNode): boolean {
+  return role !== 'metadata' && role !== 'storage';
 }
 
-export function requiredPort(plan: DevRegionPlan, nodeId: string, name: string): number {
-  const port = plan.ports.get(nodeId)?.[name];
-  if (port === undefined) throw new StoreError('INTERNAL', { nodeId, name });
-  return port;
+/** The server that runs a node. */
+export function serverOf(plan: Placement, node: DevNode): DevServer {
+  const { zone } = node;
+  const owner = ownerOf(plan, node);
+  const hasZoneDisks = !plan.hasStorageServers && owner === devNode(zone, 'metadata').nodeId;
+  const nodes = plan.nodes.filter((each) => ownerOf(plan, each) === owner);
+  return { name: hasZoneDisks ? `${zone}-server` : owner, zone, owner, nodes };
 }
 
-/** The settings that all processes of a region share. */
-export function sharedConfig(
+/** The servers that run these nodes, each once. */
+export function serversOf(plan: Placement, nodes = plan.nodes): DevServer[] {
+  const byOwner = new Map(nodes.map((node) => [ownerOf(plan, node), node]));
+  return [...byOwner.values()].map((node) => serverOf(plan, node));
+}
+
+function ownerOf({ hasStorageServers, separated }: Placement, node: DevNode): string {
+  const isAlone = node.role === 'storage' ? hasStorageServers : separated.includes(node.nodeId);
+  return isAlone || node.isAdded === true ? node.nodeId : devNode(node.zone, 'metadata').nodeId;
+}
+
+/** `HOST:PORT` of one port of a server. */
+export function addressOf(
   plan: DevRegionPlan,
-  nodeId: string,
-  zone: string,
-): Record<string, unknown> {
+  { owner }: Pick<DevServer, 'owner'>,
+  port: keyof typeof PORT_OFFSETS,
+): string {
+  return `${plan.hostOf(owner)}:${plan.portOf(owner) + PORT_OFFSETS[port]}`;
+}
+
+/** The settings file of a server. */
+export function serverConfig(plan: DevRegionPlan, server: DevServer) {
+  const { name, zone, owner, nodes } = server;
+  const metadata = serversOf(
+    plan,
+    plan.nodes.filter(({ role }) => role === 'metadata'),
+  );
+  const settingsOf = (node: DevNode): Record<string, unknown> => ({
+    ...(isStateless(node) && { addressMap: plan.addressMapOf(node.nodeId) }),
+    ...(plan.withFaults && { faultsFile: faultsPath(plan, node) }),
+    ...roleSettings(plan, node),
+    ...plan.overrides[node.role],
+  });
   return {
-    clusterId: plan.clusterId,
-    nodeId,
+    data: join(plan.directory, name),
+    name,
     zone,
-    host: plan.hostOf(nodeId),
-    tlsDirectory: `${plan.nodeDirectory(nodeId)}/tls`,
-    metadataPeers: metadataPeers(plan),
+    host: plan.hostOf(owner),
+    port: plan.portOf(owner),
+    join: metadata.map((each) => addressOf(plan, each, 'httpPort')),
+    roles: [...new Set(nodes.map(({ role }) => role))],
+    disks: nodes
+      .filter(({ role }) => role === 'storage')
+      .map(({ nodeId }) => join(plan.directory, nodeId, 'disk-1')),
+    region: plan.name,
+    indexGroups: plan.shape.indexGroups,
+    clusterSecret: plan.clusterSecret,
+    rootKey: plan.rootKey,
+    accessKey: plan.accessKey,
+    secretKey: plan.secretKey,
     bulkMode: plan.bulkMode,
     logLevel: plan.logLevel,
-    region: plan.name,
+    addressMap: plan.addressMapOf(owner),
+    roleSettings: Object.fromEntries(nodes.map((node) => [node.role, settingsOf(node)])),
   };
 }
 
-/** The configuration file of one process. */
-export function nodeConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown> {
-  return {
-    ...sharedConfig(plan, node.nodeId, node.zone),
-    addressMap: plan.addressMapOf(node.nodeId),
-    ...(plan.withFaults ? { faultsFile: faultsPath(plan, node.nodeId) } : {}),
-    ...plan.ports.get(node.nodeId),
-    ...roleConfig(plan, node),
-    ...plan.overrides[node.role],
-  };
-}
-
-/** Path of the file with the faults that a node injects, if the region was started with faults. */
-export function faultsPath(plan: DevRegionPlan, nodeId: string): string {
-  return `${plan.nodeDirectory(nodeId)}/faults.json`;
+/** Path of the file with the faults that a node injects. The disks of one server share it. */
+export function faultsPath(plan: DevRegionPlan, node: DevNode): string {
+  const name = isStateless(node) ? node.nodeId : serverOf(plan, node).name;
+  return join(plan.directory, 'faults', `${name}.${node.role}.json`);
 }
 
 /** Small, because all nodes of a development cluster may share one disk. */
 const DEV_RESERVE_BYTES = 64 * 1024 * 1024;
 
-function roleConfig(plan: DevRegionPlan, node: DevNode): Record<string, unknown> {
-  const directory = plan.nodeDirectory(node.nodeId);
-  switch (node.role) {
-    case 'metadata':
-      return {
-        dataDirectory: `${directory}/data`,
-        whenEmpty: meaningOfEmptyLog(plan, node),
-        reserveBytes: DEV_RESERVE_BYTES,
-        zones: zoneNames(plan.shape),
-        indexGroups: plan.shape.indexGroups,
-        ...defaultProfiles(plan.shape),
-      };
-    case 'storage':
-      return { dataDirectory: `${directory}/data`, diskPaths: [`${directory}/disk-1`] };
-    case 'gateway':
-      return {
-        accessKey: plan.accessKey,
-        secretKey: plan.secretKey,
-        rootKey: plan.rootKey,
-        adminTlsDirectory: `${plan.nodeDirectory(ADMIN_NODE_ID)}/tls`,
-        ...(plan.otherRegions.length === 0 ? {} : { otherRegions: plan.otherRegions }),
-        ...(plan.withFaults ? { tellsLogPositions: true } : {}),
-        ...plan.gateway,
-      };
-    case 'replication':
-    case 'curator':
-      return { rootKey: plan.rootKey };
-  }
-}
-
-/**
- * The meaning of an empty log at the start of a metadata node. An added node always joins: if it
- * loses its log, it must be replaced by a node with a new name, because one name must never stand
- * for two logs.
- */
-function meaningOfEmptyLog({ isFormed }: DevRegionPlan, { isAdded = false }: DevNode): string {
-  if (isAdded) return 'join';
-  return isFormed ? 'rejoin' : 'bootstrap';
+function roleSettings(plan: DevRegionPlan, { role, nodeId }: DevNode): object {
+  const { shape, doorPorts, otherRegions } = plan;
+  if (role === 'metadata')
+    return { reserveBytes: DEV_RESERVE_BYTES, canGrow: shape.zones > 1, ...defaultProfiles(shape) };
+  if (role !== 'gateway') return {};
+  const doors = Object.keys(doorPorts) as (keyof DoorPorts)[];
+  return {
+    // A gateway keeps its URL when it moves to another server.
+    ...Object.fromEntries(doors.map((door) => [door, plan.portOf(nodeId) + PORT_OFFSETS[door]])),
+    ...(otherRegions.length > 0 && { otherRegions }),
+    ...(plan.withFaults && { tellsLogPositions: true }),
+    ...plan.gateway,
+  };
 }

@@ -1,28 +1,24 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import type { Agent } from 'node:http';
+import { join } from 'node:path';
 
 import { isOutOfSpace, sendHttp, systemClock, systemNetwork } from '@azimuth/common';
 import type { Clock, HttpAnswer } from '@azimuth/common';
 
-import type { DevNode, DevRole } from './dev-layout';
 import type { StartPatience } from './start-patience';
 
 const PROBE_TIMEOUT_MS = 1_000;
 const READY_POLL_MS = 100;
 const NO_ANSWER = 'does not answer: it is still starting, or stuck';
 
-/** What a process runs: one node, or the server of a zone. */
-export type DevUnit = Omit<DevNode, 'role'> & { readonly role: DevRole | 'server' };
-
 export interface DevProcessOptions {
-  readonly node: DevUnit;
-  readonly configFile: string;
-  readonly logFile: string;
-  readonly host: string;
-  readonly adminPort: number;
-  /** The program and arguments before the role: `[nsenter …] node [flags] main.js`. */
+  readonly name: string;
+  /** The data directory, which also has `config.json` and `log`. */
+  readonly data: string;
+  readonly adminUrl: string;
+  /** The program and arguments before `server`: `[nsenter …] node main.js`. */
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
@@ -44,11 +40,11 @@ type State =
     };
 
 /**
- * One process of the cluster. Its standard input is a pipe that we never write to. When the
+ * One `azimuth server`. Its standard input is a pipe that we never write to. When the
  * launcher ends for any reason, the pipe closes and the process stops.
  */
 export class DevProcess {
-  readonly node: DevUnit;
+  readonly name: string;
   readonly adminUrl: string;
   readonly configFile: string;
   readonly logFile: string;
@@ -56,10 +52,10 @@ export class DevProcess {
   #state: State = { kind: 'stopped' };
 
   constructor(options: DevProcessOptions) {
-    this.node = options.node;
-    this.adminUrl = `http://${options.host}:${options.adminPort}`;
-    this.configFile = options.configFile;
-    this.logFile = options.logFile;
+    this.name = options.name;
+    this.adminUrl = options.adminUrl;
+    this.configFile = join(options.data, 'config.json');
+    this.logFile = join(options.data, 'log');
     this.#options = options;
   }
 
@@ -79,12 +75,12 @@ export class DevProcess {
   /** Starts the process unless it already runs. */
   start(): void {
     if (this.#state.kind !== 'stopped') return;
-    const { command, node, configFile, env, logFile } = this.#options;
+    const { command, env } = this.#options;
     const [program = process.execPath, ...args] = command;
-    const log = openLog(logFile);
+    const log = openLog(this.logFile);
     const child = spawn(
       program,
-      [...args, node.role, '--config', configFile, '--exit-with-parent'],
+      [...args, 'server', '--config', this.configFile, '--exit-with-parent'],
       { stdio: ['pipe', log, log], env: { ...env } },
     );
     if (log !== 'ignore') closeSync(log);
@@ -118,7 +114,7 @@ export class DevProcess {
   async stop(timeoutMs: number): Promise<void> {
     this.thaw();
     const cancel = this.#options.clock.schedule(timeoutMs, () => {
-      if (this.#state.kind !== 'stopped') this.#state.child.kill('SIGKILL');
+      if (this.#state.kind !== 'stopped') signalServer(this.#state.pid, 'SIGKILL');
     });
     await this.#end('SIGTERM');
     cancel();
@@ -132,14 +128,14 @@ export class DevProcess {
   /** Sends SIGSTOP: the process keeps its connections but answers nothing. */
   freeze(): void {
     if (this.#state.kind !== 'running') return;
-    this.#state.child.kill('SIGSTOP');
+    signalServer(this.#state.pid, 'SIGSTOP');
     this.#state = { ...this.#state, kind: 'frozen' };
     this.#options.onChange();
   }
 
   thaw(): void {
     if (this.#state.kind !== 'frozen') return;
-    this.#state.child.kill('SIGCONT');
+    signalServer(this.#state.pid, 'SIGCONT');
     this.#state = { ...this.#state, kind: 'running' };
     this.#options.onChange();
   }
@@ -149,13 +145,10 @@ export class DevProcess {
    * delay when the process ends, the patience is over or `signal` aborts.
    */
   async waitReady(patience: StartPatience, signal?: AbortSignal): Promise<string | null> {
-    const { clock, node } = this.#options;
-    // An added metadata node may still wait for `azimuth metadata add`, so we only require it to be
-    // alive.
-    const path = node.role === 'metadata' && node.isAdded === true ? 'livez' : 'readyz';
+    const { clock } = this.#options;
     const seen = new Set<string>();
     for (;;) {
-      const answer = await probe(`${this.adminUrl}/${path}`);
+      const answer = await probe(`${this.adminUrl}/readyz`);
       if (this.#state.kind === 'stopped') return 'has ended';
       if (answer?.status === 200) {
         this.#state.hasBeenReady = true;
@@ -171,20 +164,10 @@ export class DevProcess {
     }
   }
 
-  /** Resolves when /livez answers 200, the process has ended or `timeoutMs` has passed. */
-  async waitLive(timeoutMs: number): Promise<void> {
-    const { clock } = this.#options;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
-    while (this.#state.kind !== 'stopped' && clock.monotonicMs() < deadlineMs) {
-      if ((await probe(`${this.adminUrl}/livez`))?.status === 200) return;
-      await clock.sleep(READY_POLL_MS);
-    }
-  }
-
   async #end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     if (this.#state.kind === 'stopped') return;
     this.#state.isEndExpected = true;
-    this.#state.child.kill(signal);
+    signalServer(this.#state.pid, signal);
     await this.#state.ended;
   }
 
@@ -196,6 +179,28 @@ export class DevProcess {
     if (!isExpected) this.#options.onCrash(this, how);
     this.#options.onChange();
   }
+}
+
+/** Signals a server and its workers, as a failure of their machine hits them all. */
+export function signalServer(pid: number, signal: NodeJS.Signals): void {
+  for (const each of [pid, ...(signal === 'SIGTERM' ? [] : childrenOf(pid))]) {
+    try {
+      process.kill(each, signal);
+    } catch {
+      // The process has already ended.
+    }
+  }
+}
+
+function childrenOf(pid: number): number[] {
+  let list: unknown;
+  try {
+    list = readFileSync(`/proc/${pid}/task/${pid}/children`);
+  } catch {
+    // macOS has no /proc.
+    list = spawnSync('pgrep', ['-P', `${pid}`]).stdout;
+  }
+  return String(list).match(/\d+/g)?.map(Number) ?? [];
 }
 
 /** Opens the log file. When the disk is full, the process runs without a log. */

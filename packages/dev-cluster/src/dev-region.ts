@@ -1,8 +1,17 @@
+import { execFile } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
-import { findFreePorts, invalidArgument, required, StoreError } from '@azimuth/common';
+import {
+  findFreePorts,
+  getOrAdd,
+  invalidArgument,
+  required,
+  seededRandom,
+  StoreError,
+} from '@azimuth/common';
 import type { Faults, Random } from '@azimuth/common';
 
 import type { DoorRegion } from './active-door';
@@ -10,64 +19,68 @@ import { rewriteJson } from './cluster-document';
 import type { ProcessDocument, PrometheusTarget, RegionDocument } from './cluster-document';
 import type { ControlAction } from './control-socket';
 import {
-  ADMIN_NODE_ID,
+  addressOf,
+  devNodes,
   faultsPath,
+  isStateless,
   LOOPBACK,
-  nodeConfig,
-  portNames,
-  requiredPort,
-  sharedConfig,
-  zoneNames,
+  PORT_OFFSETS,
+  serverConfig,
+  serverOf,
+  serversOf,
 } from './dev-layout';
-import type { AddableRole, DevPorts, DevRegionPlan, DevRole, DoorPorts } from './dev-layout';
+import type {
+  AddableRole,
+  DevNode,
+  DevRegionPlan,
+  DevRole,
+  DevServer,
+  DoorPorts,
+} from './dev-layout';
 import { DevProcess } from './dev-process';
-import type { DevProcessOptions, DevUnit } from './dev-process';
-import { DevServer } from './dev-server';
+import type { DevProcessOptions } from './dev-process';
 import { addRegionNode, markRegionFormed, removeRegionNode } from './dev-state';
+import type { RegionState } from './dev-state';
 import type { Door } from './door';
 import { openFrontDoor } from './front-door';
+import type { PlacedRule } from './links/link-rule';
 import { openLinks } from './links/open-links';
 import type { LinkChoice } from './links/open-links';
 import type { RegionLinks } from './links/region-links';
+import { adoptNodes, lostDirectories, readServerState } from './server-directory';
 import { describeLate, StartPatience } from './start-patience';
 import type { LateProcess } from './start-patience';
 import type { RunTool } from './system-tool';
 
-/** Maximum time that the other processes wait for the metadata nodes to start. */
-const HEAD_START_MS = 3_000;
 const STOP_TIMEOUT_MS = 8_000;
-
-/** V8 flags by role. A gateway allocates many short-lived buffers. */
-const NODE_FLAGS: Readonly<Partial<Record<DevUnit['role'], readonly string[]>>> = {
-  gateway: ['--max-semi-space-size=64'],
-};
+const PORTS_PER_NODE = Object.keys(PORT_OFFSETS).length;
+/** `findFreePorts` has at most 99 ports without a gap. */
+const NODES_PER_BLOCK = 12;
 
 export interface DevRegionOptions extends Pick<
   DevProcessOptions,
   'env' | 'clock' | 'onCrash' | 'onChange'
 > {
-  readonly directory: string;
-  readonly plan: Omit<DevRegionPlan, 'ports' | 'nodeDirectory' | 'hostOf' | 'addressMapOf'>;
+  readonly plan: RegionState &
+    Omit<DevRegionPlan, 'portOf' | 'hostOf' | 'addressMapOf' | 'separated'>;
   /** The kind of links that can be cut and slowed. */
   readonly links: LinkChoice;
-  /** True gives each node a process. Otherwise the nodes of a zone share one server. */
+  /** True gives each stateless node a server of its own. */
   readonly separatesRoles: boolean;
   readonly runTool: RunTool;
-  readonly doorPorts: DoorPorts;
   readonly reservedPorts: ReadonlySet<number>;
-  /** Path of the program that runs a role: `node main <role> --config FILE`. */
+  /** Path of the program that runs a server: `node main server --config FILE`. */
   readonly main: string;
   readonly random: Random;
 }
 
-/** One region: its processes and its front door. */
+/** One region: its servers and its front door. */
 export class DevRegion {
   readonly name: string;
   readonly #options: DevRegionOptions;
   #plan: DevRegionPlan;
-  /** One for each node. It stays stopped while its node runs inside a server. */
-  #processes: readonly DevProcess[];
-  readonly #servers: readonly DevServer[];
+  /** By server name. */
+  readonly #processes = new Map<string, DevProcess>();
   readonly #links: RegionLinks | null;
   readonly #frontDoors: Door[] = [];
   #isStopping = false;
@@ -77,37 +90,44 @@ export class DevRegion {
     this.#options = options;
     this.#plan = plan;
     this.#links = links;
-    this.#processes = plan.nodes.map((node) => this.#makeProcess(node));
-    this.#servers = serversOf(options).map(
-      (unit) => new DevServer(this.#makeProcess(unit), options.clock),
-    );
   }
 
-  /** Chooses ports and writes the configuration of every process. Does not start any process. */
+  /** Chooses ports and opens the links. Does not start any process. */
   static async prepare(options: DevRegionOptions): Promise<DevRegion> {
-    const ports = await assignPorts([...options.plan.nodes, ...serversOf(options)], options);
-    const { nodes, name: region } = options.plan;
-    const launcherPid = process.pid;
-    const links = await openLinks(options.links, { ...options, nodes, region, ports, launcherPid });
+    const { name: region, directory, shape, clusterSecret } = options.plan;
+    // Each start chooses the same addresses if they are free, so that no server seems to have moved.
+    const random = seededRandom(parseInt(clusterSecret.slice(0, 8), 16));
+    // A server keeps the address of its owner, also when that node was removed.
+    const all = [...devNodes(shape), ...options.plan.nodes];
+    const nodes = [...new Map(all.map((node) => [node.nodeId, node])).values()];
+    const portOf = await assignPorts(nodes, options.reservedPorts, random);
+    const dialedPortsOf = (node: DevNode): number[] => {
+      const { metadata, storage, shards } = PORT_OFFSETS;
+      return isStateless(node)
+        ? []
+        : [metadata, storage, shards].map((offset) => portOf(node.nodeId) + offset);
+    };
+    const linkOptions = { nodes, region, dialedPortsOf, random, launcherPid: process.pid };
+    const links = await openLinks(options.links, { ...options, ...linkOptions });
     const plan: DevRegionPlan = {
       ...options.plan,
-      ports,
-      nodeDirectory: (nodeId) => join(options.directory, nodeId),
+      separated: options.separatesRoles ? namesOf(nodes.filter(isStateless)) : [],
+      portOf,
       hostOf: (nodeId) => links?.hostOf?.(nodeId) ?? LOOPBACK,
       addressMapOf: (nodeId) => links?.addressMapOf?.(nodeId) ?? {},
     };
     // Remove the faults of an earlier start.
-    for (const { nodeId } of plan.nodes) rmSync(faultsPath(plan, nodeId), { force: true });
-    writeConfigs(plan);
+    rmSync(join(directory, 'faults'), { recursive: true, force: true });
+    if (plan.withFaults) mkdirSync(join(directory, 'faults'));
     return new DevRegion(options, plan, links);
   }
 
   get endpoint(): string {
-    return `http://${LOOPBACK}:${this.#options.doorPorts.httpPort}`;
+    return `http://${LOOPBACK}:${this.#plan.doorPorts.httpPort}`;
   }
 
   get processCount(): number {
-    return this.#runners(this.#processes).length;
+    return serversOf(this.#plan).length;
   }
 
   /**
@@ -115,8 +135,7 @@ export class DevRegion {
    * without that majority.
    */
   get isReady(): boolean {
-    const ofRole = (role: DevRole): readonly DevProcess[] =>
-      this.#processes.filter(({ node }) => node.role === role).map((each) => this.#runner(each));
+    const ofRole = (role: DevRole): readonly DevProcess[] => this.#processesOf(this.#nodesOf(role));
     const metadata = ofRole('metadata');
     const isMost = 2 * metadata.filter(({ isReady }) => isReady).length > metadata.length;
     return isMost && ofRole('gateway').some(({ isReady }) => isReady);
@@ -124,34 +143,34 @@ export class DevRegion {
 
   /** Starts all processes and the front door; resolves when all are ready. */
   async start(signal: AbortSignal): Promise<void> {
-    for (const [name, port] of Object.entries(this.#options.doorPorts)) {
-      this.#frontDoors.push(await this.#openFrontDoor(port, name));
+    for (const [name, port] of Object.entries(this.#plan.doorPorts)) {
+      this.#frontDoors.push(await this.#openFrontDoor(port, name as keyof DoorPorts));
     }
-    await this.#startProcesses(this.#processes);
-    await this.#waitReady(this.#processes, signal);
-    if (this.#plan.isFormed) return;
-    markRegionFormed(this.#options.directory);
-    this.#follow({ isFormed: true });
+    adoptNodes(this.#plan, this.#options.plan);
+    await this.#startServers(this.#plan.nodes);
+    await this.#waitReady(this.#plan.nodes, signal);
+    markRegionFormed(this.#plan.directory);
   }
 
   /** Makes the gateways reload identities and certificates. */
   reload(): void {
-    for (const process of this.#gateways()) this.#runner(process).reload();
+    for (const process of this.#processesOf(this.#nodesOf('gateway'))) process.reload();
   }
 
   /** What a load balancer for several regions needs to know. */
   get doorRegion(): DoorRegion {
-    const gateways = this.#gateways().map((process) => process.adminUrl);
-    return { host: LOOPBACK, port: this.#options.doorPorts.httpPort, gateways };
+    const gateways = () =>
+      this.#processesOf(this.#nodesOf('gateway')).map(({ adminUrl }) => adminUrl);
+    return { host: LOOPBACK, port: this.#plan.doorPorts.httpPort, gateways };
   }
 
-  #openFrontDoor(port: number, portName: string): Promise<Door> {
+  #openFrontDoor(port: number, portName: keyof DoorPorts): Promise<Door> {
     return openFrontDoor(
       { host: LOOPBACK, port },
-      this.#gateways().map((process) => ({
-        host: this.#plan.hostOf(process.node.nodeId),
-        port: requiredPort(this.#plan, process.node.nodeId, portName),
-        readyUrl: `${process.adminUrl}/readyz`,
+      this.#nodesOf('gateway').map((node) => ({
+        host: this.#plan.hostOf(node.nodeId),
+        port: this.#plan.portOf(node.nodeId) + PORT_OFFSETS[portName],
+        readyUrl: () => `${this.#processOf(serverOf(this.#plan, node)).adminUrl}/readyz`,
       })),
       this.#options.clock,
     );
@@ -164,19 +183,18 @@ export class DevRegion {
   async stop(): Promise<void> {
     this.#isStopping = true;
     for (const door of this.#frontDoors) door.close();
-    const users = this.#processes.filter(({ node }) => !isDataRole(node.role));
-    const holders = this.#allProcesses().filter((process) => !users.includes(process));
-    await Promise.all(users.map((process) => process.stop(STOP_TIMEOUT_MS)));
-    await Promise.all(holders.map((process) => process.stop(STOP_TIMEOUT_MS)));
+    const users = serversOf(this.#plan).filter(({ nodes }) => nodes.every(isStateless));
+    await Promise.all(users.map((server) => this.#processOf(server).stop(STOP_TIMEOUT_MS)));
+    await Promise.all([...this.#processes.values()].map((each) => each.stop(STOP_TIMEOUT_MS)));
     await this.#links?.close();
   }
 
   /**
-   * Kills, freezes, thaws or starts zones or nodes. A single node leaves its server first, so that
-   * the signal hits nothing else.
+   * Kills, freezes, thaws or starts zones or nodes. A single node first gets a server of its own,
+   * if it can have one. Returns all nodes that the action has affected.
    *
    * @throws StoreError NOT_FOUND for an unknown zone or node; UNAVAILABLE when a process does not
-   *   get ready.
+   *   get ready; INVALID_ARGUMENT for a node that cannot be separated.
    */
   async act(
     action: ControlAction,
@@ -184,58 +202,90 @@ export class DevRegion {
     names: readonly string[],
   ): Promise<readonly string[]> {
     const chosen = names.flatMap((name) => this.#named(scope, name));
-    const hitsNode = scope === 'node' && (action === 'kill' || action === 'freeze');
-    for (const process of chosen) {
-      const isHitAlone = hitsNode && names.includes(process.node.nodeId);
-      if (action === 'separate' || isHitAlone) await this.#separate(process);
-      if (action === 'separate') await this.#waitReady([process]);
+    if (action === 'start') return this.#startNodes(chosen);
+    const single = chosen.filter(({ nodeId }) => names.includes(nodeId));
+    if (action === 'separate') {
+      if (!single.every((node) => this.#canBeAlone(node))) {
+        throw invalidArgument(
+          'the metadata and the disks of a zone belong to one server',
+          'create the cluster with --separate-roles',
+        );
+      }
+      return this.#separate(chosen);
     }
-    const runners = this.#runners(chosen);
-    if (action === 'kill') await Promise.all(runners.map((process) => process.kill()));
-    if (action === 'freeze') for (const process of runners) process.freeze();
-    if (action === 'thaw') for (const process of runners) process.thaw();
-    if (action === 'start') {
-      await this.#startProcesses(chosen);
-      await this.#waitReady(chosen.filter((process) => this.#runner(process).state !== 'frozen'));
-    }
-    return chosen.map(({ node }) => node.nodeId);
+    if (action !== 'thaw') await this.#separate(single);
+    await Promise.all(this.#processesOf(chosen).map(async (process) => process[action]()));
+    return serversOf(this.#plan, chosen).flatMap(({ nodes }) => namesOf(nodes));
   }
 
-  /** The name of a server stands for the nodes of its zone that have no process of their own. */
-  #named(scope: 'zone' | 'node', name: string): readonly DevProcess[] {
-    const server = this.#servers.find(({ process }) => process.node.nodeId === name)?.process;
-    const named = this.#processes.filter(({ node, state }) => {
+  /** `ZONE-server` stands for the nodes in the server of that zone. */
+  #named(scope: 'zone' | 'node', name: string): readonly DevNode[] {
+    const named = this.#plan.nodes.filter((node) => {
       if (scope === 'zone') return node.zone === name;
-      return node.nodeId === name || (node.zone === server?.node.zone && state === 'stopped');
+      const server = serverOf(this.#plan, node);
+      return (
+        [node.nodeId, unitOf(server).nodeId].includes(name) ||
+        (node.role === 'metadata' && this.#idOf(server, node.role) === name)
+      );
     });
     if (named.length === 0) throw new StoreError('NOT_FOUND', { [scope]: name });
     return named;
   }
 
-  async #separate(process: DevProcess): Promise<void> {
-    const server = this.#serverOf(process);
-    if (server === undefined) return;
-    await server.release(process);
-    if (server.members.length === 0) await server.process.stop(STOP_TIMEOUT_MS);
-    process.start();
-    await process.waitLive(STOP_TIMEOUT_MS);
+  #canBeAlone(node: DevNode): boolean {
+    const { nodes } = serverOf(this.#plan, node);
+    return isStateless(node) || nodes.every((each) => each === node || isStateless(each));
   }
 
-  #serverOf(process: DevProcess): DevServer | undefined {
-    return this.#servers.find(({ members }) => members.includes(process));
+  /** Only stateless nodes move: a node with data is alone when they have left its server. */
+  async #separate(nodes: readonly DevNode[]): Promise<readonly string[]> {
+    const alone = nodes.filter((node) => this.#canBeAlone(node));
+    for (const server of serversOf(this.#plan, alone)) {
+      const isEmptied = server.nodes.some((node) => alone.includes(node) && !isStateless(node));
+      const leaving = server.nodes.filter(
+        (node) => isStateless(node) && (isEmptied || alone.includes(node)),
+      );
+      if (server.nodes.length === 1 || this.#processOf(server).state === 'stopped') continue;
+      await this.#reconfigure(server, ({ separated }) => ({
+        separated: [...separated, ...namesOf(leaving)],
+      }));
+    }
+    return namesOf(alone);
   }
 
-  /** The process in which a node runs now. */
-  #runner(process: DevProcess): DevProcess {
-    return this.#serverOf(process)?.process ?? process;
+  /** Changes the nodes of a server. A running server restarts, as `--roles` and `--disks` require. */
+  async #reconfigure(
+    server: DevServer,
+    change: (plan: DevRegionPlan) => Partial<DevRegionPlan>,
+  ): Promise<void> {
+    const process = this.#processOf(server);
+    const [{ state }, wasReady] = [process, this.isReady];
+    if (state === 'frozen' && server.nodes.length > 1)
+      throw new StoreError('UNAVAILABLE', { reason: `the server ${server.name} is frozen` });
+    await process.stop(STOP_TIMEOUT_MS);
+    this.#plan = { ...this.#plan, ...change(this.#plan) };
+    this.#options.onChange();
+    if (state === 'stopped') return;
+    const nodes = server.nodes.filter((node) => this.#plan.nodes.includes(node));
+    await this.#startServers(nodes);
+    if (wasReady) await this.#waitReady(nodes);
   }
 
-  #runners(processes: readonly DevProcess[]): readonly DevProcess[] {
-    return [...new Set(processes.map((process) => this.#runner(process)))];
-  }
-
-  #allProcesses(): readonly DevProcess[] {
-    return [...this.#servers.map(({ process }) => process), ...this.#processes];
+  /** Stateless nodes return to the server of their zone when they start together with it. */
+  async #startNodes(nodes: readonly DevNode[]): Promise<readonly string[]> {
+    const stateOf = (node: DevNode) => this.#processOf(serverOf(this.#plan, node)).state;
+    const stopped = nodes.filter((node) => stateOf(node) === 'stopped');
+    if (!this.#options.separatesRoles) {
+      const zones = stopped
+        .filter(({ role, isAdded }) => role === 'metadata' && isAdded !== true)
+        .map(({ zone }) => zone);
+      const returning = namesOf(stopped.filter(({ zone }) => zones.includes(zone)));
+      const separated = this.#plan.separated.filter((name) => !returning.includes(name));
+      this.#plan = { ...this.#plan, separated };
+    }
+    await this.#startServers(stopped);
+    await this.#waitReady(nodes.filter((node) => stateOf(node) !== 'frozen'));
+    return namesOf(nodes);
   }
 
   /**
@@ -253,64 +303,61 @@ export class DevRegion {
         hint: 'start it without --links',
       });
     }
-    const { directory, clock } = this.#options;
-    const node = await addRegionNode(directory, { role, zone }, clock);
-    const ports = await assignPorts([node], this.#options);
-    this.#follow({
-      nodes: [...this.#plan.nodes, node],
-      ports: new Map([...this.#plan.ports, ...ports]),
-    });
-    const process = this.#makeProcess(node);
-    this.#processes = [...this.#processes, process];
-    process.start();
-    await this.#waitReady([process]);
+    const node = addRegionNode(this.#plan.directory, { role, zone });
+    const added = await assignPorts([node], this.#options.reservedPorts, this.#options.random);
+    const { nodes, portOf } = this.#plan;
+    this.#plan = {
+      ...this.#plan,
+      nodes: [...nodes, node],
+      portOf: (nodeId) => (nodeId === node.nodeId ? added : portOf)(nodeId),
+    };
+    await this.#startNodes([node]);
     return [node.nodeId];
   }
 
   /**
-   * Kills a process permanently. It never starts again, and its name is never reused. Its directory
+   * Stops a node permanently. It never starts again, and its name is never reused. Its directory
    * and its entries in the cluster remain; the operator must remove those entries.
    *
    * @throws StoreError NOT_FOUND; INVALID_ARGUMENT for a role that cannot be removed.
    */
   async removeNode(name: string): Promise<readonly string[]> {
-    const process = this.#processes.find(({ node }) => node.nodeId === name);
-    if (process === undefined) throw new StoreError('NOT_FOUND', { node: name });
-    if (!isDataRole(process.node.role))
+    const [node, other] = this.#named('node', name);
+    if (node === undefined || other !== undefined || isStateless(node))
       throw invalidArgument('only metadata and storage nodes can be removed');
-    await this.#serverOf(process)?.release(process);
-    removeRegionNode(this.#options.directory, name);
-    this.#follow({ nodes: this.#plan.nodes.filter(({ nodeId }) => nodeId !== name) });
-    this.#processes = this.#processes.filter((each) => each !== process);
-    await process.kill();
+    await this.#reconfigure(serverOf(this.#plan, node), ({ directory, nodes }) => {
+      removeRegionNode(directory, node.nodeId);
+      return { nodes: nodes.filter((each) => each !== node) };
+    });
     return [name];
   }
 
-  /**
-   * Starts the stopped processes, metadata nodes first. All other roles depend on them, and they
-   * can elect a leader before the other processes compete for the processor. Nodes of one zone
-   * that start together share its server.
-   */
-  async #startProcesses(processes: readonly DevProcess[]): Promise<void> {
-    const isStopped = (process: DevProcess): boolean => this.#runner(process).state === 'stopped';
-    for (const server of this.#servers.filter(({ process }) => isStopped(process))) {
-      const { zone } = server.process.node;
-      const members = processes.filter(
-        (each) => isStopped(each) && each.node.zone === zone && each.node.isAdded !== true,
-      );
-      if (members.length > 1) server.start(members);
+  /** Starts the servers of these nodes, which must be stopped. */
+  async #startServers(nodes: readonly DevNode[]): Promise<void> {
+    const { main, env } = this.#options;
+    for (const server of serversOf(this.#plan, nodes)) {
+      const child = this.#processOf(server);
+      const config = serverConfig(this.#plan, server);
+      mkdirSync(config.data, { recursive: true, mode: 0o700 });
+      rewriteJson(child.configFile, config, 0o600);
+      for (const lost of lostDirectories(config)) {
+        const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
+        // After a refusal, the server itself reports what it lacks.
+        await promisify(execFile)(process.execPath, args, { env }).catch(() => undefined);
+      }
+      if (!this.#isStopping) child.start();
     }
-    const stopped = processes.filter(isStopped);
-    const metadata = stopped.filter(({ node }) => node.role === 'metadata');
-    for (const process of metadata) process.start();
-    await Promise.all(metadata.map((process) => process.waitLive(HEAD_START_MS)));
-    if (this.#isStopping) return;
-    for (const process of stopped) if (!metadata.includes(process)) process.start();
   }
 
-  #follow(change: Partial<DevRegionPlan>): void {
-    this.#plan = { ...this.#plan, ...change };
-    writeConfigs(this.#plan);
+  /** Sets link rules. A node with data stands for the metadata and all disks of its server. */
+  setLinks(rules: readonly PlacedRule[]): Promise<void> {
+    const endOf = (place: string): string => {
+      const node = this.#plan.nodes.find(({ nodeId }) => nodeId === place);
+      return node === undefined || isStateless(node) ? place : serverOf(this.#plan, node).owner;
+    };
+    return this.requireLinks().set(
+      rules.map(({ from, to, rule }) => ({ from: endOf(from), to: endOf(to), rule })),
+    );
   }
 
   /** @throws StoreError UNAVAILABLE when the region was started without links. */
@@ -334,85 +381,103 @@ export class DevRegion {
         hint: 'start it with --faults',
       });
     }
-    const nodes = this.#plan.nodes.map(({ nodeId }) => nodeId);
-    const unknown = names.filter((name) => !nodes.includes(name));
-    if (unknown.length > 0) throw new StoreError('NOT_FOUND', { node: unknown.join(', ') });
-    for (const name of names) rewriteJson(faultsPath(this.#plan, name), faults, 0o600);
+    for (const node of names.flatMap((name) => this.#named('node', name)))
+      rewriteJson(faultsPath(this.#plan, node), faults, 0o600);
     return names;
   }
 
   describe(): RegionDocument {
-    const { httpsPort, websitePort } = this.#options.doorPorts;
+    const { httpsPort, websitePort } = this.#plan.doorPorts;
     return {
       name: this.name,
       endpoint: this.endpoint,
       console: this.#plan.gateway.consoleUrl ?? '',
       ...(httpsPort !== undefined && { httpsEndpoint: `https://${LOOPBACK}:${httpsPort}` }),
       ...(websitePort !== undefined && { websiteEndpoint: `http://${LOOPBACK}:${websitePort}` }),
-      gateways: this.#gateways().map(({ node: { nodeId, zone } }) => ({
+      gateways: this.#nodesOf('gateway').map(({ nodeId, zone }) => ({
         zone,
-        url: `http://${this.#plan.hostOf(nodeId)}:${requiredPort(this.#plan, nodeId, 'httpPort')}`,
+        url: `http://${addressOf(this.#plan, { owner: nodeId }, 'httpPort')}`,
       })),
       hasLinks: this.#links !== null,
       canDelayLinks: this.#links?.canDelay ?? false,
       hasFaults: this.#plan.withFaults,
+      hasStorageServers: this.#plan.hasStorageServers,
       accessKey: this.#plan.accessKey,
       secretKey: this.#plan.secretKey,
-      processes: this.#allProcesses().flatMap((process) => this.#describe(process)),
+      processes: serversOf(this.#plan).flatMap((server) => this.#describe(server)),
     };
   }
 
-  #describe(process: DevProcess, { pid, state } = process): readonly ProcessDocument[] {
+  #describe(server: DevServer): readonly ProcessDocument[] {
+    const { pid, state, adminUrl: admin } = this.#processOf(server);
     if (pid === null || state === 'stopped') return [];
-    const { role, zone, nodeId } = process.node;
-    const rpcPort = this.#plan.ports.get(nodeId)?.['rpcPort'];
-    const rpc = rpcPort === undefined ? {} : { rpc: `${this.#plan.hostOf(nodeId)}:${rpcPort}` };
-    const members = this.#servers.find((server) => server.process === process)?.members;
-    const nodes =
-      members === undefined
-        ? {}
-        : { nodes: members.flatMap((each) => this.#describe(each, process)) };
-    return [{ role, zone, pid, admin: process.adminUrl, ...rpc, node: nodeId, state, ...nodes }];
+    const shared = { zone: server.zone, pid, admin, state, data: this.#dataOf(server) };
+    const describe = ({ role, nodeId }: Unit): ProcessDocument => ({
+      role,
+      node: nodeId,
+      id: this.#idOf(server, role),
+      ...shared,
+      ...((role === 'metadata' || role === 'storage') && {
+        rpc: addressOf(this.#plan, server, role),
+      }),
+    });
+    const unit = describe(unitOf(server));
+    return [unit.role === 'server' ? { ...unit, nodes: server.nodes.map(describe) } : unit];
   }
 
-  /** All processes, including stopped ones: alerts rely on targets that cannot be scraped. */
+  /** All servers, including stopped ones: alerts rely on targets that cannot be scraped. */
   prometheusTargets(): PrometheusTarget[] {
-    return this.#processes.map(({ adminUrl, node: { zone, role, nodeId } }) => ({
-      targets: [new URL(adminUrl).host],
-      labels: { region: this.name, zone, role, node: nodeId },
+    return serversOf(this.#plan).map((server) => ({
+      targets: [addressOf(this.#plan, server, 'admin')],
+      labels: {
+        region: this.name,
+        zone: server.zone,
+        role: unitOf(server).role,
+        node: server.name,
+      },
     }));
   }
 
-  #makeProcess(node: DevUnit): DevProcess {
-    const directory = this.#plan.nodeDirectory(node.nodeId);
-    return new DevProcess({
-      ...this.#options,
-      node,
-      configFile: join(directory, 'config.json'),
-      logFile: join(directory, 'log'),
-      host: this.#plan.hostOf(node.nodeId),
-      adminPort: requiredPort(this.#plan, node.nodeId, 'adminPort'),
-      command: [
-        ...(this.#links?.commandPrefixOf?.(node.nodeId) ?? []),
-        ...[process.execPath, ...(NODE_FLAGS[node.role] ?? []), this.#options.main],
-      ],
+  #idOf(server: DevServer, role: Unit['role']): string {
+    const state = role === 'metadata' ? readServerState(this.#dataOf(server)) : null;
+    return state?.metadataId ?? server.name;
+  }
+
+  #dataOf({ name }: DevServer): string {
+    return join(this.#plan.directory, name);
+  }
+
+  #nodesOf(role: DevRole): readonly DevNode[] {
+    return this.#plan.nodes.filter((node) => node.role === role);
+  }
+
+  #processesOf(nodes: readonly DevNode[]): readonly DevProcess[] {
+    return serversOf(this.#plan, nodes).map((server) => this.#processOf(server));
+  }
+
+  #processOf(server: DevServer): DevProcess {
+    return getOrAdd(this.#processes, server.name, () => {
+      const prefix = this.#links?.commandPrefixOf?.(server.owner) ?? [];
+      return new DevProcess({
+        ...this.#options,
+        name: server.name,
+        data: this.#dataOf(server),
+        adminUrl: `http://${addressOf(this.#plan, server, 'admin')}`,
+        command: [...prefix, process.execPath, this.#options.main],
+      });
     });
   }
 
-  #gateways(): DevProcess[] {
-    return this.#processes.filter(({ node }) => node.role === 'gateway');
-  }
-
   /** @throws StoreError UNAVAILABLE with the late processes and their reasons; CANCELLED. */
-  async #waitReady(processes: readonly DevProcess[], signal?: AbortSignal): Promise<void> {
-    const { clock, directory } = this.#options;
+  async #waitReady(nodes: readonly DevNode[], signal?: AbortSignal): Promise<void> {
+    const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const patience = new StartPatience(startedMs);
     const late: LateProcess[] = [];
     await Promise.all(
-      this.#runners(processes).map(async (process) => {
+      this.#processesOf(nodes).map(async (process) => {
         const waitsFor = await process.waitReady(patience, signal);
-        if (waitsFor !== null) late.push({ nodeId: process.node.nodeId, waitsFor });
+        if (waitsFor !== null) late.push({ nodeId: process.name, waitsFor });
       }),
     );
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
@@ -423,43 +488,36 @@ export class DevRegion {
       notReady: describeLate(late),
       waited: `${Math.round((clock.monotonicMs() - startedMs) / 1_000)} s`,
       load: `${loadavg()[0]?.toFixed(1) ?? '?'} on ${availableParallelism()} processors`,
-      logs: join(directory, 'NODE', 'log'),
+      logs: join(this.#plan.directory, 'SERVER', 'log'),
     });
   }
 }
 
-/** Writes the configuration files that every process reads at its next start. */
-function writeConfigs(plan: DevRegionPlan): void {
-  const { rootKey } = plan;
-  const admin = { ...sharedConfig(plan, ADMIN_NODE_ID, 'none'), rootKey, logLevel: 'silent' };
-  const configs = [
-    ...plan.nodes.map((node) => [node.nodeId, nodeConfig(plan, node)] as const),
-    [ADMIN_NODE_ID, admin] as const,
-  ];
-  for (const [nodeId, config] of configs) {
-    const directory = plan.nodeDirectory(nodeId);
-    mkdirSync(directory, { recursive: true, mode: 0o700 });
-    rewriteJson(join(directory, 'config.json'), config, 0o600);
-  }
+interface Unit {
+  readonly nodeId: string;
+  readonly role: DevRole | 'server';
 }
 
-function serversOf({ plan, separatesRoles }: DevRegionOptions): readonly DevUnit[] {
-  if (separatesRoles) return [];
-  return zoneNames(plan.shape).map((zone) => ({ nodeId: `${zone}-server`, role: 'server', zone }));
+/** What `cluster.json` calls a server: by its node if it has only one. */
+function unitOf({ zone, nodes: [first, second] }: DevServer): Unit {
+  return (second === undefined ? first : undefined) ?? { nodeId: `${zone}-server`, role: 'server' };
 }
 
-function isDataRole(role: DevUnit['role']): boolean {
-  return role === 'metadata' || role === 'storage';
+function namesOf(nodes: readonly DevNode[]): string[] {
+  return nodes.map(({ nodeId }) => nodeId);
 }
 
+/** Reserves the ports of a server for each node. */
 async function assignPorts(
-  nodes: readonly DevUnit[],
-  { doorPorts, reservedPorts: reserved, random }: DevRegionOptions,
-): Promise<Map<string, DevPorts>> {
-  const namesOf = ({ role }: DevUnit) => portNames(role, Object.keys(doorPorts));
-  const count = nodes.flatMap(namesOf).length;
-  const free = await findFreePorts(count, { host: LOOPBACK, reserved, random });
-  const portsOf = (node: DevUnit): DevPorts =>
-    Object.fromEntries(namesOf(node).map((name) => [name, required(free.shift(), 'port')]));
-  return new Map(nodes.map((node) => [node.nodeId, portsOf(node)]));
+  nodes: readonly DevNode[],
+  reserved: ReadonlySet<number>,
+  random: Random,
+): Promise<DevRegionPlan['portOf']> {
+  const ports: number[] = [];
+  for (let left = nodes.length; left > 0; left -= NODES_PER_BLOCK) {
+    const count = Math.min(left, NODES_PER_BLOCK) * PORTS_PER_NODE;
+    ports.push(...(await findFreePorts(count, { host: LOOPBACK, reserved, random })));
+  }
+  const names = namesOf(nodes);
+  return (nodeId) => required(ports[names.indexOf(nodeId) * PORTS_PER_NODE], 'port');
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import {
@@ -7,15 +7,14 @@ import {
   ROOT_KEY_BYTES,
   StoreError,
 } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
-import { createAuthority, issueCertificate } from '@azimuth/rpc';
-import type { AuthorityMaterial, Role } from '@azimuth/rpc';
+import type { ConfigSources, Random } from '@azimuth/common';
 
-import { readClusterDocument, writeAtomically, writeJsonAtomically } from './cluster-document';
-import { ADMIN_NODE_ID, devNode, devNodes, LOOPBACK, replicationNodes } from './dev-layout';
+import { readClusterDocument, writeJsonAtomically } from './cluster-document';
+import { devNode, devNodes } from './dev-layout';
 import type { AddableRole, DevNode, DevShape } from './dev-layout';
 import { generateCredentials } from './root-credentials';
 import type { RootCredentials } from './root-credentials';
+import { readServerState } from './server-directory';
 
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
@@ -25,14 +24,20 @@ const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
  * one.
  */
 const STORAGE_NODES_OF_MANY_GROUPS = 9;
+/** With more storage nodes in a zone, one can be drained, so each must be a server. */
+const DISKS_OF_SERVER_MAX = 2;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {
-  readonly clusterId: string;
+  /** Only in a region of release 1.0, until its nodes have become servers. */
+  readonly clusterId?: string | undefined;
+  readonly clusterSecret: string;
   /** See `NODE_CONFIG_SHAPE`. */
   readonly rootKey: string;
   readonly shape: DevShape;
   /** See `DevRegionPlan`. */
+  readonly hasStorageServers: boolean;
+  /** True when the region has been ready once. */
   readonly isFormed: boolean;
   /** Processes that were added later, oldest first. */
   readonly added: readonly DevNode[];
@@ -41,56 +46,59 @@ export interface RegionState extends RootCredentials {
 }
 
 /**
- * Reads the state of a region, or creates it: cluster id, credentials, a certificate authority and
- * one certificate per node. New credentials replace the stored ones.
+ * Reads the state of a region, or creates it. New credentials replace the stored ones.
  *
  * @throws StoreError INVALID_ARGUMENT for credentials that are easy to guess, or for a shape that
  *   differs from the stored one.
  */
-export async function openRegionState(
+export function openRegionState(
   directory: string,
-  requested: { readonly shape: Partial<DevShape>; readonly credentials: Partial<RootCredentials> },
-  sources: { readonly clock: Clock; readonly random: Random },
-): Promise<RegionState> {
+  requested: {
+    readonly shape: Partial<DevShape>;
+    readonly credentials: Partial<RootCredentials>;
+    readonly separatesRoles: boolean;
+  },
+  random: Random,
+): RegionState {
   mkdirSync(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
   const kept = existsSync(statePath(directory)) ? readState(directory) : undefined;
   if (kept !== undefined) refuseOtherShape(kept.shape, requested.shape);
-  const before: RegionState = kept ?? {
-    ...generateCredentials(sources.random),
-    clusterId: sources.random.bytes(16).toString('hex'),
-    rootKey: sources.random.bytes(ROOT_KEY_BYTES).toString('base64'),
-    shape: defaultShape(requested.shape),
+  const shape = defaultShape(requested.shape);
+  const before: RegionState = {
+    ...generateCredentials(random),
+    clusterSecret: random.bytes(32).toString('hex'),
+    rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
+    shape,
+    // Release 1.0 stored neither this nor a secret. Its storage nodes each have an identity.
+    hasStorageServers:
+      kept !== undefined || requested.separatesRoles || shape.storagePerZone > DISKS_OF_SERVER_MAX,
     isFormed: false,
     added: [],
     removed: [],
+    ...kept,
   };
   const { accessKey = before.accessKey, secretKey = before.secretKey } = requested.credentials;
   const state = { ...before, accessKey, secretKey };
   requireStrongCredentials(state.accessKey, state.secretKey);
-  // Store the cluster id before we issue certificates that contain it. A start that fails in
-  // between can then be repeated.
   writeState(directory, state);
-  await ensureIdentities(directory, state, sources.clock);
   return state;
 }
 
-/** All processes of a region. */
+/** All nodes of a region. */
 export function nodesOf({ shape, added, removed }: RegionState): readonly DevNode[] {
   return [...devNodes(shape), ...added].filter(({ nodeId }) => !removed.includes(nodeId));
 }
 
 /**
- * Adds a process to the state of the region, under a name that was never used, and issues its
- * certificate.
+ * Adds a process to the state of the region, under a name that was never used.
  *
  * @throws StoreError UNAVAILABLE before the region has been ready once, because until then every
  *   node is a founder.
  */
-export async function addRegionNode(
+export function addRegionNode(
   directory: string,
   { role, zone }: { readonly role: AddableRole; readonly zone: string },
-  clock: Clock,
-): Promise<DevNode> {
+): DevNode {
   const state = readState(directory);
   if (!state.isFormed)
     throw new StoreError('UNAVAILABLE', {
@@ -104,7 +112,6 @@ export async function addRegionNode(
   const node = { ...devNode(zone, role, number), isAdded: true };
   const next = { ...state, added: [...state.added, node] };
   writeState(directory, next);
-  await ensureIdentities(directory, next, clock);
   return node;
 }
 
@@ -117,7 +124,7 @@ export function removeRegionNode(directory: string, nodeId: string): void {
 
 /** Records that the region has been ready once. */
 export function markRegionFormed(directory: string): void {
-  writeState(directory, { ...readState(directory), isFormed: true });
+  writeState(directory, { ...readState(directory), isFormed: true, clusterId: undefined });
 }
 
 function defaultShape(requested: Partial<DevShape>): DevShape {
@@ -150,59 +157,25 @@ function refuseOtherShape(kept: DevShape, requested: Partial<DevShape>): void {
   }
 }
 
-async function ensureIdentities(
-  directory: string,
-  state: RegionState,
-  clock: Clock,
-): Promise<void> {
-  const authority = await ensureAuthority(join(directory, 'authority'), state.clusterId, clock);
-  const nodes: { nodeId: string; role: Role; zone: string }[] = [
-    ...nodesOf(state),
-    ...replicationNodes(state.shape),
-    { nodeId: ADMIN_NODE_ID, role: 'admin', zone: 'none' },
-  ];
-  for (const { nodeId, role, zone } of nodes) {
-    const tlsDirectory = join(directory, nodeId, 'tls');
-    if (existsSync(join(tlsDirectory, 'node-key.pem'))) continue;
-    mkdirSync(tlsDirectory, { recursive: true, mode: PRIVATE_DIRECTORY });
-    const identity = { clusterId: state.clusterId, nodeId, role, zone };
-    const tls = await issueCertificate(authority, { identity, addresses: [LOOPBACK] }, clock);
-    writeFileSync(join(tlsDirectory, 'ca.pem'), tls.caPem);
-    writeFileSync(join(tlsDirectory, 'node.pem'), tls.certPem);
-    // Write the key last: its presence means that the identity is complete.
-    writeAtomically(join(tlsDirectory, 'node-key.pem'), tls.keyPem, PRIVATE_FILE);
-  }
-}
-
-async function ensureAuthority(
-  directory: string,
-  clusterId: string,
-  clock: Clock,
-): Promise<AuthorityMaterial> {
-  const keyPath = join(directory, 'ca-key.pem');
-  if (existsSync(keyPath)) return readAuthority(directory);
-  mkdirSync(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
-  const authority = await createAuthority(clusterId, clock);
-  writeFileSync(join(directory, 'ca.pem'), authority.certPem);
-  writeAtomically(keyPath, authority.keyPem, PRIVATE_FILE);
-  return authority;
-}
-
-export function readAuthority(directory: string): AuthorityMaterial {
-  const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
-  return { certPem: read('ca.pem'), keyPem: read('ca-key.pem') };
-}
-
 /**
- * Path of the settings with which the command line opens a running cluster as an administrator.
+ * The settings of each server of a region, for the command line. Running servers come first.
  * Without a region name, it is the first region.
  *
  * @throws StoreError NOT_FOUND
  */
-export function adminConfigPath(directory: string, region?: string): string {
+export function serverSourcesOf(directory: string, region?: string): ConfigSources[] {
   const { regions } = readClusterDocument(directory);
   const name = region ?? regions[0]?.name ?? '';
-  const path = join(directory, name, ADMIN_NODE_ID, 'config.json');
-  if (!existsSync(path)) throw new StoreError('NOT_FOUND', { region: name, path });
-  return path;
+  const running = regions
+    .find((each) => each.name === name)
+    ?.processes.filter(({ state }) => state === 'running')
+    .map(({ data }) => data);
+  if (running === undefined) throw new StoreError('NOT_FOUND', { region: name });
+  const home = join(directory, name);
+  const all = readdirSync(home).map((each) => join(home, each));
+  const joined = [...new Set([...running, ...all])].filter(
+    (data) => readServerState(data)?.cluster != null,
+  );
+  if (joined.length > 0) return joined.map((data) => ({ file: join(data, 'config.json') }));
+  throw new StoreError('NOT_FOUND', { reason: `no server of ${name} has joined a cluster yet` });
 }

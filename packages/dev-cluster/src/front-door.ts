@@ -16,7 +16,7 @@ const REFUSAL =
   `content-length: ${REFUSAL_BODY.length}\r\n\r\n${REFUSAL_BODY}`;
 
 export interface FrontDoorGateway extends Address {
-  readonly readyUrl: string;
+  readonly readyUrl: () => string;
 }
 
 interface Target extends FrontDoorGateway {
@@ -53,7 +53,7 @@ export async function openFrontDoor(
     return serve(client, candidates(targets, turn));
   });
   const check = async (target: Target): Promise<void> => {
-    const status = await door.statusOf(target.readyUrl);
+    const status = await door.statusOf(target.readyUrl());
     target.isReady = status === 200;
     target.silentProbes = status === null ? target.silentProbes + 1 : 0;
     if (target.silentProbes < SILENT_PROBES_MAX) return;

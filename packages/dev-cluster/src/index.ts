@@ -2,7 +2,7 @@ export { DevCluster } from './dev-cluster';
 export type { DevClusterOptions } from './dev-cluster';
 export { ADDABLE_ROLES, REGION_PORT_STEP, STORAGE_PER_ZONE_MAX, ZONES_MAX } from './dev-layout';
 export type { AddableRole, DevGatewaySettings, DevRole, DevShape } from './dev-layout';
-export { adminConfigPath } from './dev-state';
+export { serverSourcesOf } from './dev-state';
 export { liveNodes, clusterDocumentPath, readClusterDocument } from './cluster-document';
 export type { ProcessDocument, RegionDocument } from './cluster-document';
 export { CONTROL_ACTIONS, sendControl } from './control-socket';

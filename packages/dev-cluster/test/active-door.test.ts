@@ -52,7 +52,7 @@ describe('the failover endpoint', () => {
     servers.push(server);
     await new Promise<void>((resolve) => server.listen(0, HOST, () => resolve()));
     const { port } = server.address() as AddressInfo;
-    return { host: HOST, port, gateways: [`http://${HOST}:${port}`] };
+    return { host: HOST, port, gateways: () => [`http://${HOST}:${port}`] };
   }
 
   function ask(port: number): Promise<string> {

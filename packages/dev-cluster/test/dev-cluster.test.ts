@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -95,7 +96,7 @@ describe('azimuth dev: the launcher', () => {
     for (const path of [
       'cluster.json',
       'us-east-1/region.json',
-      'us-east-1/authority/ca-key.pem',
+      'us-east-1/a-gateway-1/config.json',
     ]) {
       expect(statSync(join(directory, path)).mode & 0o077).toBe(0);
     }
@@ -139,20 +140,31 @@ describe('azimuth dev: the launcher', () => {
     expect(await fetchText(region().endpoint)).toContain('<Code>ServiceUnavailable</Code>');
   });
 
-  it('tells metadata nodes to rejoin once the cluster has been ready (pitfall 17)', async () => {
-    const path = join(directory, 'us-east-1/a-metadata-1/config.json');
-    const config = (): { whenEmpty: string } =>
-      JSON.parse(readFileSync(path, 'utf8')) as { whenEmpty: string };
-    const overrides = { gateway: { adminPort: 99_999 } };
-    const failing = make({ shape: { zones: 1 }, overrides });
-    await expect(failing.start()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
-    expect(config().whenEmpty).toBe('bootstrap');
-    const first = make({ shape: { zones: 1 } });
-    await first.start();
-    expect(config().whenEmpty).toBe('rejoin');
-    await first.stop();
-    await make().start();
-    expect(config().whenEmpty).toBe('rejoin');
+  it('freezes and kills the workers of a server with it', async () => {
+    await make({
+      shape: { zones: 1 },
+      separatesRoles: false,
+      overrides: { curator: { workerPort: port + 1 } },
+    }).start();
+    const askWorker = () => fetchText(`http://127.0.0.1:${port + 1}`).catch(() => '');
+    let pid = '';
+    while (pid === '') pid = await askWorker();
+    await act('freeze', 'zone', 'a');
+    while (!(await readFile(`/proc/${pid}/stat`, 'utf8')).includes(') T '));
+    await act('kill', 'zone', 'a');
+    expect(await askWorker()).toBe('');
+  });
+
+  it('names all nodes that die with a disk of the zone server, and cannot separate that disk', async () => {
+    await make({ shape: { zones: 1 }, separatesRoles: false }).start();
+    await expect(act('separate', 'node', 'a-storage-2')).rejects.toThrow('INVALID_ARGUMENT');
+    expect(await act('kill', 'node', 'a-curator-1')).toEqual(['a-curator-1']);
+    expect(await act('kill', 'node', 'a-storage-2')).toEqual([
+      'a-metadata-1',
+      'a-storage-1',
+      'a-storage-2',
+      'a-gateway-1',
+    ]);
   });
 
   it('is ready only while there is something to serve with', async () => {
@@ -209,23 +221,12 @@ describe('azimuth dev: the launcher', () => {
     const { accessKey, secretKey } = region();
     const config = (): unknown =>
       JSON.parse(readFileSync(join(directory, 'us-east-1/a-storage-1/config.json'), 'utf8'));
-    const key = (): string =>
-      readFileSync(join(directory, 'us-east-1/a-storage-1/tls/node-key.pem'), 'utf8');
-    const rootKey = (node: string): unknown => {
-      const path = join(directory, 'us-east-1', node, 'config.json');
-      return (JSON.parse(readFileSync(path, 'utf8')) as { rootKey: unknown }).rootKey;
-    };
-    const before = [config(), key()] as const;
-    const firstRootKey = rootKey('admin');
-    expect(firstRootKey).toBe(rootKey('a-gateway-1'));
+    const { clusterSecret, rootKey } = config() as Record<string, unknown>;
     await first.stop();
     expect(() => document()).toThrow('NOT_FOUND');
     await make().start();
     expect(region()).toMatchObject({ accessKey, secretKey });
-    expect(key()).toBe(before[1]);
-    expect(rootKey('admin')).toBe(firstRootKey);
-    const { clusterId } = before[0] as { clusterId: string };
-    expect(config()).toMatchObject({ clusterId, nodeId: 'a-storage-1' });
+    expect(config()).toMatchObject({ clusterSecret, rootKey, name: 'a-storage-1' });
     await expect(make({ shape: { zones: 3 } }).start()).rejects.toMatchObject({
       code: 'ALREADY_EXISTS',
     });
@@ -263,8 +264,7 @@ describe('azimuth dev: the launcher', () => {
     await make({ shape: { zones: 1 } }).start();
     expect(names()).toEqual(['a-metadata-2']);
     const config = readFileSync(join(directory, 'us-east-1/a-gateway-1/config.json'), 'utf8');
-    const { metadataPeers } = JSON.parse(config) as { metadataPeers: { nodeId: string }[] };
-    expect(metadataPeers.map(({ nodeId }) => nodeId)).toEqual(['a-metadata-2']);
+    expect((JSON.parse(config) as { join: string[] }).join).toHaveLength(1);
     expect(await change(add)).toEqual(['a-metadata-4']);
     expect(await change({ ...add, role: 'storage' })).toEqual(['a-storage-3']);
     await expect(change({ action: 'remove-node', name: 'a-gateway-1' })).rejects.toMatchObject({
@@ -287,7 +287,7 @@ describe('azimuth dev: the launcher', () => {
     expect(document().regions[1]!.endpoint).toBe(`http://127.0.0.1:${port + 100}`);
     const [one, two] = document().regions;
     const identities = [one!, two!].map(({ name }) =>
-      readFileSync(join(directory, name, 'authority', 'ca.pem'), 'utf8'),
+      readFileSync(join(directory, name, 'region.json'), 'utf8'),
     );
     expect(identities[0]).not.toBe(identities[1]);
     // Clients keep their credentials after a failover.

@@ -1,18 +1,12 @@
-import {
-  defaultProfiles,
-  devNodes,
-  nodeConfig,
-  portNames,
-  replicationNodes,
-} from '../src/dev-layout';
+import { defaultProfiles, devNodes, serverConfig, serversOf } from '../src/dev-layout';
 import type { DevRegionPlan } from '../src/dev-layout';
 
 const shape = { zones: 3, storagePerZone: 2, indexGroups: 3 };
-let nextPort = 10_000;
 const plan: DevRegionPlan = {
   name: 'us-east-1',
   otherRegions: [],
-  clusterId: '0'.repeat(32),
+  directory: '/data',
+  clusterSecret: '0'.repeat(32),
   shape,
   nodes: devNodes(shape),
   accessKey: 'AZKEY',
@@ -25,115 +19,69 @@ const plan: DevRegionPlan = {
     allowSignatureV2: true,
     refusePresignedV2: true,
   },
-  isFormed: false,
+  hasStorageServers: false,
+  separated: [],
+  doorPorts: { httpPort: 9000, consolePort: 9005 },
   overrides: { curator: { garbageGraceMs: 5 } },
-  ports: new Map(
-    devNodes(shape).map((node) => [
-      node.nodeId,
-      Object.fromEntries(portNames(node.role).map((name) => [name, (nextPort += 1)])),
-    ]),
-  ),
+  portOf: (name) => 10_000 + 10 * devNodes(shape).findIndex(({ nodeId }) => nodeId === name),
   hostOf: () => '127.0.0.1',
   addressMapOf: (nodeId) => ({ '127.0.0.1:1': `127.0.0.1:${nodeId.length}` }),
   withFaults: false,
-  nodeDirectory: (nodeId) => `/data/${nodeId}`,
 };
-const configs = new Map(devNodes(shape).map((node) => [node.nodeId, nodeConfig(plan, node)]));
 
-describe('what only game days need', () => {
-  it('tells a process to obey faults only in a cluster that was started with them', () => {
-    const [node] = devNodes(shape);
-    if (node === undefined) throw new Error('no node');
-    expect(nodeConfig(plan, node)).not.toHaveProperty('faultsFile');
-    expect(nodeConfig({ ...plan, withFaults: true }, node)).toHaveProperty(
-      'faultsFile',
-      `/data/${node.nodeId}/faults.json`,
-    );
-  });
+function configsOfZone(change: Partial<DevRegionPlan> = {}) {
+  const changed = { ...plan, ...change };
+  return serversOf(changed)
+    .filter(({ zone }) => zone === 'a')
+    .map((server) => serverConfig(changed, server));
+}
 
-  it('gives each node its own way to the others', () => {
-    expect(configs.get('a-gateway-1')?.['addressMap']).toEqual({ '127.0.0.1:1': '127.0.0.1:11' });
-  });
-});
-
-describe('layout of a development cluster (architecture: one of each a zone)', () => {
-  it('has a metadata node, storage nodes, a gateway and a curator in each zone', () => {
-    const ofZone = (zone: string): string[] =>
-      devNodes(shape)
-        .filter((node) => node.zone === zone)
-        .map((node) => node.role);
-    for (const zone of ['a', 'b', 'c']) {
-      expect(ofZone(zone)).toEqual(['metadata', 'storage', 'storage', 'gateway', 'curator']);
+describe('the servers of a development cluster', () => {
+  it.each<[Partial<DevRegionPlan>, string[]]>([
+    [{}, ['a-server: metadata,storage,gateway,curator on 2']],
+    [
+      { separated: ['a-gateway-1'] },
+      ['a-server: metadata,storage,curator on 2', 'a-gateway-1: gateway on 0'],
+    ],
+    [
+      { hasStorageServers: true },
+      [
+        'a-metadata-1: metadata,gateway,curator on 0',
+        'a-storage-1: storage on 1',
+        'a-storage-2: storage on 1',
+      ],
+    ],
+  ])('divides the roles and disks of a zone with %j', (change, servers) => {
+    const configs = configsOfZone(change);
+    expect(
+      configs.map(({ name, roles, disks }) => `${name}: ${roles.join()} on ${disks.length}`),
+    ).toEqual(servers);
+    for (const config of configs) {
+      expect(config.join).toEqual(['127.0.0.1:10000', '127.0.0.1:10050', '127.0.0.1:10100']);
+      expect(config).not.toHaveProperty('workers');
     }
   });
 
-  it('tells every process the same metadata peers', () => {
-    const peers = [...configs.values()].map((config) => JSON.stringify(config['metadataPeers']));
-    expect(new Set(peers).size).toBe(1);
-    expect(JSON.parse(peers[0]!)).toHaveLength(3);
-  });
-
-  it('gives the root credentials to gateways alone, and no root key to nodes with disks', () => {
-    for (const [nodeId, config] of configs) {
-      expect(JSON.stringify(config).includes(plan.secretKey)).toBe(nodeId.includes('gateway'));
-      expect(JSON.stringify(config).includes(plan.rootKey)).toBe(/gateway|curator/.test(nodeId));
-    }
-  });
-
-  it('gives replication workers the root key, with which they decrypt credentials', () => {
-    const [node] = replicationNodes(shape);
-    const ports = new Map([...plan.ports, [node!.nodeId, { adminPort: 1 }]]);
-    const config = nodeConfig({ ...plan, ports }, node!);
-    expect(config).toMatchObject({ rootKey: plan.rootKey });
-    expect(JSON.stringify(config)).not.toContain(plan.secretKey);
-  });
-
-  it('tells the file of identities to gateways alone', () => {
-    for (const [nodeId, config] of configs) {
-      expect(config['identitiesFile'] !== undefined).toBe(nodeId.includes('gateway'));
-    }
-    expect(configs.get('a-gateway-1')).toMatchObject({
-      allowSignatureV2: true,
-      refusePresignedV2: true,
+  it('keeps the ports, links, faults and settings of a gateway that moves', () => {
+    const [before] = configsOfZone({ withFaults: true });
+    const [, after] = configsOfZone({ withFaults: true, separated: ['a-gateway-1'] });
+    expect(after!.roleSettings['gateway']).toEqual(before!.roleSettings['gateway']);
+    expect(after!.roleSettings['gateway']).toMatchObject({
+      ...plan.gateway,
+      httpPort: after!.port,
+      addressMap: { '127.0.0.1:1': '127.0.0.1:11' },
+      faultsFile: '/data/faults/a-gateway-1.gateway.json',
     });
-    expect(portNames('gateway', ['httpsPort', 'websitePort'])).toEqual(
-      expect.arrayContaining(['httpsPort', 'websitePort']) as string[],
-    );
-    expect(portNames('gateway')).not.toContain('httpsPort');
-    expect(portNames('storage', ['httpsPort'])).not.toContain('httpsPort');
+  });
+
+  it('injects faults only in a cluster that was started with them', () => {
+    expect(JSON.stringify(configsOfZone())).not.toContain('faultsFile');
   });
 
   it('applies overrides to their role alone', () => {
-    expect(configs.get('b-curator-1')).toMatchObject({ garbageGraceMs: 5 });
-    expect(configs.get('b-gateway-1')).not.toHaveProperty('garbageGraceMs');
-  });
-
-  it('lets an empty metadata node found the cluster once, and rejoin ever after (pitfall 17)', () => {
-    expect(configs.get('a-metadata-1')).toMatchObject({ whenEmpty: 'bootstrap' });
-    for (const node of devNodes(shape)) {
-      const { whenEmpty } = nodeConfig({ ...plan, isFormed: true }, node);
-      expect(whenEmpty).toBe(node.role === 'metadata' ? 'rejoin' : undefined);
-    }
-  });
-
-  it('lets an added metadata node join, and never stand for the log that it lost (pitfall 17)', () => {
-    const node = { nodeId: 'b-metadata-2', role: 'metadata', zone: 'b', isAdded: true } as const;
-    const ports = new Map([...plan.ports, [node.nodeId, { rpcPort: 1, adminPort: 2 }]]);
-    const grown = { ...plan, nodes: [...plan.nodes, node], ports };
-    for (const isFormed of [false, true]) {
-      expect(nodeConfig({ ...grown, isFormed }, node)).toMatchObject({ whenEmpty: 'join' });
-    }
-    const [first] = devNodes(shape);
-    const peers = nodeConfig(grown, first!)['metadataPeers'] as unknown[];
-    expect(peers).toContainEqual({ nodeId: 'b-metadata-2', zone: 'b', host: '127.0.0.1', port: 1 });
-  });
-
-  it('keeps the data of every node apart', () => {
-    const directories = [...configs.values()].flatMap((config) => [
-      config['tlsDirectory'],
-      ...((config['diskPaths'] as string[] | undefined) ?? []),
-    ]);
-    expect(new Set(directories).size).toBe(directories.length);
+    const { curator, gateway } = configsOfZone()[0]!.roleSettings;
+    expect(curator).toMatchObject({ garbageGraceMs: 5 });
+    expect(gateway).not.toHaveProperty('garbageGraceMs');
   });
 });
 

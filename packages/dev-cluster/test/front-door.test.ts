@@ -43,7 +43,7 @@ describe('the front door', () => {
     const targets = gateways.map((_, index) => ({
       host: HOST,
       port: ports[2 * index] ?? 0,
-      readyUrl: `http://${HOST}:${ports[2 * index + 1] ?? 0}/readyz`,
+      readyUrl: () => `http://${HOST}:${ports[2 * index + 1] ?? 0}/readyz`,
     }));
     const door = await openFrontDoor({ host: HOST, port: doorPort }, targets, systemClock);
     closers.push(() => {

@@ -156,7 +156,8 @@ export class ClusterUnderTest implements TestedCluster {
     for (;;) {
       const status = await inspector.status();
       const leader = status.raftGroups.find(({ group }) => group === 'root')?.leader ?? null;
-      if (leader !== null) return leader;
+      const node = [...this.#all, ...liveNodes(this.region())].find(({ id }) => id === leader);
+      if (node !== undefined) return node.node;
       if (clock.monotonicMs() > deadlineMs) {
         throw new StoreError('UNAVAILABLE', { reason: 'no metadata node leads the root group' });
       }
@@ -182,11 +183,16 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#options.inspector.split({ to: this.#indexGroups, wait: true });
   }
 
-  /** Gives each node of these roles a process of its own, so that it can fail alone. */
+  /** Gives each node of these roles a server of its own, if it can have one, to fail alone. */
   async separate(roles: readonly string[]): Promise<void> {
-    const hosted = this.region().processes.flatMap(({ nodes = [] }) => nodes);
-    for (const { node } of hosted.filter(({ role }) => roles.includes(role))) {
-      await this.node('separate', node);
+    const { processes, hasStorageServers } = this.region();
+    const movable = roles.filter(
+      (role) => hasStorageServers || !['metadata', 'storage'].includes(role),
+    );
+    for (const { nodes = [] } of processes) {
+      const names = nodes.filter(({ role }) => movable.includes(role)).map(({ node }) => node);
+      if (names.length === 0) continue;
+      await this.node('separate', ...names);
       await this.waitUntilProtected();
     }
   }
@@ -205,7 +211,7 @@ export class ClusterUnderTest implements TestedCluster {
   /** Deletes all disks of a storage node that is not running. */
   wipeDisks(nodeId: string): void {
     assert(
-      liveNodes(this.region()).every(({ node }) => node !== nodeId),
+      liveNodes(this.region()).every(({ node, id }) => node !== nodeId && id !== nodeId),
       'wiping a running node',
     );
     for (const disk of this.#disksOf(nodeId)) rmSync(disk, { recursive: true, force: true });
@@ -252,11 +258,12 @@ export class ClusterUnderTest implements TestedCluster {
     this.#faultsMs.push(this.#options.clock.monotonicMs());
   }
 
-  #disksOf(nodeId: string): string[] {
-    const home = join(this.#options.directory, this.region().name, nodeId);
-    return readdirSync(home)
-      .filter((name) => name.startsWith('disk-'))
-      .map((name) => join(home, name));
+  /** All disks of the server that has this storage node or this name. */
+  #disksOf(name: string): string[] {
+    const server = this.#all.find(({ node }) => node === name)?.id ?? name;
+    return this.#all
+      .filter(({ role, id }) => role === 'storage' && id === server)
+      .map(({ node }) => join(this.#options.directory, this.region().name, node, 'disk-1'));
   }
 }
 

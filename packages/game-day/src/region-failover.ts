@@ -33,6 +33,7 @@ export const REGION_FAILOVER: Scenario = {
 
 async function runDrill(options: RunOptions): Promise<ScenarioResult> {
   const { cluster, regions, clock, random, seconds: phaseSeconds } = options;
+  await cluster.separate(['replication', 'gateway']);
   const startMs = clock.monotonicMs();
   const prefix = `drill-${random.bytes(4).toString('hex')}`;
   const [first, second] = cluster.regions();

@@ -11,9 +11,13 @@ const STARTED_WITH: Readonly<Record<ScenarioNeed, string>> = {
   delays: '--links=proxy',
   faults: '--faults',
   regions: '--regions 2',
+  storageServers: '--separate-roles',
 };
 
-type Abilities = Pick<RegionDocument, 'hasLinks' | 'canDelayLinks' | 'hasFaults'> & {
+type Abilities = Pick<
+  RegionDocument,
+  'hasLinks' | 'canDelayLinks' | 'hasFaults' | 'hasStorageServers'
+> & {
   readonly hasRegions: boolean;
 };
 
@@ -53,9 +57,15 @@ export function pickScenarios<Cluster>(
 /** The flags of `azimuth dev` that the cluster lacks for this scenario; empty when it can run. */
 export function missingFlags(
   { needs }: Pick<Scenario, 'needs'>,
-  { hasLinks, canDelayLinks, hasFaults, hasRegions }: Abilities,
+  { hasLinks, canDelayLinks, hasFaults, hasRegions, hasStorageServers }: Abilities,
 ): readonly string[] {
-  const has = { links: hasLinks, delays: canDelayLinks, faults: hasFaults, regions: hasRegions };
+  const has = {
+    links: hasLinks,
+    delays: canDelayLinks,
+    faults: hasFaults,
+    regions: hasRegions,
+    storageServers: hasStorageServers,
+  };
   const flags = needs.filter((need) => !has[need]).map((need) => STARTED_WITH[need]);
   return flags.includes(STARTED_WITH.delays)
     ? flags.filter((flag) => flag !== STARTED_WITH.links)

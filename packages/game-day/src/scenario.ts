@@ -3,7 +3,7 @@ import type { ClusterUnderTest } from './cluster-under-test';
 import type { RunOptions, ScenarioResult } from './scenario-result';
 
 /** An option that the development cluster needs for a scenario. */
-export type ScenarioNeed = 'links' | 'delays' | 'faults' | 'regions';
+export type ScenarioNeed = 'links' | 'delays' | 'faults' | 'regions' | 'storageServers';
 
 /** A fault, and its repair. */
 export interface Scenario<Cluster = ClusterUnderTest> {

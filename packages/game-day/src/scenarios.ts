@@ -194,12 +194,16 @@ export function* rounds<Cluster>(
 
 /** Combines two scenarios: injects one fault right after the other, and repairs both together. */
 export function pairOf(first: Scenario, second: Scenario, keepsService: boolean): Scenario {
+  const separates = [first, second].flatMap((each) => each.separates ?? []);
+  const needs = new Set([...first.needs, ...second.needs]);
+  // Where metadata and storage share a server, the two faults would stop two whole zones.
+  if (separates.includes('metadata') && separates.includes('storage')) needs.add('storageServers');
   return {
     name: `${first.name}+${second.name}`,
     story: `${first.story} At the same time: ${second.story}`,
     outageMsMax: keepsService ? first.outageMsMax : null,
-    needs: [...new Set([...first.needs, ...second.needs])],
-    separates: [first, second].flatMap(({ separates = [] }) => separates),
+    needs: [...needs],
+    separates,
     async inject(cluster) {
       // Keep this order: the second fault may kill the leader that the first one needs to find.
       await first.inject(cluster);

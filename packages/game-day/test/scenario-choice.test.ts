@@ -11,12 +11,25 @@ describe('the choice of scenarios', () => {
   it.each<[readonly ScenarioNeed[], string]>([
     [[], ''],
     [['links'], '--links'],
+    [['storageServers'], '--separate-roles'],
     [['regions'], '--regions 2'],
     [['links', 'delays'], '--links=proxy'],
     [['links', 'faults'], '--links --faults'],
   ])('names the flags that a cluster needs for %j', (needs, flags) => {
-    const none = { hasLinks: false, canDelayLinks: false, hasFaults: false, hasRegions: false };
-    const all = { hasLinks: true, canDelayLinks: true, hasFaults: true, hasRegions: true };
+    const none = {
+      hasLinks: false,
+      canDelayLinks: false,
+      hasFaults: false,
+      hasRegions: false,
+      hasStorageServers: false,
+    };
+    const all = {
+      hasLinks: true,
+      canDelayLinks: true,
+      hasFaults: true,
+      hasRegions: true,
+      hasStorageServers: true,
+    };
     expect(missingFlags({ needs }, none).join(' ')).toBe(flags);
     expect(missingFlags({ needs }, all)).toEqual([]);
   });

@@ -4,8 +4,8 @@ import { IpRanges } from '@azimuth/access';
 import { AdminApi, listGatewayJob, RequestLog } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
 import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
-import { Documents, EventTails, ownProcess, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, NodeEndpoints } from '@azimuth/clients';
+import { Documents, EventTails, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import type { ClusterView, LeaderWatch, NodeEndpoints, NodeHost } from '@azimuth/clients';
 import { isBug, listenHostOf, startService } from '@azimuth/common';
 import type { FileSystem, Listen, Logger, Service } from '@azimuth/common';
 import { ConsoleServer, PublicUrls } from '@azimuth/console';
@@ -85,7 +85,7 @@ const LOCAL_DOMAIN = 'localhost';
 export function startGateway(
   config: GatewayConfig,
   parts: GatewayParts,
-  nodeHost = ownProcess(),
+  nodeHost: NodeHost,
 ): Promise<GatewayService> {
   const { logger } = parts;
   return startService(async (onClose) => {

@@ -1,5 +1,5 @@
-import { connectCluster, ownProcess, runNode, watchLeaders } from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, NodeRuntime } from '@azimuth/clients';
+import { connectCluster, runNode, watchLeaders } from '@azimuth/clients';
+import type { ClusterView, LeaderWatch, NodeHost, NodeRuntime } from '@azimuth/clients';
 import {
   descriptorLimit,
   parseConfig,
@@ -31,7 +31,7 @@ const RECOMMENDED_DESCRIPTORS_MIN = 8_192;
  */
 export async function runGateway(
   sources: ConfigSources,
-  nodeHost = ownProcess(),
+  nodeHost: NodeHost,
 ): Promise<GatewayService> {
   const config = parseConfig(gatewayConfigSchema, sources, nodeHost.host.files);
   requireStrongCredentials(config.accessKey, config.secretKey);

@@ -13,6 +13,7 @@ import {
 import type { Logger } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
 import type { RegionState } from '@azimuth/placement';
+import { testNodeHost } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { gatewayConfigSchema } from '../src/gateway-config';
@@ -103,7 +104,7 @@ async function start(config = configOf()): Promise<Fixture> {
     network: systemNetwork,
     listen: systemNetwork.listen,
   };
-  return { gateway: await startGateway(config, parts), logger, view, leaders };
+  return { gateway: await startGateway(config, parts, testNodeHost()), logger, view, leaders };
 }
 
 function get(port: number, path: string): Promise<{ status: number; text: string }> {

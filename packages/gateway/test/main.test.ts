@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { formatRootKey, systemClock } from '@azimuth/common';
 import { createAuthority, issueCertificate } from '@azimuth/rpc';
-import { TEST_ROOT_KEY } from '@azimuth/testkit';
+import { TEST_ROOT_KEY, testNodeHost } from '@azimuth/testkit';
 
 import { runGateway } from '../src/main';
 import { sha256, signHeaders } from './support/sigv4-signer';
@@ -74,7 +74,7 @@ function send(
 
 describe('the gateway process', () => {
   it('starts without a cluster, is not ready, refuses writes with 503 and closes', async () => {
-    const gateway = await runGateway({ file: configFile() });
+    const gateway = await runGateway({ file: configFile() }, testNodeHost());
     const ready = await send(gateway.adminPort, '/readyz');
     const live = await send(gateway.adminPort, '/livez');
     const metrics = await send(gateway.adminPort, '/metrics');
@@ -111,6 +111,6 @@ describe('the gateway process', () => {
     ['a port of letters', { httpPort: 'http' }],
     ['no identity', { tlsDirectory: '/nonexistent' }],
   ])('does not start with %s', async (_name, change) => {
-    await expect(runGateway({ file: configFile(change) })).rejects.toThrow();
+    await expect(runGateway({ file: configFile(change) }, testNodeHost())).rejects.toThrow();
   });
 });

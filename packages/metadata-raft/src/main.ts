@@ -1,5 +1,5 @@
-import { ownProcess, runNode } from '@azimuth/clients';
-import type { NodeRuntime } from '@azimuth/clients';
+import { runNode } from '@azimuth/clients';
+import type { NodeHost, NodeRuntime } from '@azimuth/clients';
 import {
   hasCode,
   isResourceExhaustion,
@@ -23,10 +23,7 @@ const WAITS_FOR_LEADERS = 'a leader of every Raft group, which takes most of the
 const REOPEN_PAUSE_MS = 1_000;
 
 /** Runs a metadata node until `close` is called. */
-export async function runMetadata(
-  sources: ConfigSources,
-  nodeHost = ownProcess(),
-): Promise<Service> {
+export async function runMetadata(sources: ConfigSources, nodeHost: NodeHost): Promise<Service> {
   return runNode(
     'metadata',
     parseConfig(metadataConfigSchema, sources, nodeHost.host.files),

@@ -17,14 +17,11 @@ export {
   verifyBackupIn,
 } from './recovery/backup-places';
 export { planRestore } from './recovery/restore-backup';
-export { ROLES, startRole } from './roles';
-export { checkSettingNames } from './setting-names';
+export { ROLES } from './roles';
 export type { NodeRole } from './roles';
-export { runListedNodes } from './joining/listed-nodes';
 export { runServer } from './run-server';
 export type { RunningServer } from './run-server';
 export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
 export { runWorker } from './workers/run-worker';
 export { requireBucketNames } from './setting-names';
-export { checkProcessor } from './check-processor';

@@ -29,10 +29,12 @@ import {
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
 import { checkSettingNames, requireBucketNames } from './setting-names';
+import { isStaticNode, startStaticNode } from './static-node';
 import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
+  /** The S3 URL. It is empty for a static node, as are the region and the credentials. */
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;
@@ -56,6 +58,7 @@ export async function runServer(
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
   const { files } = host;
+  if (isStaticNode(sources, host)) return startStaticNode(sources, host);
   const config = parseServerConfig(sources, host);
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;

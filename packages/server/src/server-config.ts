@@ -75,6 +75,9 @@ export const serverConfigSchema = z.object({
   port: firstPort.default(DEFAULT_PORT),
   disks: listOf(z.string().min(1)).default([]),
   roles: listOf(z.enum(ROLES)).default([...ROLES]),
+  /** Settings for one role only. They override all others, also those that the server derives. */
+  roleSettings: z.partialRecord(z.enum(ROLES), z.record(z.string(), z.unknown())).default({}),
+  addressMap: NODE_CONFIG_SHAPE.addressMap,
   /** Processes for requests and disks. 1 runs everything in one. Default: by cores and memory. */
   workers: z.coerce.number().int().min(1).max(256).optional(),
   logLevel: NODE_CONFIG_SHAPE.logLevel,

@@ -39,7 +39,10 @@ export class ServerRoles {
   constructor(context: ServerContext) {
     const { config, keys, state, nodes } = context;
     this.#context = context;
-    this.#tls = tlsOfRole(context.files, config.data, keys, 'admin');
+    this.#tls = {
+      ...tlsOfRole(context.files, config.data, keys, 'admin'),
+      addressMap: config.addressMap,
+    };
     this.#contacts = new ServerContacts(context, this.#tls);
     this.#histories = new HistoryFiles(context, diskPaths(config));
     nodes.local.onStale = (staleness) => {

@@ -25,7 +25,15 @@ export async function checkSettingNames(
   files: FileSystem,
   { file, env = {} }: ConfigSources,
 ): Promise<string[]> {
-  const keys = new Set(file === undefined ? [] : Object.keys(readSettings(files, file)));
+  const flags = file === undefined ? {} : readSettings(files, file);
+  const { roleSettings } = parseConfig(
+    serverConfigSchema.pick({ roleSettings: true }),
+    { flags },
+    files,
+  );
+  const keys = new Set(
+    [flags, ...Object.values(roleSettings)].flatMap((each) => Object.keys(each)),
+  );
   const variables = new Set(Object.keys(env).filter((name) => name.startsWith('AZIMUTH_')));
   for (const load of SCHEMAS) {
     if (keys.size + variables.size === 0) break;

@@ -53,6 +53,7 @@ function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
     adminPort: 0,
     rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
+    ...config.roleSettings[role],
   };
   return { ...sources, flags };
 }

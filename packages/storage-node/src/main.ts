@@ -1,4 +1,4 @@
-import { connectMetadata, ownProcess, runNode } from '@azimuth/clients';
+import { connectMetadata, runNode } from '@azimuth/clients';
 import type { NodeHost } from '@azimuth/clients';
 import { parseConfig } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
@@ -13,7 +13,7 @@ import type { OpenDisks } from './storage-node';
 /** Runs a storage node until `close`. By default its disks are open in this process. */
 export async function runStorage(
   sources: ConfigSources,
-  nodeHost = ownProcess(),
+  nodeHost: NodeHost,
   openDisks: OpenDisks = openDiskGroup,
 ): Promise<Service> {
   const config = parseConfig(storageConfigSchema, sources, nodeHost.host.files);

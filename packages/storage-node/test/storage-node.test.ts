@@ -13,7 +13,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { createStorageClient, ownProcess } from '@azimuth/clients';
+import { createStorageClient } from '@azimuth/clients';
 import {
   NO_SIBLINGS,
   seededRandom,
@@ -27,7 +27,7 @@ import { storageService } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
 import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
-import { makeShard } from '@azimuth/testkit';
+import { makeShard, testNodeHost } from '@azimuth/testkit';
 
 import { openDiskGroup } from '../src/disk-group';
 import { storageConfigSchema } from '../src/storage-config';
@@ -87,7 +87,7 @@ async function start(changes: Partial<StorageConfig> = {}) {
       ...shared,
       metadata,
       tls,
-      nodeHost: ownProcess(),
+      nodeHost: testNodeHost(),
       faults: null,
       siblings: NO_SIBLINGS,
       listen: systemNetwork.listen,

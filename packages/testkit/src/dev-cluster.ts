@@ -102,7 +102,7 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
     status: () => readStatus(directory),
     explain: async (bucket: string, key: string) =>
       JSON.parse(await azimuth('explain', `s3://${bucket}/${key}`, '--json')) as Explanation,
-    /** Holds all data of a node. The only disk of a storage node is its subdirectory `disk-1`. */
+    /** The directory of a server, or of a storage node, whose disk is the subdirectory `disk-1`. */
     nodeDirectory: (nodeId: string) => join(directory, region, nodeId),
     /**
      * Resolves when no shard is missing, every normal placement group is whole and no blob waits

@@ -9,6 +9,7 @@ export { MemoryMetadataClient } from './memory-metadata-client';
 export type { AppliedEntry, MemoryMetadataOptions } from './memory-metadata-client';
 export { naughty } from './naughty';
 export type { Misbehaviour } from './naughty';
+export { testNodeHost } from './node-host';
 export { SimDisk } from './sim-disk';
 export type { SimDiskOptions, SimFault, SimOperation } from './sim-disk';
 export { SimFileDisk } from './sim-file-disk';

@@ -41,7 +41,7 @@ describe('damage on disks', () => {
   let cluster: DevCluster;
 
   beforeAll(async () => {
-    cluster = await startDevCluster({ directory });
+    cluster = await startDevCluster({ directory, args: ['--separate-roles'] });
     const client = makeClient(cluster, 5);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
     for (const [key, sizeBytes] of Object.entries(SIZES)) await objects.put(client, key, sizeBytes);

@@ -23,7 +23,7 @@ const MIB = 1024 * KIB;
 const VOLUME_BYTES = 48 * MIB;
 /** With this much free space, a volume of this size does not count as short of room yet. */
 const ALMOST_SHORT_BYTES = 20 * MIB;
-const NODES = ['a-metadata-1', 'b-metadata-1', 'c-metadata-1'];
+const NODES = ['a-server', 'b-server', 'c-server'];
 /** Bodies of this size are stored in the metadata. */
 const INLINE_BYTES = 8 * KIB;
 const PARALLEL = 16;
@@ -118,6 +118,6 @@ const PARALLEL = 16;
     await mapLimited(fillers, PARALLEL, remove);
     await eventually('writes go on', 60_000, () => isPutTaken('room'));
     expect(await objects.mismatches(cluster)).toEqual([]);
-    expect(cluster.nodes().map(({ node }) => node)).toEqual(expect.arrayContaining(NODES));
+    expect(cluster.processes().map(({ node }) => node)).toEqual(expect.arrayContaining(NODES));
   }, 180_000);
 });

@@ -8,6 +8,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
+import { serverNameOf } from '@azimuth/records';
 import type { DevCluster } from '@azimuth/testkit';
 import { startDevCluster } from '@azimuth/testkit';
 
@@ -23,7 +24,7 @@ describe(`metadata nodes change under load (AZIMUTH_SEED=${SEED})`, () => {
   let workload: Workload;
 
   beforeAll(async () => {
-    cluster = await startDevCluster({ args: ['--storage-per-zone', '1'] });
+    cluster = await startDevCluster({ args: ['--storage-per-zone', '1', '--separate-roles'] });
     const client = makeClient(cluster, 10);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
     client.destroy();
@@ -42,7 +43,7 @@ describe(`metadata nodes change under load (AZIMUTH_SEED=${SEED})`, () => {
    */
   async function addProcess(zone: string): Promise<{ nodeId: string; address: string }> {
     const said = await cluster.azimuth('dev', 'node', 'add', '--role', 'metadata', '--zone', zone);
-    const [, nodeId = '', address = ''] = /^(\S+) runs.*@(\S+)$/m.exec(said) ?? [];
+    const [, nodeId = '', address = ''] = /--node (\S+)=.*@(\S+)$/m.exec(said) ?? [];
     return { nodeId, address };
   }
 
@@ -50,7 +51,7 @@ describe(`metadata nodes change under load (AZIMUTH_SEED=${SEED})`, () => {
     const { nodeId, address } = await addProcess(zone);
     const node = ['--with', nodeId, '--zone', zone, '--address', address];
     await cluster.azimuth('metadata', 'replace', lost, ...node);
-    await cluster.azimuth('dev', 'node', 'remove', lost);
+    await cluster.azimuth('dev', 'node', 'remove', serverNameOf(lost));
     return nodeId;
   }
 
@@ -74,16 +75,16 @@ describe(`metadata nodes change under load (AZIMUTH_SEED=${SEED})`, () => {
     await eventually('writes go on', 60_000, () => workload.counts.write >= write + 10);
   }
 
-  it('pitfall 17: one whose log is lost comes back under its name, another dies: writes go on', async () => {
+  it('pitfall 17: one whose log is lost comes back under a new id, another dies: writes go on', async () => {
     const { names, leader } = await voters();
     const [lost = '', other = ''] = names.filter((name) => name !== leader);
     await cluster.node('kill', lost);
-    rmSync(join(cluster.nodeDirectory(lost), 'data'), { recursive: true });
+    rmSync(join(cluster.nodeDirectory(serverNameOf(lost)), 'metadata'), { recursive: true });
     await cluster.node('start', lost);
-    // The node reports itself as damaged from its first answer until a leader has readmitted it.
     await soon(60_000, async () => {
       const { metadata, damagedReplicas } = await cluster.status();
-      expect(metadata.find(({ nodeId }) => nodeId === lost)?.isReachable).toBe(true);
+      expect(metadata.map(({ nodeId }) => nodeId)).not.toContain(lost);
+      expect((await voters()).names).toHaveLength(3);
       expect(damagedReplicas).toEqual([]);
     });
     await cluster.node('kill', other);
@@ -96,9 +97,9 @@ describe(`metadata nodes change under load (AZIMUTH_SEED=${SEED})`, () => {
     const { leader: lost } = await voters();
     const [zone = ''] = lost.split('-');
     await cluster.node('kill', lost);
-    rmSync(cluster.nodeDirectory(lost), { recursive: true });
+    rmSync(cluster.nodeDirectory(serverNameOf(lost)), { recursive: true });
     const added = await replace(lost, zone);
-    expect(added).toBe(`${zone}-metadata-2`);
+    expect(serverNameOf(added)).toBe(`${zone}-metadata-2`);
     const { names } = await voters();
     expect(names).toHaveLength(3);
     expect(names).not.toContain(lost);

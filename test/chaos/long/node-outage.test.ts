@@ -19,7 +19,7 @@ describe(`a node is lost under load (AZIMUTH_SEED=${SEED})`, () => {
   let workload: Workload;
 
   beforeAll(async () => {
-    cluster = await startDevCluster();
+    cluster = await startDevCluster({ args: ['--separate-roles'] });
     const client = makeClient(cluster, 5);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
     client.destroy();

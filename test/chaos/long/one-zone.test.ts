@@ -96,7 +96,7 @@ describe('objects of class ONEZONE_IA', () => {
       'curator.garbageGraceMs=200',
     ];
     const args = overrides.flatMap((override) => ['--config-override', override]);
-    cluster = await startDevCluster({ args });
+    cluster = await startDevCluster({ args: [...args, '--separate-roles'] });
     // A backup would keep the old shards, for which a drain waits.
     await cluster.azimuth('backup', 'configure', '--every', '0');
     client = clientOf('b');

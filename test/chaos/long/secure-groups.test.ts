@@ -28,7 +28,9 @@ describe('three index groups, bulk mode secure', () => {
   let client: S3Client;
 
   beforeAll(async () => {
-    cluster = await startDevCluster({ args: ['--index-groups', '3', '--bulk-mode', 'secure'] });
+    cluster = await startDevCluster({
+      args: ['--index-groups', '3', '--bulk-mode', 'secure', '--separate-roles'],
+    });
     client = makeClient(cluster, 5);
     await client.send(new CreateBucketCommand({ Bucket: BUCKET }));
   }, 180_000);

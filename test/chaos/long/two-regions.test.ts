@@ -25,6 +25,8 @@ describe(`two regions under faults (AZIMUTH_SEED=${SEED})`, () => {
   beforeAll(async () => {
     pair = await startTwoRegions(['--storage-per-zone', '1', '--index-groups', '2']);
     const [east, west] = pair.regions;
+    await east.node('separate', ...nodesOf(east, 'replication'));
+    await west.node('separate', ...nodesOf(west, 'gateway'));
     links = [await east.linkTo(west), await west.linkTo(east)];
   }, 240_000);
 

@@ -24,7 +24,7 @@ import {
 } from '../output/backup-text';
 import type { Verified } from '../output/backup-text';
 import { renderColumns, renderTime } from '../output/table';
-import { runRoleProcess } from '../role-process';
+import { runServiceProcess } from '../service-process';
 
 export const FROM = [
   '--from <places...>',
@@ -76,7 +76,7 @@ export function backupCommand(context: CliContext): CliCommand {
     .summary('let a restore on another machine read the backups on these disks')
     .option('--listen-host <address>', 'address to listen on (default: --host, or all addresses)')
     .action((_, self: CliCommand) =>
-      runRoleProcess(context, () => serveBackups(serverOf(self), context)),
+      runServiceProcess(context, () => serveBackups(serverOf(self), context)),
     );
   command
     .command('configure')

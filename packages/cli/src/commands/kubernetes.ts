@@ -11,7 +11,7 @@ import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { positive } from '../option-parsers';
-import { runRoleProcess } from '../role-process';
+import { runServiceProcess } from '../service-process';
 
 const POLL_MS = 1_000;
 /** The driver is a client of S3 and IAM, so it needs no secret of the cluster. */
@@ -37,7 +37,7 @@ export function rolloutCommand(context: CliContext): Command {
   command
     .command('controller')
     .description('upgrade the pods zone by zone; the Helm chart runs this')
-    .action(() => runRoleProcess(context, () => Promise.resolve(startController(context))));
+    .action(() => runServiceProcess(context, () => Promise.resolve(startController(context))));
   return command;
 }
 
@@ -52,7 +52,7 @@ export function cosiCommand(context: CliContext): Command {
         ...parseConfig(cosiSchema, { env: context.env }, context.files),
         url: flags.endpoint,
       };
-      return runRoleProcess(context, () =>
+      return runServiceProcess(context, () =>
         startCosiDriver({ ...flags, endpoint, clock: context.clock }),
       );
     });

@@ -1,5 +1,5 @@
 import { requireRootKey } from '@azimuth/admin';
-import { formatRootKey, readSettings } from '@azimuth/common';
+import { formatRootKey } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import {
@@ -7,7 +7,6 @@ import {
   declareLost,
   provenCredentialsOf,
   ROLES,
-  runListedNodes,
   runServer,
   runWorker,
 } from '@azimuth/server';
@@ -18,7 +17,7 @@ import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { untilExit } from '../exit';
-import { prepareRoleProcess, runRoleProcess } from '../role-process';
+import { prepareServiceProcess, runServiceProcess } from '../service-process';
 import { addGatewayOptions, settingsOf } from './gateway-options';
 import type { RoleFlags } from './gateway-options';
 
@@ -58,7 +57,7 @@ export function serverCommand(context: CliContext): Command {
   addSubcommands(command, sources);
   command.addCommand(workerCommand(), { hidden: true });
   return addGatewayOptions(command).action(({ exitWithParent }: RoleFlags) =>
-    runRoleProcess(context, () => start(context, sources()), exitWithParent),
+    runServerProcess(context, sources(), exitWithParent),
   );
 }
 
@@ -109,17 +108,24 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
 
 function workerCommand(): Command {
   return new Command('worker').argument('<name>', 'only for the list of processes').action(() => {
-    prepareRoleProcess();
+    prepareServiceProcess();
     runWorker();
     return untilExit();
   });
 }
 
-async function start({ main, files }: CliContext, sources: ConfigSources): Promise<Service> {
-  const { file } = sources;
-  if (file !== undefined && 'nodes' in readSettings(files, file))
-    return runListedNodes(file, sources.env);
+/** Runs a server as this process, until a signal stops it. */
+export function runServerProcess(
+  context: CliContext,
+  sources: ConfigSources,
+  exitWithParent: boolean,
+): Promise<void> {
+  return runServiceProcess(context, () => start(context, sources), exitWithParent);
+}
+
+async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {
   const server = await runServer(sources, systemHost, [main, 'server', 'worker']);
+  if (server.endpoint === '') return server;
   // Standard output is the log. Secrets go only to a terminal.
   const credentials = process.stderr.isTTY
     ? exportLine(server)

@@ -1,17 +1,15 @@
 import type { Clock, Random } from '@azimuth/common';
 
 import { LOOPBACK } from '../dev-layout';
-import type { DevNode, DevPorts } from '../dev-layout';
+import type { DevNode } from '../dev-layout';
 import type { Door } from '../door';
 import { openLinkProxy } from './link-proxy';
 import { RegionLinks } from './region-links';
 
-/** The ports to which other nodes connect. */
-const DIALED_PORTS = ['rpcPort', 'bulkPort'] as const;
-
 export interface ProxyLinksOptions {
   readonly nodes: readonly DevNode[];
-  readonly ports: ReadonlyMap<string, DevPorts>;
+  /** The ports of a node to which other nodes connect. */
+  readonly dialedPortsOf: (node: DevNode) => readonly number[];
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -45,10 +43,8 @@ export class ProxyLinks extends RegionLinks {
   }
 
   async #add(from: DevNode, to: DevNode, options: ProxyLinksOptions): Promise<void> {
-    const { ports, clock, random } = options;
-    for (const name of DIALED_PORTS) {
-      const port = ports.get(to.nodeId)?.[name];
-      if (port === undefined) continue;
+    const { dialedPortsOf, clock, random } = options;
+    for (const port of dialedPortsOf(to)) {
       const proxy = await openLinkProxy({ from, to, port, rules: this.rules, clock, random });
       this.#proxies.push(proxy);
       const map = this.#maps.get(from.nodeId) ?? {};

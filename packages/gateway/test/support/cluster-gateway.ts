@@ -13,7 +13,7 @@ import {
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
-import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
+import { MemoryMetadataClient, TEST_ROOT_KEY, testNodeHost } from '@azimuth/testkit';
 import type { AppliedEntry } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
@@ -120,7 +120,7 @@ export class ClusterGateway {
     );
     const dataPath = new MemoryDataPath(random, () => clock.wallMs());
     const registry = new Registry();
-    const service = await startGateway(config, {
+    const parts = {
       metadata,
       view: metadata.view,
       leaders: { noteRequests: () => undefined, silentMs: () => 0, close: () => undefined },
@@ -135,7 +135,8 @@ export class ClusterGateway {
       files: systemFiles,
       network: systemNetwork,
       listen: systemNetwork.listen,
-    });
+    };
+    const service = await startGateway(config, parts, testNodeHost());
     return new ClusterGateway(service, { metadata, dataPath }, log);
   }
 

@@ -38,10 +38,12 @@ export const metadataNode = metadataAddress.extend({
 
 /** The id of a server's metadata node is the server's name, a dash, and this many random bytes. */
 export const METADATA_ID_SUFFIX_BYTES = 3;
+const METADATA_ID_SUFFIX = new RegExp(`-[0-9a-f]{${2 * METADATA_ID_SUFFIX_BYTES}}$`);
 
 /** Returns the name of the server that runs a metadata node. Its storage node has that name. */
 export function serverNameOf(metadataId: string): string {
-  return metadataId.slice(0, -(1 + 2 * METADATA_ID_SUFFIX_BYTES));
+  // The id of a node that began outside a server has no suffix.
+  return metadataId.replace(METADATA_ID_SUFFIX, '');
 }
 
 type NodeState = Pick<MetadataNodeEntry, 'state'>;

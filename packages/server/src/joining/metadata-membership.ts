@@ -51,7 +51,10 @@ export async function followMembership(
     ...context,
     clusterId: state.cluster.clusterId,
     peers: state.cluster.metadataPeers,
-    tls: tlsOfRole(context.files, config.data, context.keys, 'admin'),
+    tls: {
+      ...tlsOfRole(context.files, config.data, context.keys, 'admin'),
+      addressMap: config.addressMap,
+    },
     local: nodes.local.accessFor('admin', identityOf(state, 'admin')),
   });
   const disksAtStart = state.current.disks;

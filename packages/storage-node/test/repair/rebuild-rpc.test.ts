@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { createStorageClient, ownProcess } from '@azimuth/clients';
+import { createStorageClient } from '@azimuth/clients';
 import {
   NO_SIBLINGS,
   seededRandom,
@@ -17,7 +17,7 @@ import { systemHost } from '@azimuth/host';
 import { storageService } from '@azimuth/proto';
 import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
-import { putShard, readShard } from '@azimuth/testkit';
+import { putShard, readShard, testNodeHost } from '@azimuth/testkit';
 
 import { openDiskGroup } from '../../src/disk-group';
 import { storageConfigSchema } from '../../src/storage-config';
@@ -86,7 +86,7 @@ async function start(bulkMode: BulkMode): Promise<void> {
       repairOperationsPerSecond: 1e6,
       repairArenaBytes: 16 * MIB,
     });
-    const wiring = { ...shared, metadata, tls, nodeHost: ownProcess(), faults: null };
+    const wiring = { ...shared, metadata, tls, nodeHost: testNodeHost(), faults: null };
     nodes.push(
       await startStorageNode(
         settings,

@@ -19,7 +19,7 @@ const ACTION_SUMMARY: Readonly<Record<ControlAction, string>> = {
   freeze: 'stop its processes with SIGSTOP; they keep their connections but do not answer',
   thaw: 'continue its frozen processes with SIGCONT',
   start: 'start its stopped processes and wait until they are ready',
-  separate: 'move its nodes from the server of their zone into processes of their own',
+  separate: 'move its gateway, curator or replication worker into a server of its own',
 };
 const NODE_NAMES = 'names from cluster.json: a-storage-1, …';
 
@@ -185,10 +185,10 @@ function describe({ data, region }: Target, nodes: readonly string[]): string[] 
   const own = regions.find(({ name }) => name === region) ?? regions[0];
   return (own?.processes ?? [])
     .filter(({ node }) => nodes.includes(node))
-    .map(({ node, zone, role, rpc = '' }) =>
+    .map(({ node, id, zone, role, rpc = '' }) =>
       role === 'metadata'
         ? `${node} runs; add it to the cluster with ` +
-          `azimuth metadata add --data ${data} --node ${node}=${zone}@${rpc}`
+          `azimuth metadata add --data ${data} --node ${id}=${zone}@${rpc}`
         : `${node} runs in zone ${zone}`,
     );
 }

@@ -120,7 +120,8 @@ function addLayoutOptions(command: CliCommand): CliCommand {
     )
     .option(
       '--storage-per-zone <count>',
-      'storage nodes in each zone; fixed at the first start (default: 2)',
+      'storage nodes in each zone; up to two are disks of one server; fixed at the first start ' +
+        '(default: 2)',
       integer(1, STORAGE_PER_ZONE_MAX),
     )
     .option(
@@ -129,7 +130,11 @@ function addLayoutOptions(command: CliCommand): CliCommand {
         'with nine or more storage nodes)',
       integer(1, INDEX_GROUPS_MAX),
     )
-    .option('--separate-roles', 'run each node in a process of its own', false);
+    .option(
+      '--separate-roles',
+      'run each node in a server of its own; storage nodes only if given at the first start',
+      false,
+    );
 }
 
 /** Options for fault tests that do more than kill processes. */

@@ -15,7 +15,7 @@ const CLOSE_TIMEOUT_MS = 60_000;
  * From now on, an unhandled error ends the process at once with code 1, because a process with
  * possibly wrong state must not acknowledge any request.
  */
-export function prepareRoleProcess(): void {
+export function prepareServiceProcess(): void {
   tuneV8();
   logProcessEvents(process, log, () => process.exit(1));
   limitExit();
@@ -27,12 +27,12 @@ export function prepareRoleProcess(): void {
  * @param exitWithParent close when standard input ends, because the parent process has then ended.
  *   The parent also handles Ctrl-C.
  */
-export async function runRoleProcess(
+export async function runServiceProcess(
   { clock }: CliContext,
   start: () => Promise<Service>,
   exitWithParent = false,
 ): Promise<void> {
-  prepareRoleProcess();
+  prepareServiceProcess();
   let service: Service | null = null;
   let isClosing = false;
   const close = (why: string): void => {
