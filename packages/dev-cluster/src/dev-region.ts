@@ -147,8 +147,12 @@ export class DevRegion {
       this.#frontDoors.push(await this.#openFrontDoor(port, name as keyof DoorPorts));
     }
     adoptNodes(this.#plan, this.#options.plan);
-    await this.#startServers(this.#plan.nodes);
-    await this.#waitReady(this.#plan.nodes, signal);
+    // On a busy machine, the retries of the other servers would keep the first election from ending.
+    const first = serversOf(this.#plan, this.#nodesOf('metadata')).flatMap(({ nodes }) => nodes);
+    for (const nodes of [first, this.#plan.nodes.filter((node) => !first.includes(node))]) {
+      await this.#startServers(nodes);
+      await this.#waitReady(nodes, signal);
+    }
     markRegionFormed(this.#plan.directory);
   }
 

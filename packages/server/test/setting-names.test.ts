@@ -24,6 +24,16 @@ it('refuses a file with misspelled settings, and names them', async () => {
   );
 });
 
+it.each([
+  [{ roleSettings: { storage: { scrubPeriod: 1 } } }, /settings.json: scrubPeriod/],
+  [{ roleSettings: { disks: {} } }, /roleSettings/],
+  [{ data: undefined, nodeId: 'a', roles: ['storage', 'gateway'] }, /a static node has one role/],
+])('refuses the settings %j', async (settings, message) => {
+  const file = join(directory, 'settings.json');
+  writeFileSync(file, JSON.stringify({ data: join(directory, 'data'), ...settings }));
+  await expect(runServer({ file }, systemHost)).rejects.toThrow(message);
+});
+
 it('takes the settings of all roles', async () => {
   const file = fileWith('join', 'reserveBytes', 'bulkMode', 'httpsPort', 'copiesPerDestinationMax');
   expect(await checkSettingNames(systemFiles, { file })).toEqual([]);
