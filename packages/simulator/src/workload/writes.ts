@@ -116,7 +116,10 @@ export function changeVersion(
   key: KeyModel,
   change: VersionChange,
 ): Promise<boolean> {
-  const errors = { AccessDenied: REFUSED, NoSuchVersion: MISSING, NoSuchKey: MISSING };
+  const caller = change.kind === 'hold' ? {} : chooseCaller(client, key, change.bypass);
+  // A bypass without the permission may be denied even where no lock is in the way.
+  const denial = caller.principal === 'clerk' ? 'rejected' : REFUSED;
+  const errors: Errors = { AccessDenied: denial, NoSuchVersion: MISSING, NoSuchKey: MISSING };
   const versionId = change.id;
   if (change.kind === 'hold') {
     const status = change.isOn ? 'ON' : 'OFF';
@@ -124,7 +127,6 @@ export function changeVersion(
     const query = { versionId, 'legal-hold': '' };
     return mutate(client, key, change, { method: 'PUT', query, body, errors });
   }
-  const caller = chooseCaller(client, key, change.bypass);
   if (change.kind === 'delete-version')
     return mutate(client, key, change, {
       method: 'DELETE',
