@@ -1,4 +1,5 @@
 import { StoreError } from '@azimuth/common';
+import { KvError } from '@azimuth/kv';
 import { decodeRecord } from '@azimuth/records';
 import type { Command, SessionResponse } from '@azimuth/records';
 
@@ -67,7 +68,7 @@ describe('A3: an entry that throws leaves nothing behind', () => {
   });
 
   it('does not blame the entry when the process has run out of descriptors', async () => {
-    const error = new Error('IO error: /state/000005.ldb: Too many open files');
+    const error = new KvError('EMFILE', 'IO error: /state/000005.ldb: Too many open files');
     const { machine } = await replicaThrowing(error);
     await expect(machine.apply(ENTRIES)).rejects.toBe(error);
   });
