@@ -9,8 +9,15 @@ const PURE = [
   'packages/placement/src/**',
   'packages/bucket-rules/src/**',
 ];
-/** The only files that may read the wall clock, entropy, timers or the environment. */
-const EDGES = ['packages/common/src/{clock,random,config}.ts', 'packages/*/src/main.ts'];
+/** The only files that may read the wall clock, entropy or the environment. */
+const EDGES = ['packages/*/src/adapters/**', 'packages/cli/src/main.ts'];
+/** The code that the simulator never runs. All other code reaches its machine through the Host. */
+const NOT_SIMULATED = [
+  'packages/*/src/adapters/**',
+  'packages/{bench,cli,dev-cluster,game-day,kubernetes,testkit}/**',
+  'packages/server/src/{workers/**,server-thread.ts,start-server.ts}',
+  'packages/simulator/src/{host,simulation,soak}/**',
+];
 /** The code that handles names which tenants choose. */
 const TENANT_FACING = [
   'packages/{bucket-rules,clients,curator,encryption,gateway,notifications}/src/**',
@@ -37,6 +44,39 @@ const namesAreData = {
       },
     };
   },
+};
+
+const USE_HOST = 'Use the Host (docs/decisions/0045-one-host.md), or move this into an adapter.';
+const forbid = (regex, names = {}) => ({
+  regex,
+  message: USE_HOST,
+  allowTypeImports: true,
+  ...names,
+});
+const MACHINE_IMPORTS = [
+  forbid('^(node:)?(fs|tls|https|http2|dns|dgram|timers|os|process|perf_hooks)(/|$)'),
+  forbid('^(node:)?(child_process|cluster|worker_threads)$'),
+  forbid('^(node:)?net$', { allowImportNamePattern: '^(isIP|BlockList$|SocketAddress$)' }),
+  forbid('^(node:)?http$', { allowImportNames: ['STATUS_CODES'] }),
+  forbid('^(node:)?zlib$', { allowImportNamePattern: 'Sync$' }),
+  forbid('^(node:)?crypto$', { importNamePattern: '^(random|generate|webcrypto|subtle)' }),
+  forbid('^(level|pino|@grpc/grpc-js)$'),
+  forbid('^@azimuth/|/adapters/', { importNamePattern: '^system[A-Z]' }),
+];
+const MACHINE_GLOBALS = [
+  'setTimeout',
+  'setInterval',
+  'setImmediate',
+  'performance',
+  'process',
+  'fetch',
+  'crypto',
+];
+const SYSTEM_TIME =
+  "NewExpression[callee.name='Date'][arguments.length=0], MemberExpression[object.name='AbortSignal'][property.name='timeout']";
+const ABORT_LISTENER = {
+  selector: "CallExpression[callee.property.name='addEventListener'][arguments.0.value='abort']",
+  message: 'Many may wait for one signal: use onAbort (common/on-abort.ts).',
 };
 
 module.exports = defineConfig(
@@ -96,13 +136,22 @@ module.exports = defineConfig(
         'error',
         { name: 'fetch', message: 'It has no limits: use sendHttp (common/http/send-http.ts).' },
       ],
+      'no-restricted-syntax': ['error', ABORT_LISTENER],
+    },
+  },
+  {
+    files: ['packages/*/src/**'],
+    ignores: [...NOT_SIMULATED, 'packages/*/src/index.ts', 'packages/common/src/on-abort.ts'],
+    rules: {
+      'no-restricted-imports': ['error', { patterns: MACHINE_IMPORTS }],
+      'no-restricted-globals': [
+        'error',
+        ...MACHINE_GLOBALS.map((name) => ({ name, message: USE_HOST })),
+      ],
       'no-restricted-syntax': [
         'error',
-        {
-          selector:
-            "CallExpression[callee.property.name='addEventListener'][arguments.0.value='abort']",
-          message: 'Many may wait for one signal: use onAbort (common/on-abort.ts).',
-        },
+        ABORT_LISTENER,
+        { selector: SYSTEM_TIME, message: USE_HOST },
       ],
     },
   },
@@ -130,11 +179,15 @@ module.exports = defineConfig(
       'no-restricted-globals': [
         'error',
         { name: 'Date', message: 'Time is a tick or a `now` argument.' },
-        { name: 'setTimeout', message: 'The driver owns timers.' },
-        { name: 'setInterval', message: 'The driver owns timers.' },
-        { name: 'process', message: 'Configuration is an argument.' },
+        ...MACHINE_GLOBALS.map((name) => ({
+          name,
+          message: 'Pure code has no I/O and no timers.',
+        })),
       ],
-      'no-restricted-imports': ['error', { patterns: ['node:*', '@grpc/*', 'pino'] }],
+      'no-restricted-imports': [
+        'error',
+        { patterns: [{ group: ['node:*', '@grpc/*'] }, ...MACHINE_IMPORTS] },
+      ],
     },
   },
   {

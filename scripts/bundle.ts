@@ -20,8 +20,7 @@ const program = buildSync({
   // Each bundle lies in a `dist/`, so that paths from `__dirname` stay correct.
   entryPoints: {
     'cli/dist/main.bundle': './cli/src/main.ts',
-    'metadata-raft/dist/planner-thread.bundle':
-      './metadata-raft/src/server/control/planner-thread.ts',
+    'metadata-raft/dist/planner-thread.bundle': './metadata-raft/src/adapters/planner-thread.ts',
     'server/dist/server-thread.bundle': './server/src/server-thread.ts',
   },
   outdir: '.',

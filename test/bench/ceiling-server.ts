@@ -7,7 +7,7 @@ import { createCipheriv, randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
 
-import { freeBuffer } from '../../packages/data-path/src/free-buffer';
+import { freeBuffer } from '../../packages/data-path/src/adapters/free-buffer';
 
 const [KEY, NONCE, CHUNK] = [randomBytes(32), randomBytes(12), randomBytes(256 * 1024)];
 const HEADERS = { etag: `"${'0'.repeat(32)}"`, 'last-modified': new Date().toUTCString() };

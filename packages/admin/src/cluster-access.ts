@@ -1,6 +1,6 @@
 import type { ClusterView, IdentitySnapshot, MetadataAdministration } from '@azimuth/clients';
 import { StoreError } from '@azimuth/common';
-import type { Clock, MetadataPeer, Network } from '@azimuth/common';
+import type { Clock, MetadataPeer, Network, Random } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import type { ClusterMap } from '@azimuth/placement';
 
@@ -21,6 +21,7 @@ export interface ClusterAccess {
   readonly identities?: () => IdentitySnapshot;
   readonly network: Network;
   readonly clock: Clock;
+  readonly random: Random;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];
   /** Not verified; see `requireRootKey`. Null when the admin settings do not have it. */

@@ -1,4 +1,4 @@
-import { seededRandom, systemFiles, systemNetwork } from '@azimuth/common';
+import { seededRandom, systemFiles, systemNetwork, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { ObjectKeys, RootKey } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
@@ -16,6 +16,7 @@ export function accessTo(metadata: MemoryMetadataClient, clock: Clock): ClusterA
     storage: {} as never,
     view,
     clock,
+    random: systemRandom,
     metadataPeers: [{ nodeId: 'memory', zone: 'a', host: 'memory', port: 1 }],
     rootKey: TEST_ROOT_KEY,
     region: 'east',

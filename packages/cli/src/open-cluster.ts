@@ -86,6 +86,7 @@ export function openCluster(location: ClusterLocation, context: CliContext): Clu
     network,
     clock,
     storage,
+    random: context.random,
     metadataPeers,
     rootKey: rootKey ?? null,
     rootAccessKeyId,

@@ -12,7 +12,6 @@ export type { ByteSink, ByteSource } from './byte-source';
 export { gunzip, gzip, openGzipWriter } from './adapters/gzip';
 export type { GzipWriter } from './adapters/gzip';
 export { secureBytes } from './adapters/secure-bytes';
-export { createLogger } from './adapters/pino-logger';
 export { systemClock } from './adapters/system-clock';
 export { systemProcess } from './adapters/system-process';
 export { systemRandom } from './adapters/system-random';
@@ -35,14 +34,10 @@ export { mapLimited, tryAll } from './limits/map-limited';
 export { GuardedAbortController, offAbort, onAbort, unlessAborted } from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
-export {
-  hasSpareDescriptors,
-  isResourceExhaustion,
-  waitForDescriptors,
-} from './process/resource-exhaustion';
+export { isResourceExhaustion, waitForDescriptors } from './process/resource-exhaustion';
 export { existing } from './files/existing';
 export { isOutOfSpace } from './files/out-of-space';
-export { collectProcessMetrics, metricsIn } from './process/metrics';
+export { metricsIn } from './process/metrics';
 export { seededRandom } from './random';
 export type { Random } from './random';
 export { newerRelease, requireFormat } from './files/require-format';
@@ -92,7 +87,6 @@ export {
 export { Tally } from './limits/tally';
 export { throwDeferred, throwUncaught } from './process/rethrow';
 export { descriptorBudget } from './process/descriptor-budget';
-export { descriptorLimit, usableMachine } from './adapters/usable-machine';
 export type { Machine, Process } from './process/process';
 export { CRASHES_MAX, CrashLoopDetector } from './process/crash-loop-detector';
 export { findFreePorts } from './adapters/free-ports';

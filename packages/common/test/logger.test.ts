@@ -5,8 +5,8 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 const FULL_DEVICE = '/dev/full';
 
 const PROGRAM = `
-  const { createLogger } = require('@azimuth/common');
-  const logger = createLogger('info', {});
+  const { systemProcess } = require('@azimuth/common');
+  const logger = systemProcess.createLogger('info', {});
   for (let line = 0; line < 3; line += 1) logger.info({ line }, 'lost');
   setImmediate(() => {
     logger.info({}, 'lost, too');

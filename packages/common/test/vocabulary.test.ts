@@ -13,7 +13,7 @@ import {
 } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
-import { systemClock, systemNetwork } from '../src/index';
+import { systemClock, systemNetwork, systemProcess } from '../src/index';
 import { mapLimited } from '../src/limits/map-limited';
 import { startAdminServer } from '../src/process/admin-server';
 
@@ -88,7 +88,7 @@ describe('startAdminServer', () => {
         whyNotReady: () => (isReady ? null : 'a leader'),
       },
       { host: '127.0.0.1', port: 0 },
-      { network: systemNetwork, clock: systemClock },
+      { network: systemNetwork, process: systemProcess, clock: systemClock },
     );
     const status = async (path: string): Promise<number> =>
       (await fetch(`http://127.0.0.1:${server.port}${path}`)).status;
@@ -109,7 +109,7 @@ describe('startAdminServer', () => {
     const server = await startAdminServer(
       { registry: new Registry(), whyNotReady: () => null },
       { host: '127.0.0.1', port: 0 },
-      { network: systemNetwork, clock: systemClock },
+      { network: systemNetwork, process: systemProcess, clock: systemClock },
     );
     const onRequest = jest.fn();
     subscribe('http.server.request.start', onRequest);

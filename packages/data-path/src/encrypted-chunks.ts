@@ -16,7 +16,7 @@ import type { EncryptedStream } from '@azimuth/records';
 import { wrongLength } from './body-length';
 import type { RangeReader } from './compressed-blob';
 import type { ByteRange, StoredRange } from './data-path';
-import { freeBuffer } from './free-buffer';
+import { freeBuffer } from './adapters/free-buffer';
 
 const STORED_CHUNK_BYTES = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
 /** Verified chunks are passed on together, because each write to a socket has a fixed cost. */

@@ -8,7 +8,7 @@ import type { BlobRef, VersionBody } from '@azimuth/records';
 import { decompressingReader } from './compressed-blob';
 import type { ByteRange, StoredRange } from './data-path';
 import type { DataPathContext } from './data-path-context';
-import { freeBuffer } from './free-buffer';
+import { freeBuffer } from './adapters/free-buffer';
 import { StripeReader } from './stripe-reader';
 import type { ShardWindow } from './stripe-reader';
 

@@ -17,6 +17,9 @@ export const WASM_PAGE_BYTES = 65_536;
 /** Whether this processor runs WebAssembly SIMD. On x86-64, V8 needs SSE4.1 for it. */
 export const HAS_SIMD = WebAssembly.validate(decodeBase64(KERNEL_WASM_BASE64));
 
+/** The compiled modules, by their base64 text. Each role of a server has its own instance. */
+const modules = new Map<string, object>();
+
 /**
  * Instantiates any module of `npm run build:kernel` with `pages` pages of memory. The memory never
  * grows, so views of it stay valid.
@@ -26,7 +29,8 @@ export function instantiateWasm(
   pages: number,
 ): { readonly memory: Uint8Array; readonly exports: unknown } {
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
-  const module = new WebAssembly.Module(decodeBase64(base64));
+  const module = modules.get(base64) ?? new WebAssembly.Module(decodeBase64(base64));
+  modules.set(base64, module);
   const { exports } = new WebAssembly.Instance(module, { env: { memory } });
   return { memory: new Uint8Array(memory.buffer), exports };
 }

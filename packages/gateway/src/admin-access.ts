@@ -39,6 +39,7 @@ export function openAdminAccess(
     network,
     clock,
     storage,
+    random: runtime.random,
     metadataPeers,
     rootKey: config.rootKey ?? null,
     rootAccessKeyId: config.accessKey,

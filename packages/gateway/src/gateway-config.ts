@@ -1,14 +1,9 @@
 import { parseIpRange } from '@azimuth/access';
-import {
-  descriptorLimit,
-  jsonOf,
-  listOf,
-  NODE_CONFIG_SHAPE,
-  portSchema,
-  usableMachine,
-} from '@azimuth/common';
+import { jsonOf, listOf, NODE_CONFIG_SHAPE, parseConfig, portSchema } from '@azimuth/common';
+import type { ConfigSources } from '@azimuth/common';
 import { CONSOLE_SHAPE } from '@azimuth/console';
 import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
+import type { Host } from '@azimuth/host';
 import { tokenIssuersSchema } from '@azimuth/identity';
 import { isBucketName } from '@azimuth/messages';
 import * as z from 'zod';
@@ -89,15 +84,11 @@ export const gatewayConfigSchema = z.object({
     .int()
     .min(16 * 1024 * 1024)
     .max(2 * 1024 * 1024 * 1024)
-    .default(() => defaultBodyMemoryBytes(usableMachine().memoryBytes)),
+    .optional(),
   /** Requests that run or wait in a queue. Further ones get `SlowDown`. */
   requestsInFlightMax: z.coerce.number().int().min(1).default(2560),
   /** Connections of clients, on all ports of the gateway together. */
-  connectionsMax: z.coerce
-    .number()
-    .int()
-    .min(1)
-    .default(() => defaultConnectionsMax(descriptorLimit())),
+  connectionsMax: z.coerce.number().int().min(1).optional(),
   /**
    * Most connections from one address, or from one IPv6 network of 64 bits. Default: three quarters
    * of `connectionsMax`. 0 turns the limit off. It does not apply to `trustedProxies`, because each of
@@ -119,4 +110,18 @@ export const gatewayConfigSchema = z.object({
   drainMs: z.coerce.number().int().min(0).default(5_000),
 });
 
-export type GatewayConfig = Readonly<z.infer<typeof gatewayConfigSchema>>;
+export type GatewayConfig = Readonly<ReturnType<typeof parseGatewayConfig>>;
+
+/**
+ * Parses the settings of a gateway, with the defaults that depend on the size of the machine.
+ *
+ * @throws StoreError INVALID_ARGUMENT with the name of each wrong setting
+ */
+export function parseGatewayConfig(sources: ConfigSources, { files, process }: Host) {
+  const config = parseConfig(gatewayConfigSchema, sources, files);
+  const {
+    bodyMemoryBytes = defaultBodyMemoryBytes(process.usableMachine().memoryBytes),
+    connectionsMax = defaultConnectionsMax(process.descriptorLimit()),
+  } = config;
+  return { ...config, bodyMemoryBytes, connectionsMax };
+}

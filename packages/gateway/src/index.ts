@@ -1,4 +1,4 @@
-export { gatewayConfigSchema } from './gateway-config';
+export { gatewayConfigSchema, parseGatewayConfig } from './gateway-config';
 export type { GatewayConfig } from './gateway-config';
 export type { GatewayService } from './gateway-service';
 export { runGateway } from './main';

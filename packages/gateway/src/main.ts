@@ -1,11 +1,6 @@
 import { connectCluster, runNode, watchLeaders } from '@azimuth/clients';
 import type { ClusterView, LeaderWatch, NodeHost, NodeRuntime } from '@azimuth/clients';
-import {
-  descriptorLimit,
-  parseConfig,
-  requireStrongCredentials,
-  StoreError,
-} from '@azimuth/common';
+import { requireStrongCredentials, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { createDataPath } from '@azimuth/data-path';
 import type { ErasureDataPath } from '@azimuth/data-path';
@@ -15,7 +10,7 @@ import type { Registry } from 'prom-client';
 
 import { openAdminAccess } from './admin-access';
 import { DamageReporter } from './damage-reporter';
-import { gatewayConfigSchema } from './gateway-config';
+import { parseGatewayConfig } from './gateway-config';
 import type { GatewayConfig } from './gateway-config';
 import { startGateway } from './gateway-service';
 import type { GatewayParts, GatewayService } from './gateway-service';
@@ -33,7 +28,7 @@ export async function runGateway(
   sources: ConfigSources,
   nodeHost: NodeHost,
 ): Promise<GatewayService> {
-  const config = parseConfig(gatewayConfigSchema, sources, nodeHost.host.files);
+  const config = parseGatewayConfig(sources, nodeHost.host);
   requireStrongCredentials(config.accessKey, config.secretKey);
   if (config.rootKey === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {
@@ -58,7 +53,7 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   onClose(() => leaders.close());
   const damage = new DamageReporter(clients);
   onClose(() => damage.close());
-  const descriptors = descriptorLimit();
+  const descriptors = runtime.process.descriptorLimit();
   if (descriptors < RECOMMENDED_DESCRIPTORS_MIN) {
     const fields = { descriptors, transfersMax: transfersMax(descriptors) };
     logger.warn(fields, 'the descriptor limit allows few parallel transfers; raise it to 65536');

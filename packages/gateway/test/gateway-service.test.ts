@@ -4,7 +4,6 @@ import { IdentityTable } from '@azimuth/clients';
 import type { ClusterView, MetadataClient } from '@azimuth/clients';
 import {
   NO_SIBLINGS,
-  parseConfig,
   seededRandom,
   systemClock,
   systemFiles,
@@ -12,11 +11,12 @@ import {
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { DataPath } from '@azimuth/data-path';
+import { systemHost } from '@azimuth/host';
 import type { RegionState } from '@azimuth/placement';
 import { testNodeHost } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
-import { gatewayConfigSchema } from '../src/gateway-config';
+import { parseGatewayConfig } from '../src/gateway-config';
 import type { GatewayConfig } from '../src/gateway-config';
 import { startGateway } from '../src/gateway-service';
 import type { GatewayParts, GatewayService } from '../src/gateway-service';
@@ -25,8 +25,7 @@ import { ErrorBoundary } from '../src/http/error-boundary';
 const SECRET = 'canary-secret-9f3a7c';
 
 function configOf(change: Readonly<Record<string, unknown>> = {}): GatewayConfig {
-  return parseConfig(
-    gatewayConfigSchema,
+  return parseGatewayConfig(
     {
       flags: {
         clusterId: '0'.repeat(32),
@@ -40,7 +39,7 @@ function configOf(change: Readonly<Record<string, unknown>> = {}): GatewayConfig
         ...change,
       },
     },
-    systemFiles,
+    systemHost,
   );
 }
 

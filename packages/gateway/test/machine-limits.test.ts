@@ -1,5 +1,4 @@
-import { descriptorLimit } from '@azimuth/common';
-
+import { descriptorLimit } from '../../common/src/adapters/usable-machine';
 import { defaultBodyMemoryBytes, defaultConnectionsMax, transfersMax } from '../src/machine-limits';
 
 const MIB = 1024 * 1024;

@@ -115,7 +115,7 @@ async function reopen(
 ): Promise<MetadataNode | null> {
   const { clock, logger } = options;
   for (;;) {
-    await waitForDescriptors(clock, signal);
+    await waitForDescriptors(options, signal);
     if (signal.aborted) return null;
     try {
       const node = await MetadataNode.start(options);

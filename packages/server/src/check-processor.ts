@@ -1,4 +1,5 @@
-import { createLogger, StoreError } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
 import { HAS_SIMD, passesSelfTest } from '@azimuth/erasure';
 
 /**
@@ -7,7 +8,7 @@ import { HAS_SIMD, passesSelfTest } from '@azimuth/erasure';
  *
  * @throws StoreError INTERNAL when the self-test fails
  */
-export function checkProcessor(logger = createLogger('warn', {})): void {
+export function checkProcessor(logger: Logger): void {
   if (!passesSelfTest()) {
     throw new StoreError('INTERNAL', {
       reason: 'the erasure code failed its self-test, so this machine would write corrupt shards',

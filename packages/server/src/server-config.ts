@@ -9,7 +9,6 @@ import {
   parseAddress,
   parseConfig,
   secretSchema,
-  usableMachine,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { Host } from '@azimuth/host';
@@ -109,7 +108,7 @@ export function parseServerConfig(sources: ConfigSources, host: Host): ServerCon
     ...config,
     host: config.host ?? chooseHost(config, host.network.interfaces()),
     listenHost: config.listenHost ?? config.host ?? ALL_ADDRESSES,
-    workers: config.workers ?? defaultWorkerCount(usableMachine()),
+    workers: config.workers ?? defaultWorkerCount(host.process.usableMachine()),
   };
 }
 

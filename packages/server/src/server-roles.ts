@@ -117,7 +117,7 @@ export class ServerRoles {
       if (isStopped()) return;
       context.logger.info({}, 'restarting all roles');
       await nodes.close();
-      await waitForDescriptors(context.clock, stopped);
+      await waitForDescriptors(context, stopped);
       if (this.#staleness !== null) await this.#recover(this.#staleness, stopped);
       if (isStopped()) return;
       [this.#run, this.#staleness] = [new AbortController(), null];

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
-import { CrashLoopDetector, descriptorLimit, startService } from '@azimuth/common';
+import { CrashLoopDetector, startService } from '@azimuth/common';
 import { JobRunner } from '@azimuth/jobs';
 
 import { BackupDisk } from './backups/backup-disk';
@@ -62,7 +62,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
       disk,
       queue,
       identity,
-      openFilesMax: openFilesMaxOf(descriptorLimit(), settings.diskPaths.length),
+      openFilesMax: openFilesMaxOf(parts.process.descriptorLimit(), settings.diskPaths.length),
       indexBackend: indexBackendAt(parts, join(path, 'index')),
       observer: metrics.observerOf(diskId),
       space: { ...space, otherBytes: () => backups.usedBytes },

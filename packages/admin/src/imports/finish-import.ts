@@ -1,6 +1,6 @@
 /** The proof at the end of an import, and its end. */
 import { isImporting } from '@azimuth/bucket-rules';
-import { hasCode, mapLimited, StoreError, sumOf, systemRandom } from '@azimuth/common';
+import { hasCode, mapLimited, StoreError, sumOf } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/identity';
 import {
   bucketNote,
@@ -203,7 +203,7 @@ async function followSource(call: Reporting, record: SourceRecord, found: Findin
   const documents = new ImportDocuments(call);
   const opened = openSource(record, { ...call, rootKey: await requireRootKey(call) });
   const identities = await using(opened, async (source) => {
-    await openNewBuckets({ ...call, documents, source, random: systemRandom });
+    await openNewBuckets({ ...call, documents, source });
     return followIdentities(call, source, record, 'follow');
   });
   found.notes.push(...(identities?.notes ?? []));

@@ -1,4 +1,4 @@
-import { invalidArgument, mapLimited, sealText, sumOf, systemRandom } from '@azimuth/common';
+import { invalidArgument, mapLimited, sealText, sumOf } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/identity';
 import {
   bucketNote,
@@ -101,7 +101,7 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
   const wantsIdentities = input.identities ?? (input.overwriteIdentities || undefined);
   const { source, found } = await connectSource(call, { ...input, identities: wantsIdentities });
   const documents = new ImportDocuments(call);
-  const opening = { ...call, documents, source, random: systemRandom };
+  const opening = { ...call, documents, source };
   const requireEach = (reasonOf: (name: string) => Promise<unknown>) =>
     mapLimited(input.buckets, PARALLEL_MAX, async (name) => {
       const reason = await reasonOf(name);

@@ -5,8 +5,8 @@ import {
   invalidArgument,
   isOutOfSpace,
   nullIfMissing,
+  secureBytes,
   StoreError,
-  systemRandom,
 } from '@azimuth/common';
 
 import { isObjectName, OBJECT_BYTES_MAX } from '../backup-format';
@@ -53,7 +53,7 @@ export class DirectoryStore implements BackupStore {
 
   write(name: string, bytes: Buffer): Promise<void> {
     // A draft that a crash leaves behind is listed, and removed like any object that nothing names.
-    const draft = this.#path(`${name}.${systemRandom.bytes(4).toString('hex')}`);
+    const draft = this.#path(`${name}.${secureBytes(4).toString('hex')}`);
     return this.#run(async () => {
       if ((await this.#files.stat(this.name).catch(nullIfMissing)) === null) {
         await this.#files.mkdir(this.name, { mode: 0o700 }).catch(unlessExists);

@@ -1,4 +1,4 @@
-import { createLogger, hasCode, parseConfig, StoreError } from '@azimuth/common';
+import { hasCode, parseConfig, StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
@@ -82,7 +82,7 @@ function startController(context: CliContext): Service {
     api: podApi(env),
     store: storeControl(context),
     clock,
-    logger: createLogger('info', { role: 'controller' }),
+    logger: systemHost.process.createLogger('info', { role: 'controller' }),
   };
   // A server without roles joins the cluster, and gives this pod an admin identity and its probes.
   // The controller does not wait for it, because it must also replace servers that cannot start.

@@ -1,8 +1,22 @@
-import { collectProcessMetrics } from '../process/metrics';
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
+
+import { collectDefaultMetrics } from 'prom-client';
+import type { Registry } from 'prom-client';
+
 import type { Process } from '../process/process';
-import { hasSpareDescriptors } from '../process/resource-exhaustion';
+import { isResourceExhaustion } from '../process/resource-exhaustion';
 import { createLogger } from './pino-logger';
 import { descriptorLimit, usableMachine } from './usable-machine';
+
+/** Enough to reopen a disk, or a small metadata node. */
+const SPARE_DESCRIPTORS = 32;
+/**
+ * How often the delay of the event loop is sampled. Each sample wakes the process: at the default
+ * of 10 ms, the samples alone caused a quarter of the CPU use of an idle cluster. Delays longer
+ * than this interval are still seen.
+ */
+const EVENT_LOOP_SAMPLE_MS = 1_000;
 
 /** This Node.js process. */
 export const systemProcess: Process = {
@@ -22,3 +36,28 @@ export const systemProcess: Process = {
   collectMetrics: collectProcessMetrics,
   exit: (code) => process.exit(code),
 };
+
+/** True when the process can open some more files right now. It finds out by trying. */
+function hasSpareDescriptors(): boolean {
+  const opened: number[] = [];
+  try {
+    while (opened.length < SPARE_DESCRIPTORS) opened.push(openSync(devNull, 'r'));
+    return true;
+  } catch (error) {
+    return !isResourceExhaustion(error);
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}
+
+/**
+ * Adds the metrics that every process has: CPU, memory, garbage collection, and the delay of its
+ * event loop as `nodejs_eventloop_lag_*`. The event loop values are the times between two samples,
+ * so subtract {@link EVENT_LOOP_SAMPLE_MS} to get the delay.
+ */
+function collectProcessMetrics(registry: Registry): void {
+  collectDefaultMetrics({
+    register: registry,
+    eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS,
+  });
+}

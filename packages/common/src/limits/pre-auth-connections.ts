@@ -8,7 +8,7 @@ const CONNECTIONS = { min: 16, max: 1_024 };
 const TIMEOUT_MS = 60_000;
 
 /** How many unauthenticated connections an internal port may hold. */
-export function preAuthLimit(port: 'control' | 'shards', descriptors?: number): number {
+export function preAuthLimit(port: 'control' | 'shards', descriptors: number): number {
   const share = descriptorBudget(`${port}Port`, descriptors);
   return Math.max(CONNECTIONS.min, Math.min(CONNECTIONS.max, share));
 }

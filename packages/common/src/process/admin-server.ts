@@ -6,6 +6,7 @@ import { lookUp } from '../dictionary';
 import { dropHttpConnection } from '../http/drop-http-connection';
 import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections';
 import type { NetworkContext } from '../network';
+import type { Process } from './process';
 
 /** What a process answers on its admin port. */
 export interface AdminEndpoints {
@@ -30,7 +31,7 @@ export interface AdminEndpoints {
 export async function startAdminServer(
   endpoints: AdminEndpoints,
   listen: { readonly host: string; readonly port: number },
-  { network, clock }: NetworkContext,
+  { network, clock, process }: NetworkContext & { readonly process: Process },
 ): Promise<{ readonly port: number; close(): Promise<void> }> {
   const conditions: AdminEndpoints['conditions'] = {
     '/livez': () => (endpoints.isLive?.() === false ? 'a restart' : null),
@@ -38,7 +39,10 @@ export async function startAdminServer(
     ...endpoints.conditions,
   };
   // Nobody authenticates on this port, so all its connections count.
-  const connections = new PreAuthConnections(preAuthLimit('control'), clock);
+  const connections = new PreAuthConnections(
+    preAuthLimit('control', process.descriptorLimit()),
+    clock,
+  );
   const serve: RequestListener = (request, response) => {
     if (!request.socket.destroyed) connections.renew(request.socket);
     const path = request.url?.split('?')[0] ?? '/';

@@ -1,5 +1,3 @@
-import { descriptorLimit } from '../adapters/usable-machine';
-
 /** The most that each use may take of the descriptors of a process. Transfers get what is left. */
 const SHARES = {
   clientConnections: 3 / 8,
@@ -15,6 +13,6 @@ const SHARES = {
 };
 
 /** How many file descriptors one use may hold, in a process that may open `limit`. */
-export function descriptorBudget(use: keyof typeof SHARES, limit = descriptorLimit()): number {
+export function descriptorBudget(use: keyof typeof SHARES, limit: number): number {
   return Math.floor(SHARES[use] * limit);
 }

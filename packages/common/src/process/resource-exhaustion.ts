@@ -1,11 +1,7 @@
-import { closeSync, openSync } from 'node:fs';
-import { devNull } from 'node:os';
-
 import type { Clock } from '../clock';
+import type { Process } from './process';
 
 const CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS'];
-/** Enough to reopen a disk, or a small metadata node. */
-const SPARE_DESCRIPTORS = 32;
 const POLL_MS = 1_000;
 
 /**
@@ -20,22 +16,12 @@ export function isResourceExhaustion(error: unknown): boolean {
   return cause !== undefined && isResourceExhaustion(cause);
 }
 
-/** True when the process can open some more files right now. It finds out by trying. */
-export function hasSpareDescriptors(): boolean {
-  const opened: number[] = [];
-  try {
-    while (opened.length < SPARE_DESCRIPTORS) opened.push(openSync(devNull, 'r'));
-    return true;
-  } catch (error) {
-    return !isResourceExhaustion(error);
-  } finally {
-    for (const descriptor of opened) closeSync(descriptor);
-  }
-}
-
-/** Resolves when the process {@link hasSpareDescriptors}, or when `signal` aborts. */
-export async function waitForDescriptors(clock: Clock, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted && !hasSpareDescriptors()) {
+/** Resolves when the process has spare descriptors, or when `signal` aborts. */
+export async function waitForDescriptors(
+  { clock, process }: { readonly clock: Clock; readonly process: Process },
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted && !process.hasSpareDescriptors()) {
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }
 }

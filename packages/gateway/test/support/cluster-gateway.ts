@@ -5,7 +5,6 @@ import type { ClusterAccess } from '@azimuth/admin';
 import {
   formatRootKey,
   NO_SIBLINGS,
-  parseConfig,
   seededRandom,
   systemClock,
   systemFiles,
@@ -13,12 +12,13 @@ import {
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import { ObjectKeys } from '@azimuth/encryption';
+import { systemHost } from '@azimuth/host';
 import { MemoryMetadataClient, TEST_ROOT_KEY, testNodeHost } from '@azimuth/testkit';
 import type { AppliedEntry } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
 import { MemoryDataPath } from '../../../objects/test/memory-data-path';
-import { gatewayConfigSchema } from '../../src/gateway-config';
+import { parseGatewayConfig } from '../../src/gateway-config';
 import { startGateway } from '../../src/gateway-service';
 import type { GatewayService } from '../../src/gateway-service';
 import { ErrorBoundary } from '../../src/http/error-boundary';
@@ -99,8 +99,7 @@ export class ClusterGateway {
     };
     const metadata = await MemoryMetadataClient.create({ settings, clock, random, onApplied });
     const log = new LogLines();
-    const config = parseConfig(
-      gatewayConfigSchema,
+    const config = parseGatewayConfig(
       {
         flags: {
           clusterId: CLUSTER_ID,
@@ -116,7 +115,7 @@ export class ClusterGateway {
           ...change,
         },
       },
-      systemFiles,
+      systemHost,
     );
     const dataPath = new MemoryDataPath(random, () => clock.wallMs());
     const registry = new Registry();

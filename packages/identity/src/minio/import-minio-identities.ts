@@ -1,7 +1,7 @@
 import { clusterRootPrincipal } from '@azimuth/access';
 import { IdentityTable } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
-import { StoreError, systemRandom } from '@azimuth/common';
+import { StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 
 import { changeIdentities, commitsOf } from '../iam/change-identities';
@@ -19,7 +19,7 @@ export interface IdentityImportContext {
   readonly rootKey: Buffer;
   /** The access key of the configuration. It would hide an imported key with the same id. */
   readonly rootAccessKeyId?: string | undefined;
-  readonly random?: Random;
+  readonly random: Random;
 }
 
 export interface IdentityImportOptions {
@@ -50,7 +50,7 @@ export interface IdentityImportOptions {
  *   the cluster has no room for them; the errors of the command `CommitIdentities`
  */
 export async function importMinioIdentities(
-  { metadata, clock, rootKey, rootAccessKeyId, random = systemRandom }: IdentityImportContext,
+  { metadata, clock, rootKey, rootAccessKeyId, random }: IdentityImportContext,
   identities: MinioIdentities,
   { accountId, dryRun, source, sourceAccessKey, announce }: IdentityImportOptions,
 ): Promise<IdentityImport> {

@@ -2,7 +2,7 @@
 import { clusterRootPrincipal } from '@azimuth/access';
 import { DEFAULT_CONFIGURATIONS } from '@azimuth/bucket-rules';
 import { indexGroupsOf, overIndexGroups, scanUploads } from '@azimuth/clients';
-import { hasCode, mapLimited } from '@azimuth/common';
+import { hasCode, mapLimited, secureBytes } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/identity';
 import { isBucketName } from '@azimuth/messages';
 
@@ -21,7 +21,7 @@ const KEYS_PER_COMMAND = 100;
 const NOTES_MAX = 200;
 const EXISTS = 'a bucket with this name exists here';
 
-export interface Opening extends Pick<ImportContext, 'metadata' | 'view' | 'random'> {
+export interface Opening extends Pick<ImportContext, 'metadata' | 'view'> {
   readonly documents: ImportDocuments;
   readonly source: SourceStore;
   readonly signal: AbortSignal;
@@ -29,7 +29,7 @@ export interface Opening extends Pick<ImportContext, 'metadata' | 'view' | 'rand
 
 /** The settings of a bucket that can be imported; otherwise why it cannot. It changes nothing. */
 export async function inspectBucket(
-  { metadata, documents, source, signal }: Omit<Opening, 'random'>,
+  { metadata, documents, source, signal }: Opening,
   name: string,
 ): Promise<SourceSettings | string> {
   if (!isBucketName(name)) return 'its name is not allowed here';
@@ -55,13 +55,13 @@ export async function inspectBucket(
  * the next call completes it.
  */
 export async function openBucket(opening: Opening, name: string): Promise<string | null> {
-  const { metadata, view, random, documents } = opening;
+  const { metadata, view, documents } = opening;
   const settings = await inspectBucket(opening, name);
   if (typeof settings === 'string') return settings;
   const known = await documents.buckets.read(name);
   if (known === null && documents.buckets.all().size >= IMPORTED_BUCKETS_MAX)
     return `an import has at most ${IMPORTED_BUCKETS_MAX} buckets at a time`;
-  const fresh = newImport(random.bytes(16).toString('hex'));
+  const fresh = newImport(secureBytes(16).toString('hex'));
   const { bucketId } = known ?? (await documents.buckets.update(name, (each) => each ?? fresh));
   // Its import may be closed already, and must not open again.
   if ((await metadata.queryRoot('GetBucket', { name }))?.bucketId === bucketId) return null;

@@ -11,7 +11,7 @@ const SAMPLES_MAX = 100;
  * False when the source has none of some versions that have arrived. It is then another store, and
  * to follow it would delete what the first one has.
  */
-export async function isSameSource(opening: Omit<Opening, 'random'>): Promise<boolean> {
+export async function isSameSource(opening: Opening): Promise<boolean> {
   const { documents, source, signal } = opening;
   let samples = 0;
   for (const [name, { bucketId }] of documents.buckets.all()) {

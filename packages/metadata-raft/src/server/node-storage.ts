@@ -7,7 +7,6 @@ import {
   makeSetAside,
   ReserveFile,
   StoreError,
-  usableMachine,
   writeDurably,
 } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
@@ -53,7 +52,7 @@ export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<
   NodeRuntime,
-  'clock' | 'random' | 'files' | 'kv' | 'logger' | 'faults'
+  'clock' | 'random' | 'process' | 'files' | 'kv' | 'logger' | 'faults'
 > {
   readonly dataDirectory: string;
   readonly scrubPeriodMs: number;
@@ -275,13 +274,13 @@ export async function openMachine<T extends CommandSet>(
  * the state, which `removeUnclosedState` deletes just before that room is needed.
  */
 export function writeBufferOf(
-  { files, reserve }: NodeStorageOptions,
+  { files, process, reserve }: NodeStorageOptions,
   directory: string,
   indexGroups: number,
 ): WriteBufferLimits {
   const sharedBytes = Math.min(INDEX_WRITE_BUFFER_BYTES, WRITE_BUFFER_SHARE * reserve.reserveBytes);
   const minBytes = Math.max(WRITE_BUFFER_BYTES_MIN, sharedBytes / indexGroups);
-  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * usableMachine().memoryBytes;
+  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * process.usableMachine().memoryBytes;
   const file = new ReserveFile(files, join(directory, 'reserve'));
   const mayGrowTo = (bytes: number): boolean => {
     const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));

@@ -6,7 +6,7 @@ import { planPlacement } from '../../src/server/control/control-plan';
 import type { PlannedCommand } from '../../src/server/control/control-plan';
 import { PlacementControl } from '../../src/server/control/placement-control';
 import { answerPlanRequests, INLINE_DISKS_MAX, Planner } from '../../src/server/control/planner';
-import type { PlannerThread, PlanRequest } from '../../src/server/control/planner';
+import type { PlannerThread, PlanRequest } from '../../src/server/control/planner-protocol';
 import { openCluster } from '../state-machine/root-fixture';
 import type { RootDriver } from '../state-machine/root-fixture';
 

@@ -1,7 +1,13 @@
 import type { Http2Session } from 'node:http2';
 import { createServer } from 'node:net';
 
-import { PreAuthConnections, preAuthLimit, systemClock, systemNetwork } from '@azimuth/common';
+import {
+  PreAuthConnections,
+  preAuthLimit,
+  systemClock,
+  systemNetwork,
+  systemProcess,
+} from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 
@@ -28,7 +34,10 @@ export async function listen(
   const server = new Server(SERVER_CHANNEL_OPTIONS);
   let closing: Promise<void> | undefined;
   const sessions = new Set<Http2Session>();
-  const preAuth = new PreAuthConnections(preAuthLimit('control'), systemClock);
+  const preAuth = new PreAuthConnections(
+    preAuthLimit('control', systemProcess.descriptorLimit()),
+    systemClock,
+  );
   const accept = (handler: TransportHandler, call: GrpcCall): void => {
     const session = sessionOf(call);
     if (session !== undefined && !sessions.has(session)) {

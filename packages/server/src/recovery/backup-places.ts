@@ -140,7 +140,7 @@ export async function serveBackups(sources: ConfigSources, host: Host): Promise<
   };
   const tls = await tlsOfRootKey(rootKeyOf(sources, host), 'storage', host);
   const server = await startRpcServer({ ...listen, tls, clusterId: NO_CLUSTER, logger }, [
-    backupRegistration(new Map(disks)),
+    backupRegistration(new Map(disks), host.clock),
   ]);
   logger.info({ from: `azimuth://${formatAddress(config)}` }, 'serving backups');
   return server;

@@ -1,11 +1,14 @@
 import type { Socket } from 'node:net';
 
-import { descriptorBudget, getOrAdd, required, Tally } from '@azimuth/common';
+import { descriptorBudget, getOrAdd, required, systemProcess, Tally } from '@azimuth/common';
 
 import type { WorkerProcess } from './worker-process';
 
 /** Each takes a descriptor of the main process. A burst of uploads opens one for each shard. */
-export const WAITING_MAX = Math.min(4_096, descriptorBudget('workerQueue'));
+export const WAITING_MAX = Math.min(
+  4_096,
+  descriptorBudget('workerQueue', systemProcess.descriptorLimit()),
+);
 
 /** An accepted connection that no worker has yet. Its socket does not read. */
 export interface Connection {

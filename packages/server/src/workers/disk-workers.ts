@@ -6,6 +6,7 @@ import {
   preAuthLimit,
   StoreError,
   systemNetwork,
+  systemProcess,
   WaitingRoom,
 } from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
@@ -26,7 +27,7 @@ export async function openDisksInWorkers(
 ): Promise<DiskGroup> {
   const { joinDiskCalls, readDiskId } = await import('@azimuth/storage-node');
   const unnamed = new WaitingRoom({
-    placesMax: preAuthLimit('shards'),
+    placesMax: preAuthLimit('shards', systemProcess.descriptorLimit()),
     stayMsMax: UNNAMED_TIMEOUT_MS,
     clock: options.clock,
   });
@@ -49,6 +50,7 @@ export async function openDisksInWorkers(
     // While a worker is away, its disks keep their last statistics. They are not lost.
     disks: () => pool.workers.flatMap(({ health }) => health?.disks ?? []),
     calls: joinDiskCalls(
+      options.clock,
       pool.workers.map((worker) => ({
         has: (diskId) => hasDisk(worker, diskId),
         call: (...call) => callDisks(worker, ...call),

@@ -5,7 +5,6 @@ import {
   readSettings,
   startService,
   throwUncaught,
-  usableMachine,
 } from '@azimuth/common';
 import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
 
@@ -64,12 +63,14 @@ export function startInWorkers(
 }
 
 async function planGateways(context: ServerContext, node: NodeInWorkers) {
-  const { defaultBodyMemoryBytes, gatewayConfigSchema } = await import('@azimuth/gateway');
+  const { defaultBodyMemoryBytes, parseGatewayConfig } = await import('@azimuth/gateway');
   const sources = node.sourcesOf(false);
-  const settings = parseConfig(gatewayConfigSchema, sources, context.files);
+  const settings = parseGatewayConfig(sources, context);
   const count = splitOf(context).gateway;
   // The default of the memory is capped for each process, not for the server.
-  const defaultShareMin = defaultBodyMemoryBytes(usableMachine().memoryBytes / count);
+  const defaultShareMin = defaultBodyMemoryBytes(
+    context.process.usableMachine().memoryBytes / count,
+  );
   const bodyMemoryBytes = { ...GATEWAY_LIMITS.bodyMemoryBytes, defaultShareMin };
   const limits = { ...GATEWAY_LIMITS, bodyMemoryBytes };
   return divideLimits(count, limits, settings, givenOf(context.files, limits, sources));

@@ -1,4 +1,4 @@
-import { StoreError, untilBeatMs, waitForDescriptors } from '@azimuth/common';
+import { StoreError, systemProcess, untilBeatMs, waitForDescriptors } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { ConnectionQueue } from './connection-queue';
@@ -126,7 +126,7 @@ export class Worker implements Channel<WorkerCalls> {
     for (let failures = 0; ;) {
       const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS * (2 ** (crashes + failures) - 1));
       await clock.sleep(pauseMs, this.#stop.signal).catch(() => undefined);
-      await waitForDescriptors(clock, this.#stop.signal);
+      await waitForDescriptors({ clock, process: systemProcess }, this.#stop.signal);
       if (isStopped()) return null;
       try {
         const process = await this.#launch(true);

@@ -7,6 +7,13 @@ import type { World } from '../host/machine';
 import { SimulatedServer } from './simulated-server';
 
 const CLIENT_ADDRESS = '10.0.0.1';
+const MIB = 1024 * 1024;
+/** Small bodies then reach backpressure, and a start does not force a full garbage collection. */
+const SMALL_ARENAS = {
+  bodyMemoryBytes: 16 * MIB,
+  arenaBytes: 16 * MIB,
+  repairArenaBytes: 16 * MIB,
+};
 
 /** The regions of a topology and their clients, on simulated machines. */
 export class SimulatedDeployment implements Deployment {
@@ -51,6 +58,7 @@ class SimulatedRegion implements Region {
     this.#number = number;
     this.#diskCount = topology.disksPerServer;
     const settings = {
+      ...SMALL_ARENAS,
       ...topology.settings,
       region: name,
       accessKey: this.accessKey,

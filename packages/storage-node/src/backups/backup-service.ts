@@ -1,4 +1,4 @@
-import { StoreError, systemClock, withPatience } from '@azimuth/common';
+import { StoreError, withPatience } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { storageService } from '@azimuth/proto';
 import type { Registration, Role } from '@azimuth/rpc';
@@ -61,12 +61,15 @@ export function backupCalls(
 }
 
 /** Serves the backups on the disks of a stopped node to an operator, and nothing else. */
-export function backupRegistration(disks: ReadonlyMap<string, BackupDisk>): Registration {
+export function backupRegistration(
+  disks: ReadonlyMap<string, BackupDisk>,
+  clock: Clock,
+): Registration {
   const methods = Object.entries(storageService).filter(([name]) => name in BACKUP_CALLERS);
   return {
     service: Object.fromEntries(methods),
     implementation: handlersOf(
-      backupCalls(new Map([...disks].map(([id, backups]) => [id, { backups }])), systemClock),
+      backupCalls(new Map([...disks].map(([id, backups]) => [id, { backups }])), clock),
     ),
     allow: { ...BACKUP_CALLERS, WriteBackupObject: [], RemoveBackupObject: [] },
   };

@@ -1,4 +1,5 @@
 import { StoreError, sumOf } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import type { StorageHandlers } from '@azimuth/proto';
 import { unaryHandler } from '@azimuth/rpc';
 import type { Registration } from '@azimuth/rpc';
@@ -37,7 +38,7 @@ export interface RemoteDisks {
 const PART_TIMEOUT_MS = 1_000;
 
 /** Passes each call to the part that has its disk, and adds up the answers about all disks. */
-export function joinDiskCalls(parts: readonly RemoteDisks[]): DiskCalls {
+export function joinDiskCalls(clock: Clock, parts: readonly RemoteDisks[]): DiskCalls {
   const askOwner = (method: DiskMethod, request: { diskId: string }, signal: AbortSignal) => {
     const { diskId } = request;
     const owner = parts.find((part) => part.has(diskId));
@@ -47,10 +48,12 @@ export function joinDiskCalls(parts: readonly RemoteDisks[]): DiskCalls {
     );
   };
   const askAll = async (method: DiskMethod) => {
-    const signal = AbortSignal.timeout(PART_TIMEOUT_MS);
+    const timeout = new AbortController();
+    const cancel = clock.schedule(PART_TIMEOUT_MS, () => timeout.abort(new StoreError('TIMEOUT')));
     const answers = await Promise.all(
-      parts.map((part) => part.call(method, {}, signal).catch(() => ({ isPartial: true }))),
+      parts.map((part) => part.call(method, {}, timeout.signal).catch(() => ({ isPartial: true }))),
     );
+    cancel();
     const found = answers as readonly {
       disks?: object[];
       openUploads?: number;

@@ -7,7 +7,7 @@ import {
   untilBeatMs,
   WaitingRoom,
 } from '@azimuth/common';
-import type { BulkMode, Clock, InPlaceReader, Listen, Network } from '@azimuth/common';
+import type { BulkMode, Clock, InPlaceReader, Listen, Network, Process } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { createShardTlsServer } from '../adapters/shard-tls-server';
@@ -26,6 +26,7 @@ export interface ShardListenerOptions {
   readonly network: Network;
   /** Default: that of `network`. */
   readonly listen?: Listen;
+  readonly process: Process;
   readonly clock: Clock;
   readonly onExchange: (exchange: ShardExchange) => void;
 }
@@ -53,7 +54,7 @@ export class ShardListener {
   private constructor(options: ShardListenerOptions) {
     this.#options = options;
     this.#strangers = new WaitingRoom({
-      placesMax: preAuthLimit('shards'),
+      placesMax: preAuthLimit('shards', options.process.descriptorLimit()),
       stayMsMax: STRANGER_TIMEOUT_MS,
       clock: options.clock,
     });
@@ -99,7 +100,10 @@ export class ShardListener {
 
   #secureServer(): Server {
     const { tls, clock } = this.#options;
-    const handshakes = new PreAuthConnections(preAuthLimit('shards'), clock);
+    const handshakes = new PreAuthConnections(
+      preAuthLimit('shards', this.#options.process.descriptorLimit()),
+      clock,
+    );
     const server = createShardTlsServer(tls, (socket, identity) => {
       handshakes.release(socket);
       this.#open(socket, { identity }, () => ({ socket, isInPlace: false }));

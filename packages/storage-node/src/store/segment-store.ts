@@ -1,11 +1,5 @@
 import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
-import {
-  hasCode,
-  hasSpareDescriptors,
-  isOutOfSpace,
-  isResourceExhaustion,
-  StoreError,
-} from '@azimuth/common';
+import { hasCode, isOutOfSpace, isResourceExhaustion, StoreError } from '@azimuth/common';
 import { KvError } from '@azimuth/kv';
 import { crc32c } from '@node-rs/crc32';
 
@@ -336,7 +330,8 @@ export class SegmentStore implements ScrubSource {
       if (this.#isClosed || this.#isIndexDamaged) return;
       await this.#space.measure();
       if (this.#health.isSuspended) {
-        const canReopen = this.#space.hasRoomForIndex && hasSpareDescriptors();
+        const canReopen =
+          this.#space.hasRoomForIndex && this.#options.process?.hasSpareDescriptors() !== false;
         if (this.#health.isReopeningDue(canReopen)) this.#options.onSpaceFreed?.();
         return;
       }

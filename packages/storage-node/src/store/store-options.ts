@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from '@azimuth/common';
+import type { Clock, Logger, Process, Random } from '@azimuth/common';
 
 import type { Disk } from '../disk/disk';
 import type { DiskIdentity } from '../disk/disk-identity';
@@ -24,6 +24,8 @@ export interface SegmentStoreOptions {
   readonly ownSegmentAboveBytes: number;
   /** The queue of `disk`, if it has one. The index shares it. */
   readonly queue?: DiskQueue;
+  /** Without it, the store assumes that descriptors never run out. */
+  readonly process?: Pick<Process, 'hasSpareDescriptors'>;
   /** Limit of the cached descriptors of segments. */
   readonly openFilesMax?: number;
   readonly upkeep?: UpkeepLimits;

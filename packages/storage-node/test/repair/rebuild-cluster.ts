@@ -1,5 +1,12 @@
 import { PageChecksums } from '@azimuth/clients';
-import { Pace, seededRandom, silentLogger, systemClock, systemNetwork } from '@azimuth/common';
+import {
+  Pace,
+  seededRandom,
+  silentLogger,
+  systemClock,
+  systemNetwork,
+  systemProcess,
+} from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
 import type { Profile } from '@azimuth/placement';
@@ -142,6 +149,7 @@ export class RebuildCluster {
     const hooks = { beforeSum: () => undefined, distort: () => undefined };
     const full: Omit<RebuildNode, 'server'> = { ...node, ...hooks };
     const server = await startShardServer({
+      process: systemProcess,
       network: systemNetwork,
       seen: { recoveryEpoch: 0 },
       ...shared,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
-import { systemNetwork } from '@azimuth/common';
+import { systemNetwork, systemProcess } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import type { ShardExchange } from '../../src/server/request-connection';
@@ -18,6 +18,7 @@ let onExchange: () => void;
 function startListener(): Promise<ShardListener> {
   return ShardListener.start({
     network: systemNetwork,
+    process: systemProcess,
     mode: 'crc',
     tls,
     host: '127.0.0.1',

@@ -11,6 +11,7 @@ import {
   StoreError,
   systemClock,
   systemNetwork,
+  systemProcess,
 } from '@azimuth/common';
 import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
@@ -85,6 +86,7 @@ function startServer(
   others: readonly SegmentStore[] = [],
 ): Promise<ShardServer> {
   return startShardServer({
+    process: systemProcess,
     network: systemNetwork,
     stores: new Map([store, ...others].map((each) => [each.diskId, each])),
     sessions,

@@ -1,29 +1,14 @@
-import { join } from 'node:path';
-import { Worker } from 'node:worker_threads';
-
 import { StoreError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 
+import { startPlannerThread } from '../../adapters/start-planner-thread';
 import { planPlacement } from './control-plan';
 import type { PlacementFacts, PlannedCommand } from './control-plan';
+import type { PlannerThread, PlanRequest } from './planner-protocol';
 
 /** A plan for so few disks takes a few milliseconds. A thread would cost more than it saves. */
 export const INLINE_DISKS_MAX = 24;
-
-/** A map for the thread. It has the groups of the last request, and gets only their changes. */
-export interface PlanRequest {
-  readonly map: Omit<ClusterMap, 'groups'>;
-  readonly changed: readonly PlacementGroup[];
-  readonly removed: readonly number[];
-  readonly facts: PlacementFacts;
-}
-
-/** Answers one request at a time. */
-export interface PlannerThread {
-  plan(request: PlanRequest): Promise<PlannedCommand[]>;
-  close(): void;
-}
 
 /** Plans placement groups. For a large cluster it uses a thread, so that Raft keeps its pace. */
 export class Planner {
@@ -71,34 +56,5 @@ export function answerPlanRequests(): (request: PlanRequest) => PlannedCommand[]
     for (const pgId of removed) groups.delete(pgId);
     for (const group of changed) groups.set(group.pgId, group);
     return planPlacement({ ...map, groups }, facts);
-  };
-}
-
-/** The built file. We run from `packages/NAME/src/…`, or from a bundle in `packages/NAME/dist`. */
-function threadPath(): string {
-  const packages = __dirname.replace(/[\\/][^\\/]+[\\/](src|dist)([\\/]server[\\/]control)?$/, '');
-  return join(packages, 'metadata-raft', 'dist', 'planner-thread.bundle.js');
-}
-
-function startPlannerThread(): PlannerThread {
-  // The flags of a test runner could load our sources or its own hooks.
-  const worker = new Worker(threadPath(), { execArgv: [] });
-  let waiting: { resolve(plan: PlannedCommand[]): void; reject(error: Error): void } | undefined;
-  let failure: Error | undefined;
-  const fail = (error: Error): void => {
-    failure ??= error;
-    waiting?.reject(failure);
-  };
-  worker.on('message', (plan: PlannedCommand[]) => waiting?.resolve(plan));
-  worker.on('error', fail);
-  worker.on('exit', (code) => fail(new Error(`the thread ended with code ${code}`)));
-  return {
-    plan: (request) =>
-      new Promise((resolve, reject) => {
-        waiting = { resolve, reject };
-        if (failure === undefined) worker.postMessage(request);
-        else reject(failure);
-      }),
-    close: () => void worker.terminate(),
   };
 }

@@ -1,0 +1,35 @@
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+
+import type { PlannedCommand } from '../server/control/control-plan';
+import type { PlannerThread } from '../server/control/planner-protocol';
+
+/** The built file. We run from `packages/NAME/src/…`, or from a bundle in `packages/NAME/dist`. */
+function threadPath(): string {
+  const packages = __dirname.replace(/[\\/][^\\/]+[\\/](src|dist)([\\/]adapters)?$/, '');
+  return join(packages, 'metadata-raft', 'dist', 'planner-thread.bundle.js');
+}
+
+/** Starts the thread that plans for a large cluster. No simulated cluster has enough disks. */
+export function startPlannerThread(): PlannerThread {
+  // The flags of a test runner could load our sources or its own hooks.
+  const worker = new Worker(threadPath(), { execArgv: [] });
+  let waiting: { resolve(plan: PlannedCommand[]): void; reject(error: Error): void } | undefined;
+  let failure: Error | undefined;
+  const fail = (error: Error): void => {
+    failure ??= error;
+    waiting?.reject(failure);
+  };
+  worker.on('message', (plan: PlannedCommand[]) => waiting?.resolve(plan));
+  worker.on('error', fail);
+  worker.on('exit', (code) => fail(new Error(`the thread ended with code ${code}`)));
+  return {
+    plan: (request) =>
+      new Promise((resolve, reject) => {
+        waiting = { resolve, reject };
+        if (failure === undefined) worker.postMessage(request);
+        else reject(failure);
+      }),
+    close: () => void worker.terminate(),
+  };
+}
