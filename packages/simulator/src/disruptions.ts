@@ -28,6 +28,7 @@ export class Disruptions {
   readonly #clock: Clock;
   readonly #staysWithinPromise: boolean;
   readonly #all: Disruption[] = [];
+  readonly #reserved = new Set<Region>();
 
   /** @param staysWithinPromise true for a run that disrupts only one zone at a time */
   constructor(clock: Clock, staysWithinPromise: boolean) {
@@ -43,6 +44,12 @@ export class Disruptions {
     return () => {
       disruption.untilMs = Math.min(disruption.untilMs, this.#clock.monotonicMs());
     };
+  }
+
+  /** Allows no new disruption during `work`, a procedure that is safe only while all else works. */
+  async reserve<Result>(region: Region, work: () => Promise<Result>): Promise<Result> {
+    this.#reserved.add(region);
+    return work().finally(() => this.#reserved.delete(region));
   }
 
   /** The disruptions of a region that overlap a period. Default: those that last now. */
@@ -66,7 +73,7 @@ export class Disruptions {
    */
   allows(effect: Effect, servers: readonly Server[]): boolean {
     const region = servers[0]?.region;
-    if (region === undefined) return false;
+    if (region === undefined || this.#reserved.has(region)) return false;
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));
     if (now('down').some((server) => servers.includes(server))) return false;

@@ -1,0 +1,24 @@
+/** Reads the output of `azimuth status` as an operator does. Pure. */
+
+/** A command that `status` has printed. */
+export interface Advice {
+  /** Without `azimuth`. */
+  readonly args: readonly string[];
+  /** The line in which it stands. */
+  readonly line: string;
+}
+
+/**
+ * The advice after these words does not apply. No fault destroys a machine for good, and none may
+ * make it necessary to give up committed metadata.
+ */
+const INAPPLICABLE = /gone for good|if it is dead|before you run|to go on without/;
+
+/** The commands that `status` tells the operator to run. Those to "see" or "read" change nothing. */
+export function parseAdvice(output: string): Advice[] {
+  return output.split('\n').flatMap((line) => {
+    const [applicable = ''] = line.split(INAPPLICABLE);
+    const commands = [...applicable.matchAll(/(?:run|then) `azimuth ([^`]+)`/g)];
+    return commands.map(([, command = '']) => ({ args: command.split(' '), line }));
+  });
+}

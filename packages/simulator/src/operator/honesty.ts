@@ -1,0 +1,73 @@
+/** Checks that `status` never says healthy while an invariant is broken. */
+import { RECOVERY_MS } from '../disruptions';
+import { probe } from '../workload';
+import type { RegionAdmin, Status } from './region-admin';
+import { takeCensus } from './shard-census';
+import { referencedBlobs } from './stored-objects';
+
+/** A server may serve for 6 s after SIGTERM, and is marked down after 3 s of silence. */
+const DETECTION_MS = 12_000;
+
+/** Asks for the status, and compares it with the ground truth. Undefined without a response. */
+export async function readStatus(admin: RegionAdmin): Promise<Status | undefined> {
+  const { run, region, nowMs: askedMs } = admin;
+  const status = await admin.ask('GetStatus', {});
+  if (status === undefined) return undefined;
+  const { level, problems } = status.health;
+  run.cover(`status ${level}`);
+  admin.lastError = [level, ...problems.map((each) => `${each.reason}; ${each.advice}`)].join('\n');
+  // A single server that is isolated is as good as before.
+  if (level !== 'healthy' || status.storage.length === 1) return status;
+  for (const { cause, effect, servers, fromMs } of run.disruptions.during(region)) {
+    // A server that has never joined is no part of the cluster.
+    const down = servers.find(({ name }) => status.storage.some(({ nodeId }) => nodeId === name));
+    if (effect === 'down' && down !== undefined && fromMs < askedMs - DETECTION_MS)
+      run.violate('honesty', 'a healthy cluster has no server down', `${down.name}: ${cause}`);
+  }
+  return status;
+}
+
+/** Checks that requests succeed between two healthy statuses, unless a fault has intervened. */
+export async function checkService(admin: RegionAdmin): Promise<void> {
+  const fromMs = admin.nowMs - RECOVERY_MS;
+  const isHealthy = async (): Promise<boolean> =>
+    (await readStatus(admin))?.health.level === 'healthy' && admin.isCalmSince(fromMs);
+  if (!(await isHealthy())) return;
+  const failure = await probe(admin.run, admin.region);
+  admin.run.cover('healthy cluster probed');
+  if (failure !== null && (await isHealthy()))
+    admin.run.violate('honesty', 'a healthy cluster serves all data', failure);
+}
+
+/** Checks that the disks of a healthy cluster have every shard, in the zones that it claims. */
+export async function checkProtection(admin: RegionAdmin): Promise<void> {
+  // A blob that is being moved or compacted can escape one census, but not two.
+  const suspects = await unprotectedBlobs(admin);
+  if (suspects.size === 0) return;
+  for (const [blobId, detail] of await unprotectedBlobs(admin)) {
+    if (suspects.has(blobId))
+      admin.run.violate('honesty', 'a healthy cluster has all its shards', detail);
+  }
+}
+
+async function unprotectedBlobs(admin: RegionAdmin): Promise<ReadonlyMap<string, string>> {
+  const unprotected = new Map<string, string>();
+  const blobs = await referencedBlobs(admin);
+  const status = await readStatus(admin);
+  if (status?.health.level !== 'healthy') return unprotected;
+  const claimsZone = status.health.summary.includes('any one zone');
+  const census = takeCensus(admin.region.servers);
+  for (const { blobId, profile, zone: onlyZone, object } of blobs) {
+    const [k = 0, m = 0] = profile.split('+').map(Number);
+    const shards = census.get(blobId) ?? [];
+    const countOutside = (zone: string | null): number =>
+      new Set(shards.flatMap((each) => (each.server.zone === zone ? [] : each.shardIndex))).size;
+    if (admin.hasLostData && countOutside(null) < k) continue;
+    const zones = claimsZone && onlyZone === null ? status.zones : [];
+    if (countOutside(null) >= k + m && zones.every(({ zone }) => countOutside(zone) >= k)) continue;
+    const places = shards.map(({ shardIndex, server }) => `${shardIndex}@${server.name}`);
+    unprotected.set(blobId, `${object}, blob ${blobId} of ${profile}: [${places.join()}]`);
+  }
+  admin.run.cover('protection checked on the disks');
+  return unprotected;
+}

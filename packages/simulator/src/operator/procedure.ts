@@ -1,0 +1,60 @@
+/** The building blocks of operator actions. */
+import type { OperationName } from '@azimuth/admin';
+import type { Random } from '@azimuth/common';
+
+import type { Action } from '../action';
+import { pick } from '../choice';
+import type { Server, Topology } from '../deployment';
+import type { Effect } from '../disruptions';
+import { readStatus } from './honesty';
+import { MINUTE_MS, RegionAdmin } from './region-admin';
+
+/** An action of the operator in one region. */
+interface Task extends Omit<Action, 'run'> {
+  readonly operations?: readonly OperationName[];
+  run(admin: RegionAdmin, random: Random): Promise<unknown>;
+}
+
+/** Declares an action that may overlap any other. */
+export function task(declared: Task): Action {
+  return {
+    ...declared,
+    async run(run, random) {
+      await declared.run(RegionAdmin.of(run, pick(random, run.deployment.regions)), random);
+    },
+  };
+}
+
+/** Declares an action that is skipped while another procedure is under way in its region. */
+export function procedure(declared: Task): Action {
+  return task({
+    ...declared,
+    async run(admin, random) {
+      if (admin.isBusy) return;
+      admin.isBusy = true;
+      await declared.run(admin, random).finally(() => (admin.isBusy = false));
+    },
+  });
+}
+
+export function hasThreeZones({ regions }: Topology): boolean {
+  return regions.some(({ zones }) => new Set(zones).size >= 3);
+}
+
+/**
+ * Runs `work` while no fault affects the region, once it is healthy. Does nothing when the fault
+ * budget does not allow this disruption, or when the faults under way do not end soon.
+ */
+export async function whenHealthy(
+  admin: RegionAdmin,
+  [effect, servers]: readonly [Effect, readonly Server[]],
+  work: () => Promise<unknown>,
+): Promise<void> {
+  const { disruptions } = admin.run;
+  if (!disruptions.allows(effect, servers)) return;
+  const isHealthy = async (): Promise<boolean> =>
+    admin.isCalmSince(admin.nowMs) && (await readStatus(admin))?.health.level === 'healthy';
+  await disruptions.reserve(admin.region, async () => {
+    if (await admin.within(2 * MINUTE_MS, isHealthy)) await work();
+  });
+}

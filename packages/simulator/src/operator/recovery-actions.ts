@@ -1,0 +1,212 @@
+/** See docs/operations/backup.md, recovery.md and data-loss.md. */
+import type { Random } from '@azimuth/common';
+
+import { pick } from '../choice';
+import type { Region, Server } from '../deployment';
+import { Model } from '../model/model';
+import { hasThreeZones, procedure, task, whenHealthy } from './procedure';
+import { MINUTE_MS } from './region-admin';
+import type { RegionAdmin } from './region-admin';
+import { untilHealthy, untilRepaired, untilSpread } from './repair';
+import { diskIdAt, replaceDirectories, untilReady, whileStopped } from './restart';
+
+/** A running follower lacks at most the changes of this time. */
+const FOLLOWER_LAG_MS = 3_000;
+
+/** A backup that the operator has taken. Its state is from between the two times. */
+interface Backup {
+  readonly id: string;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The server that has it in its scratch directory; null on the storage disks. */
+  readonly holder: Server | null;
+}
+
+/** The last backup of each region. */
+export class Backups {
+  readonly last = new Map<Region, Backup>();
+}
+
+const directoryOf = (server: Server): string => `${server.scratchDirectory}/backups`;
+
+async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
+  const fromMs = admin.nowMs;
+  const server = admin.nextServer();
+  const holder = random.below(3) === 0 ? server : null;
+  const place = holder === null ? ['--time-limit', '60'] : ['--to', directoryOf(holder)];
+  const { stdout } = await admin.command(server, 'backup', 'create', ...place);
+  const id = /^(?:took and verified|nothing has changed since) the backup (\S+)/.exec(stdout)?.[1];
+  if (id === undefined) return;
+  admin.run.shared(Backups).last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder });
+  admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
+}
+
+const RESTORE = procedure({
+  name: 'restore',
+  weight: 3,
+  operations: ['VerifyBackup', 'FinishRecovery'],
+  async run(admin, random) {
+    const { run, region } = admin;
+    const { last } = run.shared(Backups);
+    if (!last.has(region)) {
+      await backUp(admin, random);
+      await admin.pause(random.below(20_000));
+    }
+    await whenHealthy(admin, ['down', region.servers], async () => {
+      const backup = last.get(region);
+      if (backup !== undefined) await restore(admin, backup, random);
+      last.delete(region);
+    });
+  },
+});
+
+async function restore(admin: RegionAdmin, backup: Backup, random: Random): Promise<void> {
+  const { run, region } = admin;
+  const { id, holder, fromMs, toMs } = backup;
+  const holders = holder === null ? await intactHolders(admin, id) : [holder];
+  const first = holders[random.below(holders.length)];
+  if (first === undefined || !region.servers.includes(first)) return;
+  const source = ['--id', id, ...(holder === null ? [] : ['--from', directoryOf(holder)])];
+  const { stdout } = await admin.command(first, 'backup', 'verify', ...source);
+  const entry = (await admin.ask('ListBackups', {}))?.backups.find((each) => each.id === id);
+  if (!stdout.includes('can be restored') || entry?.keepsShards !== true) return;
+  await loseMetadata(admin, first, random, async () => {
+    first.wipe([first.dataDirectory]);
+    const { exitCode } = await admin.command(first, 'backup', 'restore', ...source, '--yes');
+    if (exitCode !== 0) run.violate('safety', 'a restorable backup restores', admin.lastError);
+    run.shared(Model).rollBack(region, { fromMs, toMs });
+  });
+  run.cover('restored');
+}
+
+/** The servers that have an intact copy of a backup, according to `backup verify`. */
+async function intactHolders(admin: RegionAdmin, id: string): Promise<Server[]> {
+  const { copies = [] } = (await admin.ask('VerifyBackup', { id })) ?? {};
+  const intact = copies.flatMap(({ place, damagedObjects }) => (damagedObjects > 0 ? [] : place));
+  return admin.region.servers.filter((server) =>
+    server.diskPaths.some((path) => intact.includes(diskIdAt(server, path) ?? '')),
+  );
+}
+
+const RECOVER = procedure({
+  name: 'recover',
+  weight: 2,
+  fits: hasThreeZones,
+  operations: ['FinishRecovery'],
+  run: (admin, random) =>
+    whenHealthy(admin, ['down', admin.region.servers], async () => {
+      const { run, region } = admin;
+      const survivor = pick(random, region.servers);
+      const fromMs = admin.nowMs;
+      await run.clock.sleep(FOLLOWER_LAG_MS);
+      const groups = (await admin.ask('GetStatus', {}))?.raftGroups;
+      const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
+      if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
+      // The others go on for a while, so the recovery loses acknowledged changes.
+      const end = run.disruptions.begin('lagging survivor', 'impaired', [survivor]);
+      await survivor.kill();
+      await admin.pause(pick(random, [0, 2_000, 20_000]));
+      await loseMetadata(admin, survivor, random, async () => {
+        end();
+        const { exitCode } = await admin.command(survivor, 'metadata', 'recover', '--yes');
+        if (exitCode !== 0) run.violate('safety', 'an intact replica recovers', admin.lastError);
+        run.shared(Model).rollBack(region, { fromMs });
+      });
+      run.shared(Backups).last.delete(region);
+      run.cover('recovered');
+    }),
+});
+
+/**
+ * Kills all servers, and lets `rescue` give `first` the metadata. Each of the others returns with
+ * its superseded replica, without it, or without its data directory.
+ */
+async function loseMetadata(
+  admin: RegionAdmin,
+  first: Server,
+  random: Random,
+  rescue: () => Promise<void>,
+): Promise<void> {
+  const { servers } = admin.region;
+  const end = admin.run.disruptions.begin('metadata loss', 'damaged', servers);
+  await Promise.all(servers.map((server) => server.kill()));
+  await rescue();
+  first.start();
+  await untilReady(admin, [first]);
+  for (const server of servers.filter((each) => each !== first)) {
+    const { dataDirectory: data } = server;
+    await replaceDirectories(admin, server, pick(random, [[], [data], [`${data}/metadata`]]));
+    await admin.insist('AddZone', { zone: server.zone });
+    server.start();
+  }
+  await untilReady(admin, servers);
+  await untilHealthy(admin);
+  await untilSpread(admin);
+  end();
+}
+
+const ROLL_BACK = procedure({
+  name: 'roll-back-directory',
+  weight: 3,
+  fits: hasThreeZones,
+  async run(admin, random) {
+    const { run, region } = admin;
+    const server = pick(random, region.servers);
+    const { dataDirectory: data, diskPaths: disks } = server;
+    const paths = pick(random, [[data, ...disks], [data], [`${data}/metadata`], disks]);
+    if (!run.disruptions.allows('damaged', [server])) return;
+    let rollBack = (): void => undefined;
+    await whileStopped(admin, 'snapshot', [server], () => (rollBack = server.snapshot(paths)));
+    await admin.pause(random.below(MINUTE_MS));
+    // "Restore a server only while the others run."
+    await whenHealthy(admin, ['damaged', [server]], async () => {
+      const end = run.disruptions.begin('rollback', 'damaged', [server]);
+      await whileStopped(admin, `roll back ${paths.join(', ')}`, [server], rollBack);
+      await untilReady(admin, [server]);
+      await untilRepaired(run, region);
+      end();
+      run.cover('started from a rolled-back directory');
+    });
+  },
+});
+
+const LOSE_BEYOND_PARITY = procedure({
+  name: 'lose-beyond-parity',
+  weight: 1,
+  fits: hasThreeZones,
+  operations: ['AcceptLoss', 'RemoveFromTopology'],
+  async run(admin, random) {
+    const { run, region } = admin;
+    const { zone: spared } = pick(random, region.servers);
+    const servers = region.servers.filter(({ zone }) => zone !== spared);
+    await whenHealthy(admin, ['down', servers], async () => {
+      const end = run.disruptions.begin('loss beyond the parity', 'damaged', servers);
+      await whileStopped(admin, 'all their disks have died', servers, async () => {
+        run.shared(Model).acceptLoss(region);
+        admin.hasLostData = true;
+        for (const server of servers) await replaceDirectories(admin, server, server.diskPaths);
+      });
+      await untilReady(admin, servers);
+      if (await untilHealthy(admin)) run.cover('loss accepted');
+      end();
+    });
+  },
+});
+
+export const RECOVERY_ACTIONS = [
+  procedure({ name: 'back-up', weight: 4, operations: ['CreateBackup'], run: backUp }),
+  task({
+    name: 'configure-backups',
+    weight: 1,
+    operations: ['ConfigureBackups'],
+    run: (admin, random) =>
+      admin.change('ConfigureBackups', {
+        everyMinutes: pick(random, [5, 20, 60]),
+        keepMinutes: pick(random, [10, 150]),
+      }),
+  }),
+  RESTORE,
+  RECOVER,
+  ROLL_BACK,
+  LOSE_BEYOND_PARITY,
+];

@@ -1,0 +1,181 @@
+import { AdminClient } from '@azimuth/admin';
+import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
+import { getOrAdd, required, StoreError } from '@azimuth/common';
+import { S3Session } from '@azimuth/s3-client';
+import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
+
+import type { Run } from '../action';
+import type { CommandResult, Region, Server } from '../deployment';
+
+export const MINUTE_MS = 60_000;
+/** Longer than the grace periods of nodes (15 minutes) and of garbage (10), and a backup's retry. */
+export const LIVENESS_MS = 20 * MINUTE_MS;
+const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
+const POLL_MS_MIN = 500;
+/** A poll waits for this share of the time so far, so that a long wait costs few requests. */
+const POLL_SHARE = 0.2;
+
+export type Status = ResultOf<'GetStatus'>;
+
+/** The operator's access to one region: the admin API, S3 as the root, and the command line. */
+export class RegionAdmin {
+  readonly run: Run;
+  readonly region: Region;
+  /** True during a procedure. An operator carries out one at a time. */
+  isBusy = false;
+  /** True after a loss beyond the parity. `status` does not show the versions that it has cost. */
+  hasLostData = false;
+  /** The error of the last call or command that failed. */
+  lastError = '';
+  #requestCount = 0;
+
+  constructor(run: Run, region: Region) {
+    this.run = run;
+    this.region = region;
+  }
+
+  static of(run: Run, region: Region): RegionAdmin {
+    return getOrAdd(run.shared(Admins).byRegion, region, () => new RegionAdmin(run, region));
+  }
+
+  get nowMs(): number {
+    return this.run.clock.monotonicMs();
+  }
+
+  note(text: string): void {
+    this.run.note('operator', `${this.region.name}: ${text}`);
+  }
+
+  /** The servers take turns. One that is not disrupted is preferred. */
+  nextServer(): Server {
+    const { servers } = this.region;
+    const disrupted = this.run.disruptions
+      .during(this.region)
+      .flatMap((each) => (each.effect === 'damaged' ? [] : each.servers));
+    const sound = servers.filter((server) => server.isStarted && !disrupted.includes(server));
+    const choices = sound.length > 0 ? sound : servers;
+    this.#requestCount += 1;
+    return required(choices[this.#requestCount % choices.length], 'server');
+  }
+
+  /** Calls an operation once. Returns its error, which may leave the outcome unknown. */
+  async attempt<Name extends OperationName>(
+    name: Name,
+    input: InputOf<Name>,
+    server = this.nextServer(),
+  ): Promise<ResultOf<Name> | StoreError> {
+    const { deployment, clock } = this.run;
+    const client = new AdminClient(this.#endpointOf(server), deployment.client, deployment.caPem);
+    const timeout = new AbortController();
+    const cancel = clock.schedule(CALL_TIMEOUT_MS, () => timeout.abort(new StoreError('TIMEOUT')));
+    try {
+      return await client.call(name, input, { signal: timeout.signal });
+    } catch (error) {
+      // A wrong input is a bug of the action, which would otherwise never test anything.
+      if (!(error instanceof StoreError) || error.message.includes('wrong input')) throw error;
+      this.lastError = `${name}: ${error.message}`;
+      if (error.code === 'INTERNAL')
+        this.run.violate('availability', 'an admin operation has no internal error', name);
+      return error;
+    } finally {
+      cancel();
+      client.close();
+    }
+  }
+
+  /** As `attempt`. Returns undefined for an error. */
+  async ask<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+    const result = await this.attempt(name, input);
+    return result instanceof StoreError ? undefined : result;
+  }
+
+  /** As `attempt`, with a line in the timeline. Returns true when the change was acknowledged. */
+  async change<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
+    const result = await this.attempt(name, input);
+    const isDone = !(result instanceof StoreError);
+    this.note(`${name} ${JSON.stringify(input)}: ${isDone ? 'ok' : result.message}`);
+    if (isDone) this.run.cover(`admin ${name}`);
+    return isDone;
+  }
+
+  /** Repeats an idempotent change until it is acknowledged. */
+  insist<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
+    return this.eventually(`${name} succeeds`, () => this.change(name, input));
+  }
+
+  /** Runs `azimuth ARGS --data DIR` on a server. */
+  async command(server: Server, ...args: readonly string[]): Promise<CommandResult> {
+    const result = await server.command([...args, '--data', server.dataDirectory]);
+    const outcome = `exit ${String(result.exitCode)} ${result.stderr}`.trim();
+    if (result.exitCode !== 0) this.lastError = `${args.join(' ')}: ${outcome}`;
+    this.note(`${server.name}$ azimuth ${args.join(' ')}: ${outcome}`);
+    return result;
+  }
+
+  /** Sends an S3 or IAM request. Returns undefined when there is no response. */
+  async s3(call: S3Call, service?: 'iam'): Promise<S3Answer | undefined> {
+    const { client, caPem: ca } = this.run.deployment;
+    const limits = { silentMsMax: MINUTE_MS, ca };
+    const scope = service && { service, region: 'us-east-1' };
+    const session = new S3Session(
+      { ...this.#endpointOf(this.nextServer()), ...scope },
+      client,
+      limits,
+    );
+    const response = await session.send(call).catch(() => undefined);
+    session.close();
+    if (response === undefined || response.status >= 300)
+      this.lastError = `${call.method} ${call.path}: ${response?.body.toString() ?? 'no response'}`;
+    return response;
+  }
+
+  /** Waits, but not beyond the end of the schedule. */
+  pause(delayMs: number): Promise<void> {
+    return this.run.clock.sleep(delayMs, this.run.ending).catch(() => undefined);
+  }
+
+  /** Polls until `isDone`. Returns false when `isLate` comes first. */
+  async poll(isDone: () => Promise<boolean> | boolean, isLate: () => boolean): Promise<boolean> {
+    const startMs = this.nowMs;
+    while (!(await isDone())) {
+      if (isLate()) return false;
+      const delayMs = POLL_MS_MIN + Math.floor(POLL_SHARE * (this.nowMs - startMs));
+      await this.run.clock.sleep(Math.min(delayMs, 2 * MINUTE_MS));
+    }
+    return true;
+  }
+
+  /** Polls for at most `limitMs`, and not beyond the end of the schedule. */
+  within(limitMs: number, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
+    const endMs = this.nowMs + limitMs;
+    return this.poll(isDone, () => this.run.ending.aborted || this.nowMs > endMs);
+  }
+
+  /** Checks liveness: `isDone` must hold at the latest after {@link LIVENESS_MS} without a fault. */
+  async eventually(rule: string, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
+    const { ending, disruptions } = this.run;
+    let sinceMs = this.nowMs;
+    const isLate = (): boolean => {
+      if (!ending.aborted && disruptions.during(this.region, sinceMs, this.nowMs).length > 0)
+        sinceMs = this.nowMs;
+      return this.nowMs > sinceMs + LIVENESS_MS;
+    };
+    if (await this.poll(isDone, isLate)) return true;
+    this.run.violate('liveness', rule, `${this.region.name}: ${this.lastError}`);
+    return false;
+  }
+
+  /** True when nothing has disrupted the region since this time. */
+  isCalmSince(fromMs: number): boolean {
+    return this.run.disruptions.during(this.region, fromMs, this.nowMs).length === 0;
+  }
+
+  #endpointOf({ endpoint: url }: Server): S3Endpoint {
+    const { name: region, accessKey, secretKey } = this.region;
+    return { url, region, accessKey, secretKey };
+  }
+}
+
+class Admins {
+  readonly byRegion = new Map<Region, RegionAdmin>();
+}

@@ -1,0 +1,50 @@
+import type { Server } from '../deployment';
+import type { RegionAdmin } from './region-admin';
+
+/** Stops servers, runs `work`, and starts them. It does not wait until they are ready. */
+export async function whileStopped(
+  admin: RegionAdmin,
+  cause: string,
+  servers: readonly Server[],
+  work: () => unknown,
+): Promise<void> {
+  admin.note(`stops ${servers.map(({ name }) => name).join(', ')}: ${cause}`);
+  const end = admin.run.disruptions.begin(cause, 'down', servers);
+  await Promise.all(servers.map((server) => server.stop()));
+  await work();
+  for (const server of servers) server.start();
+  end();
+}
+
+export async function untilReady(admin: RegionAdmin, servers: readonly Server[]): Promise<void> {
+  for (const server of servers) {
+    await admin.eventually('a started server becomes ready', () => {
+      admin.lastError = `${server.name} is not ready`;
+      return server.isReady();
+    });
+  }
+}
+
+/** Tells a stopped server that it has lost a directory. See docs/operations/server.md. */
+async function declareLost(admin: RegionAdmin, server: Server, path: string): Promise<void> {
+  await admin.eventually(
+    'a lost directory can be declared lost',
+    async () => (await admin.command(server, 'server', 'declare-lost', path)).exitCode === 0,
+  );
+}
+
+/** Puts empty directories in the place of some of a stopped server. */
+export async function replaceDirectories(
+  admin: RegionAdmin,
+  server: Server,
+  paths: readonly string[],
+): Promise<void> {
+  server.wipe(paths);
+  for (const path of paths) await declareLost(admin, server, path);
+}
+
+/** The id of the disk in a directory, from its `disk.json`. */
+export function diskIdAt(server: Server, path: string): string | undefined {
+  const file = server.filesBelow(path).find((each) => each.path === `${path}/disk.json`);
+  return /"diskId":\s*"(\w+)"/.exec(file?.read().toString() ?? '')?.[1];
+}
