@@ -17,7 +17,7 @@ const PLANNER = 'metadata-raft/dist/planner-thread.bundle.js';
 const PAGE = 'dist/app/app.js';
 
 interface NpmPackage {
-  readonly manifest: object;
+  readonly manifest: Manifest & { readonly name: string };
   /** This and `files` are paths below `packages/`. */
   readonly bundle: string;
   readonly files: readonly string[];
@@ -47,11 +47,12 @@ const read = (...path: string[]): string => readFileSync(join(ROOT, ...path), 'u
 const manifestIn = (...path: string[]) => JSON.parse(read(...path, 'package.json')) as Manifest;
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
 
-/** Writes one `.tgz` for each package into `output`. Needs a build. */
-export function packNpmPackages(output: string): void {
+/** Writes one `.tgz` for each package, or `only` the named one, into `output`. Needs a build. */
+export function packNpmPackages(output: string, only?: string): void {
   const built = JSON.parse(read('dist/bundles.json')) as Metafile['outputs'];
   const { version, description, license, engines } = manifestIn('.');
   for (const { manifest, bundle, files } of PACKAGES) {
+    if (manifest.name !== (only ?? manifest.name)) continue;
     const folder = mkdtempSync(join(tmpdir(), 'azimuth-npm-'));
     try {
       const own = [bundle, PLANNER, 'console/dist/app', ...files].map((path) => `packages/${path}`);

@@ -1,0 +1,105 @@
+/** Runs the simulator's generator and checkers against real servers. See docs/simulation.md. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { seededRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
+
+import type { Participant, Step } from '../action';
+import { pick } from '../choice';
+import type { Topology } from '../deployment';
+import { execute } from '../execute';
+import { actionOf } from '../faults/fault';
+import { PROCESS_FAULTS } from '../faults/process-faults';
+import { operator } from '../operator';
+import { scheduleOf } from '../plan';
+import type { Plan } from '../plan';
+import { Recorder } from '../recorder';
+import { workload } from '../workload';
+import { processesOfGroup, signal } from './operating-system';
+import { provision } from './process-deployment';
+import { ProcessServer } from './process-server';
+import { renderTrend, sampleOf } from './resource-trend';
+import type { Sample } from './resource-trend';
+
+const SAMPLE_INTERVAL_MS = 5_000;
+/** Each period has a swarm of its own, so that one soak meets all actions. */
+const PERIOD_MS = 10_000;
+/** Faults pause in every other window, so that processes live long enough to show a trend. */
+const FAULT_WINDOW_MS = 5 * 60_000;
+/** These take minutes. They do not begin shortly before the end, which they would delay. */
+const LENGTHY_ACTIONS = /^(add|drain)-server$|^rotate-(root|cluster)|^replace-|^roll-back/;
+const LENGTHY_MS = 3 * 60_000;
+
+const WORKER_CRASH = actionOf({
+  name: 'worker crash',
+  weight: 3,
+  effect: 'impaired',
+  inject(victims, _, random) {
+    for (const { pid } of victims.filter((server) => server instanceof ProcessServer)) {
+      const workers = processesOfGroup(pid).filter((each) => each !== pid);
+      if (workers.length > 0) signal(pick(random, workers), 'SIGKILL');
+    }
+    return [];
+  },
+});
+const FAULTS = { ...PROCESS_FAULTS, actions: [...PROCESS_FAULTS.actions, WORKER_CRASH] };
+const PARTICIPANTS: readonly Participant[] = [workload, operator, FAULTS];
+
+export interface SoakOptions {
+  readonly seed: number;
+  readonly durationMs: number;
+  readonly regionCount: number;
+  /** False also disrupts several zones at once, and restores and recovers the metadata. */
+  readonly staysWithinPromise: boolean;
+  /** The path of the `azimuth` script. */
+  readonly program: string;
+  /** An empty directory for the servers, their logs and `timeline.log`. */
+  readonly directory: string;
+}
+
+/** Resolves when all servers have exited. `violation` is null when the soak has passed. */
+export async function soak(options: SoakOptions) {
+  const { clock } = systemHost;
+  const plan = planSoak(options);
+  const recorder = new Recorder(clock);
+  const deployment = await provision(plan.topology, {
+    ...options,
+    onCrash: ({ logFile }, status) =>
+      recorder.violate('availability', 'no server exits by itself', `${status}: see ${logFile}`),
+  });
+  const servers = () => deployment.regions.flatMap((region) => region.servers);
+  const killAll = () => Promise.all(servers().map((server) => server.kill()));
+  // A stalled server would not notice that its parent has exited.
+  process.once('exit', () => void killAll());
+  const samples: Sample[] = [];
+  const sampler = setInterval(() => {
+    const running = servers().filter(({ pid }) => pid !== null);
+    samples.push(...running.map((server) => sampleOf(server, clock.monotonicMs())));
+  }, SAMPLE_INTERVAL_MS);
+  const violation = await execute(plan, deployment, PARTICIPANTS, recorder);
+  clearInterval(sampler);
+  writeFileSync(join(options.directory, 'timeline.log'), recorder.timeline.join('\n'));
+  await killAll();
+  return { violation, coverage: recorder.coverage, trend: renderTrend(samples) };
+}
+
+function planSoak({ seed, durationMs, regionCount, staysWithinPromise }: SoakOptions): Plan {
+  const random = seededRandom(seed);
+  const names = ['us-east-1', 'us-west-2'].slice(0, regionCount);
+  const topology: Topology = {
+    regions: names.map((name) => ({ name, zones: ['a', 'b', 'c'] })),
+    disksPerServer: 2,
+    settings: { workers: 2 },
+  };
+  const all: Step[] = [];
+  for (let fromMs = 0; fromMs < durationMs; fromMs += PERIOD_MS) {
+    const isSteady = Math.floor(fromMs / FAULT_WINDOW_MS) % 2 === 1;
+    const period = { fromMs, toMs: Math.min(durationMs, fromMs + PERIOD_MS) };
+    all.push(...scheduleOf(random, isSteady ? [workload] : PARTICIPANTS, topology, [period]));
+  }
+  const steps = all.filter(
+    ({ atMs, action }) => atMs < durationMs - LENGTHY_MS || !LENGTHY_ACTIONS.test(action),
+  );
+  return { seed, topology, staysWithinPromise, canWaitHours: false, durationMs, steps };
+}
