@@ -20,7 +20,7 @@ jobs:
       matrix:
         # `root` is for suites that mount file systems or create network namespaces.
         include:
-          - run: npm run simulate -- --minutes 120
+          - run: npm run simulate -- --cpu-minutes 120
           - run: npm run soak -- --minutes 60
           - run: npm run simulate:lifecycle
           - run: npm run explore -- --pairs

@@ -27,16 +27,16 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 /** The zone of each server. Small clusters are cheaper to simulate. */
 const LAYOUTS = [
-  { zones: 'a', weight: 3 },
+  { zones: 'a', weight: 5 },
   { zones: 'ab', weight: 1 },
   { zones: 'aaa', weight: 1 },
   { zones: 'abc', weight: 14 },
   { zones: 'abca', weight: 2 },
   { zones: 'abcab', weight: 1 },
-  { zones: 'abcabc', weight: 2 },
+  { zones: 'abcabc', weight: 1 },
 ];
 const TWO_REGIONS_SHARE = 0.2;
-const LONG_SEEDS_SHARE = 0.04;
+const LONG_SEEDS_SHARE = 0.015;
 
 /** Derives the topology and the schedule of a simulated run from its seed. */
 export function planOf(seed: number, participants: readonly Participant<never>[]): Plan {
@@ -45,12 +45,12 @@ export function planOf(seed: number, participants: readonly Participant<never>[]
   const canWaitHours = chance(random, LONG_SEEDS_SHARE);
   const periods: Period[] = [];
   let durationMs = 0;
-  for (let left = 1 + random.below(3); left > 0; left -= 1) {
-    const toMs = durationMs + logUniform(random, 15_000, MINUTE_MS);
+  for (let left = canWaitHours ? 2 : pick(random, [1, 1, 1, 2]); left > 0; left -= 1) {
+    const toMs = durationMs + logUniform(random, 10_000, MINUTE_MS);
     periods.push({ fromMs: durationMs, toMs });
     const idleMs = canWaitHours
       ? logUniform(random, 15 * MINUTE_MS, 1.5 * HOUR_MS)
-      : logUniform(random, 1_000, 2 * MINUTE_MS);
+      : logUniform(random, 1_000, MINUTE_MS);
     durationMs = Math.round(toMs + idleMs);
   }
   const staysWithinPromise =

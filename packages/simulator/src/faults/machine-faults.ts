@@ -47,8 +47,8 @@ function linksOf(victims: readonly Server[], { deployment }: SimulatedRun): [str
   );
 }
 
-/** Resolves in the middle of a later sync, or after a second without one. */
-function duringSync(server: Server, run: SimulatedRun, random: Random): Promise<void> {
+/** Resolves just after a later write, which is then rarely durable yet; at the latest in 1 s. */
+function afterWrite(server: Server, run: SimulatedRun, random: Random): Promise<void> {
   const { machine, directories } = simulated(server);
   let left = random.below(4);
   return new Promise((resolve) => {
@@ -71,7 +71,7 @@ const FAULTS: readonly SimulatedFault[] = [
     weight: 6,
     effect: 'down',
     async inject(victims, run, random) {
-      await duringSync(pick(random, victims), run, random);
+      await afterWrite(pick(random, victims), run, random);
       return takeDown(victims, (server) => {
         simulated(server).losePower();
         return Promise.resolve();

@@ -36,4 +36,4 @@ const FAULTS: readonly Fault<Deployment>[] = [
 ];
 
 /** The faults that signals cause, which real processes can suffer too. */
-export const PROCESS_FAULTS: Participant = { actions: FAULTS.map(actionOf), meanGapMs: 10_000 };
+export const PROCESS_FAULTS: Participant = { actions: FAULTS.map(actionOf), meanGapMs: 6_000 };
