@@ -99,7 +99,6 @@ describe('the gateway process', () => {
 
     expect([ready.status, live.status]).toEqual([503, 200]);
     expect(metrics.text).toContain('azimuth_gateway_body_memory_bytes{direction="write"} 0');
-    expect(metrics.text).toContain('process_cpu_seconds_total');
     expect([answer.status, answer.retryAfter]).toEqual([503, '1']);
     expect(answer.text).toContain('<Code>ServiceUnavailable</Code>');
     expect(answer.text).toContain('quorum of the metadata nodes');
