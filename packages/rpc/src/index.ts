@@ -8,8 +8,32 @@ export {
 export { secureContextOf } from './adapters/credentials';
 export { systemRpc } from './adapters/system-rpc';
 export { HandshakeTimer } from './handshake-timer';
-export * from './limits';
-export type * from './transport';
+export {
+  AUTHORITY_LIFETIME_MS,
+  CERTIFICATE_LIFETIME_MS,
+  CHANNEL_BACKOFF,
+  CLOSE_GRACE_MS,
+  CONNECT_TIMEOUT_MS,
+  KEEPALIVE_TIMEOUT_MS,
+  MESSAGE_BYTES_MAX,
+  RECEIVE_WINDOW_BYTES,
+  SERVER_KEEPALIVE_INTERVAL_MS,
+} from './limits';
+export type {
+  AuthorityMaterial,
+  CallMetadata,
+  CallOptions,
+  CallStatus,
+  CertificateRequest,
+  Channel,
+  ChannelOptions,
+  ClientCall,
+  RequestListener,
+  ResponseListener,
+  RpcServer,
+  RpcTransport,
+  TransportHandler,
+} from './transport';
 export { checkPeerIdentity, identityOfCertificate, identityUri, loadTlsMaterial } from './identity';
 export type { Certificate, ExpectedPeer, PeerIdentity, Role, TlsMaterial } from './identity';
 export { RpcClient } from './rpc-client';
