@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { clusterRootPrincipal } from '@azimuth/access';
 import { requireRootKey } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
-import { systemClock, systemRandom } from '@azimuth/common';
+import { systemHost } from '@azimuth/host';
 import {
   importMinioIdentities,
   readIdentities,
   readMinioIdentities,
   translateMinioBucketPolicy,
 } from '@azimuth/identity';
+import { openCluster, readAdminSettings } from '@azimuth/server';
 
-import { openCluster } from '../../packages/cli/src/open-cluster';
 import { soon } from '../chaos/eventually';
 import { SingleServer } from '../integration/single-server';
 import {
@@ -47,11 +47,8 @@ beforeAll(async () => {
 
   server = await SingleServer.start();
   azimuth = { endpoint: `http://${server.process.address}`, root: server.s3 };
-  const context = { clock: systemClock, random: systemRandom, env: {} };
-  cluster = openCluster(
-    { data: server.process.data },
-    context as Parameters<typeof openCluster>[1],
-  );
+  const settings = readAdminSettings({ flags: { data: server.process.data } }, systemHost);
+  cluster = await openCluster(settings, systemHost);
   for (const { root } of [minio, azimuth]) await addBuckets(root);
 }, 600_000);
 afterAll(async () => {

@@ -36,8 +36,6 @@ export interface ClusterAccess {
   readonly serverFaults: () => readonly string[];
   /** True for a path among the files of this server. Absent outside `azimuth server`. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
-  /** Where the curators serve their metrics. Empty when that is unknown. */
-  readonly curatorUrls: () => readonly string[];
   /** Where the launcher of a development cluster takes orders. Absent in any other cluster. */
   readonly gameDayUrl?: string | undefined;
   /** Returns null when no root leader answers in time. */
@@ -62,6 +60,11 @@ export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<C
  * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE without a record of it
  */
 export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
+  return (await recordedRootKey(cluster)).sealing();
+}
+
+/** Waits for the record of the root key. @throws StoreError UNAVAILABLE */
+export async function recordedRootKey(cluster: ClusterAccess): Promise<RootKey> {
   await requireMap(cluster);
   const rootKey = new RootKey(cluster, cluster.rootKey);
   for (let waitedMs = 0; rootKey.record === null; waitedMs += VIEW_POLL_MS) {
@@ -69,5 +72,5 @@ export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
       throw new StoreError('UNAVAILABLE', { reason: 'no gateway has recorded the root key yet' });
     await cluster.view.waitForChange(VIEW_POLL_MS);
   }
-  return rootKey.sealing();
+  return rootKey;
 }

@@ -1,7 +1,8 @@
 export { AdminApi } from './api/admin-api';
 export { AdminClient } from './api/admin-client';
+export type { AdminCaller } from './api/admin-caller';
+export { PrivilegedSession } from './api/privileged-session';
 export { verifyTrailCopy } from './audit/verify-trail-copy';
-export { backUpElsewhere } from './backups/back-up-elsewhere';
 export type { BackupStatus } from './backups/backup-operations';
 export type { PreviewLine } from './buckets/lifecycle-preview';
 export type { LifecycleStatus } from './buckets/lifecycle-status';
@@ -14,10 +15,17 @@ export { listGatewayJob } from './gateways/gateway-peers';
 export { ADMISSION_LIMITS, RequestLog } from './gateways/request-log';
 export { callOperation, OPERATIONS } from './operations';
 export type { InputOf, OperationName, ResultOf, StepOf } from './operations';
-export { ClusterRegion } from './regions/cluster-region';
 export type { Verdict } from './regions/compare-versions';
-export type { RegionStatus } from './regions/region-operations';
-export type { Backlog, FormerRegion, RecoveryPoint, SwitchReport } from './regions/region-switch';
+export { connectRegions } from './regions/connect-regions';
+export { describeRegions, failOver, switchOver } from './regions/region-switch';
+export type {
+  Backlog,
+  FormerRegion,
+  RecoveryPoint,
+  RegionAccess,
+  RegionStatus,
+  SwitchReport,
+} from './regions/region-switch';
 export type { ReplicationReport } from './regions/replication-status';
 export { servesAllData } from './status/cluster-status';
 export type { ClusterStatus, SlotWork } from './status/cluster-status';

@@ -1,3 +1,4 @@
+import type { BackupStore } from '@azimuth/backup';
 import * as z from 'zod';
 
 import type { ClusterAccess } from './cluster-access';
@@ -14,9 +15,9 @@ export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
 /** One call of an operation: the cluster, and the way back to the caller. */
 export interface Call<Step = never> extends ClusterAccess {
-  /** All regions that the caller can reach, this one first. */
-  readonly regions: readonly ClusterAccess[];
-  /** True over the admin API: the caller has proven an access key, but not the cluster secret. */
+  /** A place on the caller's side, which the caller reads and writes for this call. */
+  readonly callerStore: Omit<BackupStore, 'name'> | undefined;
+  /** True on the S3 port: the caller has proven an access key, but not the cluster secret. */
   readonly isRemote: boolean;
   /** Aborts when the caller gives up. `clock.sleep` and `report` reject from then on. */
   readonly signal: AbortSignal;
@@ -35,7 +36,7 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly isReadOnly: boolean;
   /** True when it begins only after the cluster map has arrived, so that it can use `view`. */
   readonly needsQuorum: boolean;
-  /** True when the API refuses it: it needs the cluster secret, or must not lose a step. */
+  /** True when the S3 port refuses it: it needs the cluster secret, or must not lose a step. */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;
 }

@@ -4,6 +4,7 @@ import type { Clock } from '@azimuth/common';
 import { ACCESS_OPERATIONS } from './access/access-operations';
 import { AUDIT_OPERATIONS } from './audit/audit-operations';
 import { TRAIL_OPERATIONS } from './audit/trail-operations';
+import { EXPORT_OPERATIONS } from './backups/back-up-elsewhere';
 import { BACKUP_OPERATIONS } from './backups/backup-operations';
 import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
 import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
@@ -18,7 +19,7 @@ import { IMPORT_OPERATIONS } from './imports/import-operations';
 import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import { LOSS_OPERATIONS } from './loss/loss-operations';
-import type { Operation } from './operation';
+import type { Call, Operation } from './operation';
 import { REWIND_OPERATIONS } from './past/rewind-operations';
 import { WINDOW_OPERATIONS } from './past/window-operations';
 import { RECOVERY_OPERATIONS } from './recovery/recovery-operations';
@@ -60,6 +61,7 @@ const TABLE = {
   ...JOB_OPERATIONS,
   ...CLOCK_OPERATIONS,
   ...BACKUP_OPERATIONS,
+  ...EXPORT_OPERATIONS,
 };
 
 export type OperationName = keyof typeof TABLE;
@@ -82,10 +84,9 @@ export interface CallOptions<Step> {
   readonly signal?: AbortSignal;
   /** The operation waits for it, so a slow caller needs no queue. Its error ends the operation. */
   readonly onProgress?: (steps: readonly Step[]) => Promise<void> | void;
-  /** True for a call over the admin API. */
+  /** True for a caller without the cluster secret. */
   readonly isRemote?: boolean;
-  /** For the operations that move the writes between regions. */
-  readonly otherRegions?: readonly ClusterAccess[];
+  readonly callerStore?: Call['callerStore'];
 }
 
 /**
@@ -101,7 +102,7 @@ export async function callOperation<Name extends OperationName>(
   input: InputOf<Name>,
   options: CallOptions<StepOf<Name>> = {},
 ): Promise<ResultOf<Name>> {
-  const { signal = new AbortController().signal, onProgress, otherRegions = [] } = options;
+  const { signal = new AbortController().signal, onProgress, callerStore } = options;
   const operation = OPERATIONS.get(name);
   if (operation === undefined) throw invalidArgument(`there is no operation ${name}`);
   const { data, error } = operation.input.safeParse(input);
@@ -114,7 +115,7 @@ export async function callOperation<Name extends OperationName>(
   const call = {
     ...cluster,
     clock: abortable(cluster.clock, signal),
-    regions: [cluster, ...otherRegions],
+    callerStore,
     isRemote: options.isRemote ?? false,
     signal,
     report: async (progress: unknown) => {

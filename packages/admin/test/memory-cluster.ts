@@ -21,7 +21,6 @@ export function accessTo(metadata: MemoryMetadataClient, clock: Clock): ClusterA
     rootKey: TEST_ROOT_KEY,
     region: 'east',
     serverFaults: () => [],
-    curatorUrls: () => [],
     map: () => Promise.resolve(view.map()),
     close: () => Promise.resolve(),
   };

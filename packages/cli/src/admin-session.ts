@@ -1,11 +1,18 @@
-import { AdminClient, callOperation } from '@azimuth/admin';
-import type { ClusterAccess, InputOf, OperationName, ResultOf, StepOf } from '@azimuth/admin';
-import { invalidArgument, required } from '@azimuth/common';
+import { connectRegions } from '@azimuth/admin';
+import type {
+  AdminCaller,
+  InputOf,
+  OperationName,
+  RegionAccess,
+  ResultOf,
+  StepOf,
+} from '@azimuth/admin';
+import { getOrAdd, required } from '@azimuth/common';
+import { rootKeysOf } from '@azimuth/encryption';
 
-import { readAwsSettings } from './aws-settings';
 import type { CliContext } from './cli-context';
-import { openCluster } from './open-cluster';
-import type { ClusterLocation } from './open-cluster';
+import { connect, settingsAt } from './cluster-location';
+import type { ClusterLocation } from './cluster-location';
 import { ProgressBar } from './output/progress-bar';
 
 export type Lines = string | readonly string[];
@@ -31,8 +38,7 @@ export class AdminSession {
   readonly #locations: readonly ClusterLocation[];
   readonly #isJson: boolean;
   readonly #bar: ProgressBar;
-  #regions: readonly ClusterAccess[] = [];
-  #client: AdminClient | undefined;
+  readonly #connections = new Map<ClusterLocation, Promise<AdminCaller>>();
 
   /** @param locations the region that the operations are for, and then the other regions */
   constructor(context: CliContext, locations: readonly ClusterLocation[], isJson = false) {
@@ -42,16 +48,26 @@ export class AdminSession {
     this.#bar = new ProgressBar(context.terminal);
   }
 
-  /** @throws StoreError as `openCluster`; the next use tries again */
-  get cluster(): ClusterAccess {
-    if (this.#locations[0]?.remote !== undefined)
-      throw invalidArgument(
-        'this command works on the files of a server',
-        'run it there, with --data',
-      );
-    if (this.#regions.length === 0)
-      this.#regions = this.#locations.map((location) => openCluster(location, this.context));
-    return required(this.#regions[0], 'region');
+  /** The admin API of the first location, for calls that print nothing. */
+  get api(): Pick<AdminCaller, 'call'> {
+    return this.#apiAt(required(this.#locations[0], 'location'));
+  }
+
+  /** The root keys of the local settings, by fingerprint; none for an endpoint. Not proven. */
+  rootKeys(): ReadonlyMap<string, Buffer> {
+    const location = required(this.#locations[0], 'location');
+    return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);
+  }
+
+  /** Contacts the regions of all locations, and prints why some are unreachable. */
+  async regions(): Promise<readonly RegionAccess[]> {
+    const endpoints = this.#locations.map((each) => ({
+      ...this.#apiAt(each),
+      label: labelOf(each),
+    }));
+    const { regions, notes } = await connectRegions(endpoints, this.context.clock);
+    await this.show([], () => notes);
+    return regions;
   }
 
   async call<Name extends OperationName>(
@@ -73,15 +89,9 @@ export class AdminSession {
       const done = steps.map((step) => share?.(step)).findLast((each) => each !== undefined);
       if (done !== undefined) this.#bar.draw(done);
     };
-    const remote = await this.#remote();
-    const result = await (
-      remote === null
-        ? callOperation(this.cluster, name, input, {
-            otherRegions: this.#regions.slice(1),
-            onProgress,
-          })
-        : remote.call(name, input, { onProgress })
-    ).finally(() => this.#bar.clear());
+    const result = await this.api
+      .call(name, input, { onProgress })
+      .finally(() => this.#bar.clear());
     if (text !== undefined)
       await this.show(json(result, input), () => text(result, input), mustArrive);
     if (exitCode !== undefined) this.context.setExitCode(exitCode(result));
@@ -98,18 +108,26 @@ export class AdminSession {
     else this.context.print(output);
   }
 
-  /** Null when the command has the admin identity itself. */
-  async #remote(): Promise<AdminClient | null> {
-    const { remote } = this.#locations[0] ?? {};
-    if (remote === undefined || this.#client !== undefined) return this.#client ?? null;
-    const { ca, ...endpoint } = await readAwsSettings(remote, this.context.env);
-    // Every cluster accepts this region for the admin API.
-    return (this.#client = new AdminClient({ ...endpoint, region: 'us-east-1' }, this.context, ca));
+  #apiAt(location: ClusterLocation): Pick<AdminCaller, 'call'> {
+    return { call: async (...args) => (await this.#connection(location)).call(...args) };
+  }
+
+  /** A connection that has failed or broken is replaced at the next call. */
+  async #connection(location: ClusterLocation): Promise<AdminCaller> {
+    const open = () => getOrAdd(this.#connections, location, () => connect(location, this.context));
+    const known = this.#connections.get(location);
+    if (known === undefined) return open();
+    const isBroken = await known.then(
+      (caller) => caller.isBroken?.() ?? false,
+      () => true,
+    );
+    if (isBroken && this.#connections.get(location) === known) this.#connections.delete(location);
+    return open();
   }
 
   async close(): Promise<void> {
-    this.#client?.close();
-    await Promise.all(this.#regions.map((region) => region.close()));
+    const connections = [...this.#connections.values()];
+    await Promise.allSettled(connections.map(async (each) => (await each).close()));
   }
 
   /** Runs `work`, and then closes the connections. */
@@ -120,4 +138,8 @@ export class AdminSession {
       await this.close();
     }
   }
+}
+
+function labelOf({ remote, config, region, data }: ClusterLocation): string {
+  return remote?.endpoint ?? remote?.profile ?? config ?? region ?? data ?? 'the endpoint';
 }

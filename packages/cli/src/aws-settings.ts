@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 
 import { invalidArgument, lookUp } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
 import type { CliContext } from './cli-context';
@@ -19,20 +20,32 @@ export interface RemoteLocation {
  */
 export async function readAwsSettings(
   { endpoint, profile }: RemoteLocation,
-  env: CliContext['env'],
+  context: CliContext,
 ): Promise<S3Endpoint & { readonly ca: string | undefined }> {
-  const { parseKnownFiles } = await import('@smithy/core/config');
+  const { env, files } = context;
   const name = profile ?? env['AWS_PROFILE'] ?? 'default';
-  const settings = lookUp(await parseKnownFiles({}), name);
+  const settings = lookUp(await readProfiles(context), name);
   const url = endpoint ?? awsEndpointOf(env) ?? settings?.['endpoint_url'];
   if (settings === undefined) refuseMissingProfile(profile, url, env);
   const caFile = env['AWS_CA_BUNDLE'] ?? settings?.['ca_bundle'];
   return {
     url: requireUrl(url),
     region: env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'] ?? settings?.['region'] ?? 'us-east-1',
-    ca: caFile === undefined ? undefined : readCertificates(caFile),
+    ca: caFile === undefined ? undefined : readCertificates(files, caFile),
     ...(await readCredentials(profile, env)),
   };
+}
+
+/** The AWS SDK does its own I/O, so it runs only on a host that has one of these files. */
+async function readProfiles({ env, files }: CliContext) {
+  const pathOf = (variable: string, usual: string): string =>
+    (env[variable] || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());
+  const paths = {
+    configFilepath: pathOf('AWS_CONFIG_FILE', '~/.aws/config'),
+    filepath: pathOf('AWS_SHARED_CREDENTIALS_FILE', '~/.aws/credentials'),
+  };
+  if (!Object.values(paths).some((path) => files.existsSync(path))) return undefined;
+  return (await import('@smithy/core/config')).parseKnownFiles(paths);
 }
 
 /** The profile of a variable may be meant for other tools, unless it has to give the endpoint. */
@@ -78,9 +91,9 @@ function requireUrl(text: string | undefined): string {
   throw invalidArgument(reason, 'for example --endpoint http://127.0.0.1:9000');
 }
 
-function readCertificates(path: string): string {
+function readCertificates(files: FileSystem, path: string): string {
   try {
-    return readFileSync(path, 'utf8');
+    return files.readFileSync(path).toString();
   } catch {
     throw invalidArgument(`cannot read the certificates in ${path}`);
   }

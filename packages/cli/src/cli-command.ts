@@ -7,13 +7,17 @@ import type { Lines, Output } from './admin-session';
 import { awsEndpointOf } from './aws-settings';
 import type { RemoteLocation } from './aws-settings';
 import type { CliContext } from './cli-context';
-import { DEFAULT_DATA, regionLocations } from './open-cluster';
+import { DEFAULT_DATA, regionsIn } from './cluster-location';
+import type { ClusterLocation } from './cluster-location';
 
 /** These options choose the cluster and the format. They are no input of an operation. */
 const SESSION_OPTIONS = ['data', 'region', 'config', 'json'];
 
 export const REMOTE_OPTIONS = {
-  endpoint: ['--endpoint <url>', 'S3 endpoint of the cluster, instead of --data'],
+  endpoint: [
+    '--endpoint <url>',
+    'S3 endpoint of the cluster, or azimuth://HOST[:PORT] of a server',
+  ],
   profile: ['--profile <name>', 'AWS profile with the credentials for the endpoint'],
 } as const;
 
@@ -66,11 +70,17 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** Gives the operations of this command access to all regions. */
+  /** Lets this command name several regions, for `AdminSession.regions`. */
   forAllRegions(): this {
     this.#isForAllRegions = true;
-    return this.option('--data <dir>', 'directory of a development cluster', DEFAULT_DATA)
-      .option('--config <file...>', 'admin settings of every region, instead of --data')
+    this.#remoteOptions = Object.keys(REMOTE_OPTIONS);
+    return this.option('--endpoint <url...>', 'endpoint of each region')
+      .option('--profile <name...>', 'AWS profile of each region, or one for all endpoints')
+      .option(
+        '--data <dir...>',
+        'directory of a server of each region, or of a development cluster',
+      )
+      .option('--config <file...>', 'settings file of each region, instead of --data')
       .json('print JSON documents');
   }
 
@@ -96,7 +106,7 @@ export class CliCommand extends Command {
     return this.action(async () => {
       const flags = this.optsWithGlobals<{ data: string; json?: boolean }>();
       const locations = this.#isForAllRegions
-        ? regionLocations(flags)
+        ? this.#regionLocations()
         : [{ ...flags, remote: this.remote() }];
       const admin = new AdminSession(this.context, locations, flags.json);
       await admin.use(() => work(admin, this.values() as never));
@@ -144,6 +154,23 @@ export class CliCommand extends Command {
     ]);
   }
 
+  #regionLocations(): readonly ClusterLocation[] {
+    const { context } = this;
+    const listOf = (name: string): string[] =>
+      [rootOf(this), this].flatMap(
+        (each) => (each.getOptionValue(name) as string | string[] | undefined) ?? [],
+      );
+    const files = listOf('config').map((config) => ({ config }));
+    const named = [
+      ...(files.length > 0 ? files : listOf('data').flatMap((data) => regionsIn(data, context))),
+      ...remoteLocations(listOf('endpoint'), listOf('profile')).map((remote) => ({ remote })),
+    ];
+    if (named.length > 0) return named;
+    const remote = this.remote();
+    if (remote !== undefined) return [{ remote }];
+    return regionsIn(context.env['AZIMUTH_DATA'] ?? DEFAULT_DATA, context);
+  }
+
   #has(name: string): boolean {
     return this.options.some(({ long }) => long === `--${name}`);
   }
@@ -155,10 +182,20 @@ export class CliCommand extends Command {
     // The command of a role has `--config` already, also for its subcommands.
     for (let above = this.parent; above !== null; above = above.parent)
       if (above.options.some(({ long }) => long === '--config')) return;
-    this.option('--config <file>', 'settings of an admin identity, instead of --data');
+    this.option('--config <file>', 'settings of a server or an admin identity, instead of --data');
   }
 }
 
 function rootOf(command: Command): Command {
   return command.parent === null ? command : rootOf(command.parent);
+}
+
+function remoteLocations(
+  endpoints: readonly string[],
+  profiles: readonly string[],
+): RemoteLocation[] {
+  if (endpoints.length === 0) return profiles.map((profile) => ({ profile }));
+  if (profiles.length > 1 && profiles.length !== endpoints.length)
+    throw invalidArgument('name one profile for each endpoint, or one for all');
+  return endpoints.map((endpoint, at) => ({ endpoint, profile: profiles[at] ?? profiles[0] }));
 }

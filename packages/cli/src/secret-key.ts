@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-
 import { invalidArgument, lookUp, StoreError } from '@azimuth/common';
 
 import type { CliContext } from './cli-context';
@@ -13,7 +11,7 @@ export const SECRET_KEY_FILE = [
 export function readSecretKey(
   file: string | undefined,
   variable: string,
-  env: CliContext['env'],
+  { env, files }: CliContext,
 ): string {
   if (file === undefined) {
     const secretKey = lookUp(env, variable) ?? '';
@@ -22,7 +20,7 @@ export function readSecretKey(
     throw invalidArgument('the secret key of the other store is missing', hint);
   }
   try {
-    return readFileSync(file, 'utf8').trim();
+    return files.readFileSync(file).toString().trim();
   } catch (error) {
     throw new StoreError('INVALID_ARGUMENT', { reason: `cannot read ${file}` }, error);
   }

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { systemFiles } from '@azimuth/common';
+
 import { readKeyList } from '../src/key-list';
 
 const directory = mkdtempSync(join(tmpdir(), 'azimuth-keys-'));
@@ -11,7 +13,7 @@ async function keysIn(text: string): Promise<string[]> {
   const path = join(directory, 'keys');
   writeFileSync(path, text);
   const keys = [];
-  for await (const [, key] of readKeyList(path)) keys.push(key);
+  for await (const [, key] of readKeyList(systemFiles, path)) keys.push(key);
   return keys;
 }
 

@@ -7,6 +7,6 @@ export { isValidKey, Keyring, keyNotFound, requireEnabled } from './keyring';
 export type { KeyRecord } from './keyring';
 export { kmsContextOf, ObjectKeys } from './object-keys';
 export type { DecryptGuard, Envelope, Wrapping } from './object-keys';
-export { fingerprintOf, RootKey } from './root-key';
+export { fingerprintOf, RootKey, rootKeysOf, selectRootKeys } from './root-key';
 export { awaitedRootKey, ROOT_KEY_REPORT_MS, watchRootKey } from './watch-root-key';
 export { PENDING_DAYS_MIN } from './keyring';

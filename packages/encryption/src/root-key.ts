@@ -38,8 +38,7 @@ export class RootKey {
   constructor(access: DocumentAccess, rootKey: Buffer | null | undefined) {
     this.#records = new Documents(access, 'root-key');
     this.reports = new Documents(access, 'root-key-report');
-    const keys = rootKey == null ? [] : splitRootKey(rootKey);
-    this.#keys = new Map(keys.map((key) => [fingerprintOf(key), key]));
+    this.#keys = rootKeysOf(rootKey);
   }
 
   /** The fingerprints of the keys in the settings. */
@@ -75,14 +74,27 @@ export class RootKey {
   /** The keys that the cluster needs, for `sealText`. @throws StoreError KMS_UNAVAILABLE (R2) */
   sealing(): Buffer {
     const { record } = this;
-    if (record === null) return this.opening();
-    if (this.isComplete)
-      return Buffer.concat(record.needed.flatMap((each) => this.#keys.get(each) ?? []));
-    throw new StoreError('KMS_UNAVAILABLE', {
-      reason: `the cluster needs the root key ${record.needed.join()}, but the settings give ${this.held.join() || 'none'}`,
-      hint: 'set AZIMUTH_ROOT_KEY as for the servers; until `azimuth kms reseal` has ended, name both keys: NEW,OLD',
-    });
+    return record === null ? this.opening() : selectRootKeys(this.#keys, record.needed);
   }
+}
+
+/** Splits the setting `rootKey` into its keys, by fingerprint and in its order. */
+export function rootKeysOf(rootKey: Buffer | null | undefined): ReadonlyMap<string, Buffer> {
+  const keys = rootKey == null ? [] : splitRootKey(rootKey);
+  return new Map(keys.map((key) => [fingerprintOf(key), key]));
+}
+
+/** Joins the keys with the `needed` fingerprints. @throws StoreError KMS_UNAVAILABLE without one */
+export function selectRootKeys(
+  held: ReadonlyMap<string, Buffer>,
+  needed: readonly string[],
+): Buffer {
+  const keys = needed.flatMap((each) => held.get(each) ?? []);
+  if (keys.length === needed.length) return Buffer.concat(keys);
+  throw new StoreError('KMS_UNAVAILABLE', {
+    reason: `the cluster needs the root key ${needed.join()}, but the settings give ${[...held.keys()].join() || 'none'}`,
+    hint: 'set AZIMUTH_ROOT_KEY as for the servers; until `azimuth kms reseal` has ended, name both keys: NEW,OLD',
+  });
 }
 
 /** Names a key in messages and records. It reveals nothing of 32 random bytes. */

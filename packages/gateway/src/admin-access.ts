@@ -47,7 +47,6 @@ export function openAdminAccess(
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
     isReservedPath: nodeHost.admin?.isReservedPath,
-    curatorUrls: () => [],
     // This view has been watching all along, so a wait would not bring a leader.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
     close: async () => {

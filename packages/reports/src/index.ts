@@ -23,3 +23,4 @@ export { AuditTrail, TRAIL_NAME, trailDocuments } from './trail/audit-trail';
 export type { TrailSettings } from './trail/audit-trail';
 export { findStops, verifyTrail } from './trail/trail-chain';
 export type { ChainAnchor } from './trail/trail-chain';
+export type { PrivilegedCall } from './trail/trail-event';

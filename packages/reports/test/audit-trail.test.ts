@@ -115,3 +115,17 @@ it('writes nothing among the files of the server, and keeps the events', async (
   await trail.flush(signal);
   expect(counts).toEqual({ failed: 1, delivered: 1, dropped: 0 });
 });
+
+it('delivers each call of the outbox through one gateway, and reports an overflow', async () => {
+  const { store, reports, delivered, anchors, trail } = await open('none');
+  const parameters = { key: 'k'.repeat(50_000) };
+  const call = { operation: 'PurgeKey', parameters, sourceIp: undefined, errorCode: undefined };
+  for (const timeMs of [1, 2, 3]) await trailDocuments(store.context).outbox.add(call, timeMs);
+  await Promise.all([trail, new AuditTrail(reports, 0)].map((each) => each.flush(signal)));
+
+  const files = [...(await delivered()).values()].map((bytes) => gunzipSync(bytes).toString());
+  expect(verifyTrail(Object.entries(files), anchors.all())).toEqual({
+    events: 2,
+    problems: [expect.stringContaining('dropped')],
+  });
+});

@@ -1,16 +1,24 @@
 import { relative, sep } from 'node:path';
 
 import type { NodeHost } from '@azimuth/clients';
-import { invalidArgument } from '@azimuth/common';
-import type { ConfigSources, FileSystem } from '@azimuth/common';
+import {
+  invalidArgument,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  readSettings,
+  StoreError,
+} from '@azimuth/common';
+import type { ConfigSources, FileSystem, HostPort } from '@azimuth/common';
 import type { Host } from '@azimuth/host';
+import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
+import * as z from 'zod';
 
 import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
 import type { NodeIdentity } from './node-identity';
 import { requireCertificates, tlsOfRole } from './server-certificates';
-import { parseServerConfig } from './server-config';
+import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import { readState } from './server-state';
 import type { KnownCluster } from './server-state';
@@ -19,35 +27,81 @@ import type { KnownCluster } from './server-state';
 const RESERVED_NAME =
   /^(metadata|disk|history|declared-lost|cluster-secret|certificates\.sealed|server.*\.json)(\.new)?$/;
 
+const identitySchema = z.object({
+  clusterId: NODE_CONFIG_SHAPE.clusterId,
+  tlsDirectory: NODE_CONFIG_SHAPE.tlsDirectory.unwrap(),
+  metadataPeers: NODE_CONFIG_SHAPE.metadataPeers,
+  rootKey: NODE_CONFIG_SHAPE.rootKey,
+  region: z.string().optional(),
+});
+
+/** The admin identity of a cluster, and the server that has it. The root key is not proven. */
+export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadataPeers'> {
+  readonly tls: TlsMaterial;
+  readonly region?: string | undefined;
+  readonly rootKey?: Buffer | undefined;
+  readonly rootAccessKeyId?: string;
+  readonly isRootAccessKeyUnproven?: boolean;
+  /** The data directory of the server. */
+  readonly data?: string;
+  /** `address` is its admin port at its last start. */
+  readonly server?: {
+    readonly name: string;
+    readonly address: HostPort;
+    readonly adminKey: Buffer;
+  };
+}
+
 /**
- * Returns what the command line needs to open the cluster of the server with these settings; null
- * when no server has a cluster in its directory. The root key is not proven.
+ * Reads the admin settings from the data directory of a server; null when it has no cluster.
  *
  * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without the cluster secret of that server
  */
-export function adminSettingsOf(
-  sources: ConfigSources,
-  host: Host,
-):
-  | (KnownCluster & {
-      readonly tls: TlsMaterial;
-      readonly rootKey: Buffer;
-      readonly rootAccessKeyId: string;
-      readonly isRootAccessKeyUnproven: boolean;
-    })
-  | null {
+export function adminSettingsOf(sources: ConfigSources, host: Host): AdminSettings | null {
   const config = parseServerConfig(sources, host);
-  const cluster = readState(host.files, config.data)?.cluster;
-  if (cluster == null) return null;
+  const state = readState(host.files, config.data);
+  if (state?.cluster == null) return null;
   const keys = requireKeys(host.files, config);
+  const s3 = state.address ?? config;
+  const address = { host: s3.host, port: s3.port + PORT_OFFSETS.admin };
+  return {
+    ...adminIdentityOf(host.files, config.data, state.cluster, keys),
+    server: { name: state.name, address, adminKey: keys.adminKey },
+  };
+}
+
+/** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with these keys */
+export function adminIdentityOf(
+  files: FileSystem,
+  data: string,
+  cluster: KnownCluster,
+  keys: ClusterKeys,
+): AdminSettings {
   return {
     ...cluster,
-    tls: tlsOfRole(host.files, config.data, keys, 'admin'),
+    data,
+    tls: tlsOfRole(files, data, keys, 'admin'),
     rootKey: keys.rootKey,
     rootAccessKeyId: keys.accessKey,
     isRootAccessKeyUnproven:
-      requireCertificates(host.files, config.data, keys).credentialsHash !== credentialsHash(keys),
+      requireCertificates(files, data, keys).credentialsHash !== credentialsHash(keys),
   };
+}
+
+/**
+ * Reads the file of `--config`: the settings of a server, or an admin identity with `tlsDirectory`.
+ *
+ * @throws StoreError as `adminSettingsOf`; NOT_FOUND when that server has no cluster
+ */
+export function readAdminSettings(sources: ConfigSources, host: Host): AdminSettings {
+  const { file } = sources;
+  if (file !== undefined && 'tlsDirectory' in readSettings(host.files, file)) {
+    const settings = parseConfig(identitySchema, { file }, host.files);
+    return { ...settings, tls: loadTlsMaterial(host.files, settings.tlsDirectory) };
+  }
+  const settings = adminSettingsOf(sources, host);
+  if (settings !== null) return settings;
+  throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
 }
 
 /** Returns the lines of `status` for faults that only the server in `data` knows of. */

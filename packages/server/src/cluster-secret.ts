@@ -25,6 +25,8 @@ export interface ClusterKeys {
   readonly authoritySeeds: readonly Buffer[];
   /** Seals the certificates in a data directory. It has the form of a root key. */
   readonly fileKey: Buffer;
+  /** Authenticates the admin API on the admin port. It has the form of a root key. */
+  readonly adminKey: Buffer;
   readonly rootKey: Buffer;
   readonly accessKey: string;
   readonly secretKey: string;
@@ -117,7 +119,11 @@ export function requireKeys(files: FileSystem, config: ServerConfig): ClusterKey
   requireStrongCredentials(accessKey, secretKey);
   const authoritySeeds = secrets.map((each) => derive(each, 'certificate authority'));
   const fileKey = Buffer.concat(secrets.map((each) => derive(each, 'data directory')));
-  return { authoritySeeds, fileKey, rootKey, accessKey, secretKey };
+  return { authoritySeeds, fileKey, adminKey: adminKeyOf(secrets), rootKey, accessKey, secretKey };
+}
+
+export function adminKeyOf(secrets: readonly string[]): Buffer {
+  return Buffer.concat(secrets.map((each) => derive(each, 'admin api')));
 }
 
 /** Names the root credentials. Without the cluster secret, nobody can test a guess against it. */

@@ -3,9 +3,12 @@ export {
   clusterSecretOf,
   isReservedPath,
   provenCredentialsOf,
+  readAdminSettings,
   rootCredentialsOf,
-  serverFaultsOf,
 } from './admin-settings';
+export type { AdminSettings } from './admin-settings';
+export { connectAdmin, connectServer, SERVER_SCHEME } from './admin/connect-admin';
+export { openCluster } from './admin/open-cluster';
 export { declareLost } from './declare-lost';
 export { planRecovery } from './recovery/recover-metadata';
 export type { RecoveryPlan } from './recovery/recover-metadata';

@@ -8,6 +8,9 @@ import {
 import type { ConfigSources, Network, Service } from '@azimuth/common';
 import type { Host } from '@azimuth/host';
 
+import { adminIdentityOf } from './admin-settings';
+import { AdminTunnels } from './admin/admin-tunnels';
+import { openSession } from './admin/open-cluster';
 import { adoptRootKey } from './adopt-root-key';
 import { checkProcessor } from './check-processor';
 import { createSecret, hasStoredSecret, refuseExposedSecret, requireKeys } from './cluster-secret';
@@ -83,9 +86,15 @@ export async function runServer(
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
   return startService(async (onClose) => {
-    const admin = await startAdminServer({ ...endpoints, conditions }, listen, host);
+    const tunnels = adminTunnelsOf(context);
+    const admin = await startAdminServer(
+      { ...endpoints, conditions, onConnect: tunnels.accept },
+      listen,
+      host,
+    );
     onClose(() => admin.close());
     onClose(() => nodes.close());
+    onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);
     await ensureCertificates(context);
     // It may have joined another cluster than that of its disks.
@@ -127,6 +136,26 @@ function openContext(
   const { name: nodeId, zone } = state.current;
   const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
   return { ...host, sources, config, keys, state, nodes: new NodeSet(host), logger };
+}
+
+function adminTunnelsOf(context: ServerContext): AdminTunnels {
+  const { config, keys, state, nodes } = context;
+  return new AdminTunnels({
+    ...context,
+    adminKey: keys.adminKey,
+    identity() {
+      const { cluster, name } = state.current;
+      return (
+        cluster && { clusterId: cluster.clusterId, name, isReady: nodes.whyNotReady() === null }
+      );
+    },
+    openSession: async (sourceIp) =>
+      openSession(
+        adminIdentityOf(context.files, config.data, state.cluster, keys),
+        context,
+        sourceIp,
+      ),
+  });
 }
 
 /** Checks all ports before anything is written, also those that the server needs only later. */

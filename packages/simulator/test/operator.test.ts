@@ -12,6 +12,8 @@ const EXCLUDED: Partial<Record<OperationName, string>> = {
   SkipLogEntry: 'only a bug halts a group, and that must fail the run',
   SetReplicationTarget: 'the workload calls it once, in its setup',
   RemoveReplicationTarget: 'the regions of a run must converge',
+  FailOver: 'for clients of release 1.0; it only calls SetRegionMode',
+  SwitchOver: 'for clients of release 1.0; it only calls SetRegionMode',
   PlanImport: NO_SOURCE,
   StartImport: NO_SOURCE,
   AddImportKeys: NO_SOURCE,

@@ -1,11 +1,11 @@
 /** The game day's clients and checkers, for real servers whose faults a test brings about. */
 import { required, systemClock } from '@azimuth/common';
+import type { GameDayContext } from '@azimuth/game-day';
 import { systemHost } from '@azimuth/host';
 import { freePort, PROGRAM } from '@azimuth/testkit';
 import type { ServerProcess } from '@azimuth/testkit';
 
-import { AdminSession } from '../../../packages/cli/src/admin-session';
-import { gameDayContext } from '../../../packages/cli/src/commands/game-day';
+import { withGameDayContext } from '../../../packages/cli/src/commands/game-day';
 import { openFrontDoor } from '../../../packages/dev-cluster/src/front-door';
 import { runScenarios } from '../../../packages/game-day/src/game-day';
 import type { Outage } from '../../../packages/game-day/src/outage';
@@ -37,7 +37,7 @@ export async function runServerGameDay(
   const targets = gateways.map((server) => ({
     host,
     port: server.port,
-    readyUrl: `http://${host}:${server.port + 4}/readyz`,
+    readyUrl: () => `http://${host}:${server.port + 4}/readyz`,
   }));
   const endpoint = {
     url: `http://${host}:${port}`,
@@ -46,8 +46,7 @@ export async function runServerGameDay(
     secretKey: required(env['AZIMUTH_SECRET_KEY'], 'secret key'),
   };
   const door = await openFrontDoor({ host, port }, targets, clock);
-  const run = (admin: AdminSession): Promise<boolean> => {
-    const context = gameDayContext(admin, data, cli);
+  const run = (context: GameDayContext): Promise<boolean> => {
     let faultMs = 0;
     return runScenarios({ ...PLAN, data, seed }, context, () => ({
       cluster: {
@@ -68,5 +67,5 @@ export async function runServerGameDay(
       })),
     }));
   };
-  return new AdminSession(cli, [{ data }]).use(run).finally(() => door.close());
+  return withGameDayContext({ data, json: false }, cli, run).finally(() => door.close());
 }

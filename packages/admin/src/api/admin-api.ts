@@ -27,13 +27,10 @@ import type { CallOptions, OperationName } from '../operations';
 import { openApiDocument } from './openapi';
 import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
 import type { AnswerLine, Refusal } from './protocol';
+import { trailParameters } from './trail-parameters';
 import { writeJson } from './write-json';
 
 const CALLS_MAX = 128;
-/** The fields of inputs that may hold a secret. The audit trail leaves them out. */
-const SECRET_FIELDS: ReadonlySet<string> = new Set(['secretKey', 'url', 'keyring', 'signature']);
-const TRAIL_FIELDS_MAX = 16;
-const TRAIL_TEXT_MAX = 1_024;
 
 const STATUSES: Readonly<Partial<Record<StoreErrorCode, number>>> = {
   UNAUTHENTICATED: 403,
@@ -156,7 +153,7 @@ export class AdminApi {
     if (input === undefined) throw invalidArgument('the body is not valid JSON, or repeats a name');
     notes.parameters = trailParameters(input);
     if (operation.needsLocalCaller === true)
-      throw invalidArgument(`${name} is not offered over HTTP`, 'run it on a server, with --data');
+      throw invalidArgument(`${name} needs the cluster secret`, 'run it on a server, with --data');
     if (cluster === null)
       throw invalidArgument('this gateway has no admin identity', 'set its adminTlsDirectory');
     return {
@@ -245,16 +242,4 @@ function asStoreError(error: unknown): StoreError {
   return status < 500
     ? invalidArgument(reason)
     : new StoreError(status === 503 ? 'OVERLOADED' : 'INTERNAL');
-}
-
-function trailParameters(input: unknown): Readonly<Record<string, string>> {
-  const fields = Object.entries(input ?? {}).filter(([name]) => !SECRET_FIELDS.has(name));
-  return Object.fromEntries(
-    fields.slice(0, TRAIL_FIELDS_MAX).map(([name, value]) => {
-      const text = typeof value === 'string' ? value : JSON.stringify(value);
-      // A URL may have a password.
-      const shown = text.includes('://') ? text.slice(text.lastIndexOf('@') + 1) : text;
-      return [name.slice(0, TRAIL_TEXT_MAX), shown.slice(0, TRAIL_TEXT_MAX)];
-    }),
-  );
 }

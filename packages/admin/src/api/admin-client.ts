@@ -7,13 +7,16 @@ import { S3Session } from '@azimuth/s3-client';
 import type { S3Endpoint } from '@azimuth/s3-client';
 
 import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
+import type { AdminCaller } from './admin-caller';
 import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
 import type { AnswerLine } from './protocol';
 
 const LINE_LENGTH_MAX = 256 * 1024 * 1024;
+/** The statuses of a load balancer without a healthy backend. */
+const PROXY_FAILURES = [502, 503, 504];
 
 /** Calls the operations of a cluster through one of its gateways. It never repeats a call. */
-export class AdminClient {
+export class AdminClient implements AdminCaller {
   readonly #session: S3Session;
   readonly #url: string;
 
@@ -64,7 +67,7 @@ export class AdminClient {
     try {
       return { ...(JSON.parse(text) as AnswerLine) };
     } catch {
-      if (status !== 503) throw this.#foreign();
+      if (!PROXY_FAILURES.includes(status)) throw this.#foreign();
       throw new StoreError('UNAVAILABLE', {
         reason: `no gateway behind ${this.#url} takes requests`,
       });

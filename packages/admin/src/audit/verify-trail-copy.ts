@@ -5,8 +5,7 @@ import type { FileSystem } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
 import { verifyTrail } from '@azimuth/reports';
 
-import type { ClusterAccess } from '../cluster-access';
-import { callOperation } from '../operations';
+import type { AdminCaller } from '../api/admin-caller';
 
 const FILE_BYTES_MAX = 64 * 1024 * 1024;
 const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
@@ -19,7 +18,7 @@ const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it w
  */
 export async function verifyTrailCopy(
   files: FileSystem,
-  cluster: ClusterAccess,
+  admin: Pick<AdminCaller, 'call'>,
   directory: string,
   period: { readonly sinceMs?: number | undefined; readonly untilMs?: number | undefined },
 ) {
@@ -27,13 +26,13 @@ export async function verifyTrailCopy(
   if (!files.existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
   // Before the probe, because the copy cannot have the files that are written meanwhile.
-  const chains = await callOperation(cluster, 'ListAuditTrailChains', {});
+  const chains = await admin.call('ListAuditTrailChains', {});
   const { events, problems } = verifyTrail(
     readFiles(files, directory),
     new Map(chains),
     isExpected,
   );
-  const stops = await callOperation(cluster, 'ProbeAuditTrail', period);
+  const stops = await admin.call('ProbeAuditTrail', period);
   return {
     events,
     chains: chains.filter(([, { timeMs }]) => timeMs >= sinceMs),

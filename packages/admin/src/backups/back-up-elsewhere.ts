@@ -1,49 +1,62 @@
 import { BackupCatalog, findBackups, pruneStore, takeBackup } from '@azimuth/backup';
 import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup';
 import { invalidArgument, silentLogger, Throttle } from '@azimuth/common';
-import type { Random } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { isDeletionHeld, Lease } from '@azimuth/jobs';
+import * as z from 'zod';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+import { flag, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
 import { BACKUP_TRANQUILITY, MINUTES_MAX } from './backup-operations';
 
 /** A daily backup may be an hour late. */
 const KEEP_MINUTES = 25 * 60;
 
-export interface ElsewhereOptions {
-  /** How long the cluster keeps the shards that the backup names. Default: 25 hours. */
-  readonly keepMinutes?: number | undefined;
+const EXPORT = {
+  /** The name of the caller's store, for the catalog. The server never opens it. */
+  place: text,
+  /** How long the cluster keeps the shards that the backup names. */
+  keepMinutes: z.number().default(KEEP_MINUTES),
   /** Afterwards, only this many backups of the cluster stay in the store. Default: all. */
-  readonly retain?: number | undefined;
-  readonly thorough: boolean;
-  readonly random: Random;
-}
+  retain: z.int().positive().optional(),
+  thorough: flag,
+};
+
+export const EXPORT_OPERATIONS = {
+  ExportBackup: { ...writes(EXPORT, backUpElsewhere), needsLocalCaller: true },
+};
 
 /**
- * Takes a backup into a directory or a bucket. It is no operation, because the place and its
- * credentials belong to the caller. A second caller waits for the first one.
+ * Takes a backup into a directory or a bucket. The caller does that I/O, because the place and its
+ * credentials are its own. A second caller waits for the first one.
  *
  * @throws StoreError as `takeBackup` and `requireRootKey`; CANCELLED when the lease was lost
  */
-export async function backUpElsewhere(
-  cluster: ClusterAccess,
-  store: BackupStore,
-  options: ElsewhereOptions,
+async function backUpElsewhere(
+  call: Call,
+  options: Fields<typeof EXPORT>,
 ): Promise<CompleteBackup> {
-  const { clock, metadata } = cluster;
-  const { random, keepMinutes = KEEP_MINUTES } = options;
+  const { clock, random, metadata, callerStore } = call;
+  const { place, keepMinutes } = options;
+  if (callerStore === undefined) throw invalidArgument('the caller offers no place for the backup');
+  const store: BackupStore = {
+    name: place,
+    list: () => callerStore.list(),
+    read: (name) => callerStore.read(name),
+    write: (name, bytes) => callerStore.write(name, bytes),
+    remove: (name) => callerStore.remove(name),
+  };
   if (!(keepMinutes >= 0 && keepMinutes <= MINUTES_MAX))
     throw invalidArgument(`deleted shards can be kept for 0 to ${MINUTES_MAX} minutes`);
-  const rootKeys = await requireRootKey(cluster);
+  const rootKeys = await requireRootKey(call);
   const host = { clock, logger: silentLogger };
   const holder = random.bytes(8).toString('hex');
   const lease = new Lease({ ...host, metadata, name: 'backup', holder });
   const throttle = new Throttle(clock, BACKUP_TRANQUILITY);
   const parts = {
-    ...cluster,
-    random,
+    ...call,
     rootKeys,
     throttle,
     leaderNowMs: () => lease.leaderNowMs,
@@ -52,17 +65,20 @@ export async function backUpElsewhere(
   const ended = new AbortController();
   return new Promise((resolve, reject) => {
     const work = (signal: AbortSignal): Promise<void> =>
-      backUp({ ...parts, signal }, store, { ...options, keepMinutes })
+      backUp({ ...parts, signal }, store, options)
         .then(resolve, reject)
         .finally(() => ended.abort());
-    lease.keep(work, host, ended.signal).catch(reject);
+    lease
+      .keep(work, host, AbortSignal.any([ended.signal, call.signal]))
+      .then(() => call.signal.throwIfAborted())
+      .catch(reject);
   });
 }
 
 async function backUp(
   context: BackupContext & ClusterAccess,
   store: BackupStore,
-  { keepMinutes, retain, thorough }: ElsewhereOptions & { readonly keepMinutes: number },
+  { keepMinutes, retain, thorough }: Fields<typeof EXPORT>,
 ): Promise<CompleteBackup> {
   const { backup } = await takeBackup(context, {
     stores: [store],

@@ -11,7 +11,7 @@ import * as z from 'zod';
 import { openOnDisks } from '../backups/backup-operations';
 import { bucketNamed, countStoredVersions } from '../buckets/bucket-records';
 import { scanBucket } from '../buckets/scan-bucket';
-import { requireRootKey } from '../cluster-access';
+import { recordedRootKey, requireRootKey } from '../cluster-access';
 import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
 import { pruneKeyring } from './invalid-keys';
@@ -38,6 +38,8 @@ export const KEY_OPERATIONS = {
       return { keyId, accountId, state, externalKey, versions: key.materials.length, description };
     }),
   ),
+  /** The fingerprints of the root keys that the cluster needs. The first one seals. */
+  ListRootKeys: reads({}, async (call) => (await recordedRootKey(call)).record?.needed ?? []),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
     // The scan does not see what recovery windows keep.
@@ -87,7 +89,7 @@ export const KEY_OPERATIONS = {
     await new Keyring(call).change(keyId, (key) => ({ ...key, ...enabled }));
     return { keyId };
   }),
-  ResealSecrets: writes({}, resealSecrets),
+  ResealSecrets: writes({ fingerprint: text.optional() }, resealSecrets),
   RotateTokenKey: writes({}, async (call) => {
     await requireRootKey(call);
     const { changes } = await changeIdentities(call.metadata, ({ identities }) => ({

@@ -2,6 +2,7 @@ import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules
 import { requireRecentView, WATCH_AGE_MAX_MS } from '@azimuth/clients';
 import {
   inBatches,
+  invalidArgument,
   openSealedText,
   required,
   ROOT_KEY_BYTES,
@@ -20,6 +21,7 @@ import type { RootCommands } from '@azimuth/records';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
+import type { Call } from '../operation';
 import { storeTargets } from '../regions/target-operations';
 
 /** Nodes look for a roll call once a second. */
@@ -31,13 +33,21 @@ const SECRETS_PER_COMMAND = 1_000;
  * of secrets that it has sealed, and the fingerprint of the key. It can be repeated after a crash
  * at any step.
  *
+ * @param input `fingerprint` names the first key of the caller's settings, if it has any
  * @throws StoreError PRECONDITION_FAILED, before any change, when a running node lacks the key
  */
-export async function resealSecrets(cluster: ClusterAccess) {
+export async function resealSecrets(
+  cluster: Call,
+  input: { readonly fingerprint?: string | undefined },
+) {
+  // A stolen access key must not move the cluster back to a retired root key.
+  if (cluster.isRemote && input.fingerprint !== undefined)
+    throw invalidArgument('choosing the root key needs the cluster secret');
   await requireRootKey(cluster);
   const [keyring, clock] = [new Keyring(cluster), cluster.clock];
   const { rootKey } = keyring;
-  const wanted = required(rootKey.held[0], 'root key');
+  const wanted = input.fingerprint ?? required(rootKey.held[0], 'root key');
+  if (!rootKey.held.includes(wanted)) throw notHeld(wanted, 'this server');
   if (rootKey.record?.needed[0] !== wanted) await requireHeldByAll(rootKey, wanted, clock);
   const { needed } = await rootKey.change((record) => ({
     needed: [...new Set([wanted, ...(record?.needed ?? [])])],
@@ -63,8 +73,12 @@ async function requireHeldByAll(rootKey: RootKey, wanted: string, clock: Clock):
   await rootKey.change((record) => ({ ...required(record, 'record'), rollCall: undefined }));
   const lacking = answers.filter(([, { held }]) => !held.includes(wanted)).map(([node]) => node);
   if (answers.length > 0 && lacking.length === 0) return;
-  throw new StoreError('PRECONDITION_FAILED', {
-    reason: `the root key ${wanted} is not in the settings of ${lacking.join(', ') || 'any running node'}`,
+  throw notHeld(wanted, lacking.join(', ') || 'any running node');
+}
+
+function notHeld(fingerprint: string, nodes: string): StoreError {
+  return new StoreError('PRECONDITION_FAILED', {
+    reason: `the root key ${fingerprint} is not in the settings of ${nodes}`,
     hint: 'first restart all servers with both keys: NEW,OLD',
   });
 }

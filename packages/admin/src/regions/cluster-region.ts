@@ -52,6 +52,15 @@ export class ClusterRegion implements RegionAccess {
     );
   }
 
+  /** The other Azimuth regions in which buckets of this one have replication targets. */
+  async peers(): Promise<string[]> {
+    const names = (await listBuckets(this.#cluster))
+      .flatMap((bucket) => Object.values(replicationTargetsOf(bucket)))
+      .filter(({ kind, region }) => kind === 'azimuth' && region !== this.name)
+      .map(({ region }) => region);
+    return [...new Set(names)].sort();
+  }
+
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
     // Running totals, because buckets times rules times index groups can be millions.

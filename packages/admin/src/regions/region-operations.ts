@@ -4,19 +4,22 @@ import * as z from 'zod';
 import { reads, text, timeLimitSeconds, withoutQuorum, writes } from '../operation';
 import type { Call } from '../operation';
 import { ClusterRegion } from './cluster-region';
-import { failOver, switchOver } from './region-switch';
+import { describeRegions, failOver, switchOver } from './region-switch';
 import type { AwaitedCopies, RegionAccess } from './region-switch';
 
-/** One region, and what it has not copied. */
-export type RegionStatus = Awaited<ReturnType<typeof statusOf>>;
-
 export const REGION_OPERATIONS = {
-  ListRegions: withoutQuorum(
-    reads({}, (call) => {
-      const regions = regionsOf(call);
-      return Promise.all(regions.map((region) => statusOf(region, regions)));
+  /** `state` is null without a quorum. `peers` are the regions that this one replicates to. */
+  GetRegion: withoutQuorum(
+    reads({}, async (call) => {
+      const region = new ClusterRegion(call);
+      const state = await region.state();
+      return { name: region.name, state, peers: state === null ? [] : await region.peers() };
     }),
   ),
+  GetRegionBacklog: reads({ to: text }, (call, { to }) => ownRegion(call).backlog(to)),
+  // These three remain for API clients of release 1.0, and see only this region. A switch among
+  // several regions runs in the client, which alone has the credentials for all of them.
+  ListRegions: withoutQuorum(reads({}, (call) => describeRegions(regionsOf(call)))),
   FailOver: withoutQuorum(writes({ to: text }, (call, { to }) => failOver(regionsOf(call), to))),
   SwitchOver: withoutQuorum(
     writes({ to: text, timeLimitSeconds }, (call: Call<AwaitedCopies>, input) =>
@@ -34,21 +37,10 @@ export const REGION_OPERATIONS = {
   ),
 };
 
-function regionsOf({ regions }: Call): readonly RegionAccess[] {
-  return regions.map((cluster) => new ClusterRegion(cluster));
+function regionsOf(call: Call): readonly RegionAccess[] {
+  return [new ClusterRegion(call)];
 }
 
 function ownRegion(call: Call): RegionAccess {
   return new ClusterRegion({ ...call, region: call.view.map().settings.region });
-}
-
-/** `state` is null when the region does not answer. `backlogs` has what each other region lacks. */
-async function statusOf(region: RegionAccess, regions: readonly RegionAccess[]) {
-  const { name } = region;
-  const state = await region.state();
-  const others = state === null ? [] : regions.filter((other) => other !== region);
-  const backlogs = await Promise.all(
-    others.map(async ({ name: to }) => ({ to, backlog: await region.backlog(to) })),
-  );
-  return { name, state, backlogs };
 }

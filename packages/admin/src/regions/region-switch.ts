@@ -120,6 +120,24 @@ export async function switchOver(
   }
 }
 
+/** One region, and what it has not copied. */
+export type RegionStatus = Awaited<ReturnType<typeof statusOf>>;
+
+export function describeRegions(regions: readonly RegionAccess[]): Promise<RegionStatus[]> {
+  return Promise.all(regions.map((region) => statusOf(region, regions)));
+}
+
+/** `state` is null when the region does not answer. `backlogs` has what each other region lacks. */
+async function statusOf(region: RegionAccess, regions: readonly RegionAccess[]) {
+  const { name } = region;
+  const state = await region.state();
+  const others = state === null ? [] : regions.filter((other) => other !== region);
+  const backlogs = await Promise.all(
+    others.map(async ({ name: to }) => ({ to, backlog: await region.backlog(to) })),
+  );
+  return { name, state, backlogs };
+}
+
 async function chooseTarget(regions: readonly RegionAccess[], to: string) {
   const target = regions.find(({ name }) => name === to);
   if (target === undefined) {
@@ -144,7 +162,8 @@ async function fence(region: RegionAccess, to: string): Promise<FormerRegion> {
     await region.setMode('passive');
     return { name, backlog: await region.backlog(to) };
   } catch (error) {
-    if (hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN')) return { name, backlog: null };
+    if (hasCode(error, 'UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN', 'OVERLOADED'))
+      return { name, backlog: null };
     throw error;
   }
 }

@@ -1,3 +1,4 @@
+import { invalidArgument } from '@azimuth/common';
 import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
@@ -31,6 +32,8 @@ const PLAN = {
   repairBytesPerSecond: z.number().positive().optional(),
   /** Time to measure the speed of running repairs; 0 does not measure. */
   measureSeconds: z.int().nonnegative().default(0),
+  /** The admin ports of the curators to measure. It needs the cluster secret. */
+  curatorUrls: z.array(text).optional(),
 };
 
 export type PlanInput = Fields<typeof PLAN>;
@@ -51,7 +54,7 @@ export const PLAN_OPERATIONS = {
         !isReduced && zone === undefined && profile.k === erasureProfile.k,
     );
     const isGiven = request.repairSpeedFrom === 'given';
-    const speed = isGiven ? null : await measure(call, input.measureSeconds);
+    const speed = isGiven ? null : await measure(call, input);
     return {
       hardware: request.hardware,
       conditions: {
@@ -89,14 +92,13 @@ export function planRequest(input: PlanInput, hardware = DEFAULT_HARDWARE): Plan
   };
 }
 
-async function measure(
-  { curatorUrls, network, clock }: Call,
-  seconds: number,
-): Promise<number | null> {
-  const urls = seconds === 0 ? [] : curatorUrls();
-  if (urls.length === 0) return null;
+async function measure(call: Call, input: PlanInput): Promise<number | null> {
+  const { curatorUrls: urls = [], measureSeconds: seconds } = input;
+  if (seconds === 0 || urls.length === 0) return null;
+  if (call.isRemote) throw invalidArgument('curatorUrls needs the cluster secret');
+  const { clock } = call;
   return measureRepairSpeed(urls, seconds, {
     clock,
-    readMetrics: (url) => fetchMetrics(url, { network, clock }),
+    readMetrics: (url) => fetchMetrics(url, call),
   });
 }

@@ -80,6 +80,7 @@ export class BucketStore implements BackupStore {
   }
 
   #path(name: string): string {
+    if (!isObjectName(name)) throw invalidArgument('this is not the name of a part of a backup');
     return `/${this.#bucket}/${encodeKey(this.#prefix + name)}`;
   }
 

@@ -1,4 +1,3 @@
-import { backUpElsewhere } from '@azimuth/admin';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import {
@@ -96,7 +95,7 @@ export function backupCommand(context: CliContext): CliCommand {
 }
 
 function addCreate(command: CliCommand): void {
-  const { random, env } = command.context;
+  const { env } = command.context;
   command
     .summary('take a backup now, and verify it')
     .option('--to <place>', 'a directory or s3://BUCKET/PREFIX (default: the storage disks)')
@@ -111,12 +110,9 @@ function addCreate(command: CliCommand): void {
     .json()
     .runs(async (admin, { to, keep, retain, thorough, timeLimit }: CreateFlags) => {
       if (to !== undefined) {
-        const options = { keepMinutes: keep, retain, thorough, random };
-        const backup = await backUpElsewhere(
-          admin.cluster,
-          openPlace(to, { env }, command.context),
-          options,
-        );
+        const callerStore = openPlace(to, { env }, command.context);
+        const input = { place: callerStore.name, keepMinutes: keep, retain, thorough };
+        const backup = await admin.api.call('ExportBackup', input, { callerStore });
         return admin.show([{ backup }], () => renderCreated(backup));
       }
       if ((keep ?? retain) !== undefined)

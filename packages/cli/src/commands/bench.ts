@@ -52,8 +52,8 @@ export function benchCommand(context: CliContext): CliCommand {
 }
 
 async function bench(command: CliCommand, chosen: BenchOptions['workloads'], flags: BenchFlags) {
-  const { clock, random, env, print, terminal } = command.context;
-  const { ca, ...found } = await readAwsSettings(command.remote() ?? {}, env);
+  const { clock, random, print, terminal } = command.context;
+  const { ca, ...found } = await readAwsSettings(command.remote() ?? {}, command.context);
   const endpoint = { ...found, region: flags.signingRegion ?? found.region };
   const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: flags.clients, ca };
   const [bar, stop] = [new ProgressBar(terminal), new AbortController()];

@@ -1,5 +1,6 @@
-import { callOperation, ClusterRegion, collectStatus } from '@azimuth/admin';
-import type { InputOf, OperationName, StepOf } from '@azimuth/admin';
+import { collectStatus, failOver, PrivilegedSession, switchOver } from '@azimuth/admin';
+import type { ClusterAccess, RegionAccess, StepOf } from '@azimuth/admin';
+import { silentLogger } from '@azimuth/common';
 import { runDeployedGameDay, runGameDay, scenarioNames } from '@azimuth/game-day';
 import type {
   ClusterInspector,
@@ -9,13 +10,13 @@ import type {
   RegionSwitch,
 } from '@azimuth/game-day';
 import { podApi, PodFaults } from '@azimuth/kubernetes';
-import { rootCredentialsOf } from '@azimuth/server';
+import { openCluster, rootCredentialsOf } from '@azimuth/server';
 import { InvalidArgumentError } from 'commander';
 
 import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import { regionLocations } from '../open-cluster';
+import { regionsIn, settingsAt } from '../cluster-location';
 import { positive } from '../option-parsers';
 import { PAIRED_BUCKET } from '../region-pair';
 
@@ -69,17 +70,14 @@ export function gameDayCommand(context: CliContext): CliCommand {
     .option('--report <dir>', 'directory for report.md, report.json and timeline.svg')
     .option('--resume', 'run only the scenarios that the report in --report lacks', false)
     .json('print a JSON document for the start and for each scenario')
-    .action((flags: GameDayFlags) => {
+    .action(async (flags: GameDayFlags) => {
       const release = flags.kubernetes ? releaseOf(context) : null;
-      const data = flags.kubernetes ? context.env['AZIMUTH_DATA'] : flags.data;
-      return new AdminSession(context, [{ data }], flags.json).use(async (admin) => {
-        const plan = { ...flags, scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']) };
-        const tools = gameDayContext(admin, flags.data, context);
-        const hasPassed = await (release === null
-          ? runGameDay(plan, tools)
-          : runDeployedGameDay(release, plan, tools));
-        if (!hasPassed) context.setExitCode(1);
-      });
+      const data = (flags.kubernetes ? context.env['AZIMUTH_DATA'] : undefined) ?? flags.data;
+      const plan = { ...flags, scenarios: flags.all ? null : (flags.scenario ?? ['zone-kill']) };
+      const hasPassed = await withGameDayContext({ data, json: flags.json }, context, (tools) =>
+        release === null ? runGameDay(plan, tools) : runDeployedGameDay(release, plan, tools),
+      );
+      if (!hasPassed) context.setExitCode(1);
     });
 }
 
@@ -92,21 +90,35 @@ function releaseOf(context: CliContext): DeployedCluster {
   };
 }
 
-export function gameDayContext(
-  admin: AdminSession,
-  data: string,
+/**
+ * Runs `work` with the tools of a game day. It kills, freezes and isolates every server in turn, so
+ * it cannot observe through one of them, and runs the admin session itself.
+ */
+export async function withGameDayContext<Result>(
+  { data, json }: { readonly data: string; readonly json: boolean },
   context: CliContext,
-): GameDayContext {
-  const { cluster } = admin;
-  const inspector: ClusterInspector = {
+  work: (tools: GameDayContext) => Promise<Result>,
+): Promise<Result> {
+  const cluster = await openCluster(settingsAt({ data }, context), context);
+  const admin = new PrivilegedSession(cluster, { logger: silentLogger });
+  const output = new AdminSession(context, [], json);
+  return work({
+    ...context,
+    inspector: inspectorOf(cluster, admin),
+    regions: regionSwitchOf(data, context),
+    show: (document, lines) => void output.show([document], () => lines),
+  }).finally(() => admin.close());
+}
+
+function inspectorOf(cluster: ClusterAccess, admin: PrivilegedSession): ClusterInspector {
+  return {
     status: () => collectStatus(cluster),
     explain: ({ bucket, key }) => admin.call('ExplainObject', { bucket, key }),
     map: (timeoutMs) => cluster.map(timeoutMs),
     health: async () => (await admin.call('GetStatus', {})).health,
     acceptLoss: async () => {
       const lost: StepOf<'AcceptLoss'>[] = [];
-      await callOperation(
-        cluster,
+      await admin.call(
         'AcceptLoss',
         { yes: true },
         { onProgress: (steps) => void lost.push(...steps) },
@@ -116,25 +128,29 @@ export function gameDayContext(
     removeDisk: (name) => admin.call('RemoveFromTopology', { scope: 'disk', name }),
     split: (order) => admin.call('SplitIndexGroups', order),
   };
-  const inRegions = <Name extends OperationName>(name: Name, input: InputOf<Name>) =>
-    new AdminSession(context, regionLocations({ data })).use((all) => all.call(name, input));
-  const regions: RegionSwitch = {
+}
+
+function regionSwitchOf(data: string, context: CliContext): RegionSwitch {
+  const inRegions = <Result>(work: (regions: readonly RegionAccess[]) => Promise<Result>) =>
+    new AdminSession(context, regionsIn(data, context), true).use(async (all) =>
+      work(await all.regions()),
+    );
+  return {
     bucket: PAIRED_BUCKET,
     backlog: (from, to) =>
       new AdminSession(context, [{ data, region: from }]).use(
-        async (source) => (await new ClusterRegion(source.cluster).backlog(to)).versions,
+        async (source) => (await source.call('GetRegionBacklog', { to })).versions,
       ),
     failOver: async (to) => {
-      const { former } = await inRegions('FailOver', { to });
+      const { former } = await inRegions((regions) => failOver(regions, to));
       return former.reduce((sum, { backlog }) => sum + (backlog?.versions ?? NaN), 0);
     },
     failBack: async (to) => {
-      await inRegions('SwitchOver', { to, timeLimitSeconds: FAIL_BACK_SECONDS_MAX });
+      const order = { to, timeLimitMs: 1_000 * FAIL_BACK_SECONDS_MAX };
+      const tools = { clock: context.clock, report: () => Promise.resolve() };
+      await inRegions((regions) => switchOver(regions, order, tools));
     },
   };
-  const show: GameDayContext['show'] = (document, lines) =>
-    void admin.show([document], () => lines);
-  return { ...context, inspector, regions, show };
 }
 
 function clientCount(text: string): number {

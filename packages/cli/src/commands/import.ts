@@ -34,7 +34,7 @@ export function importCommand(context: CliContext): CliCommand {
     'move in from MinIO or another S3 store, while it is written to',
   );
   const sourceOf = ({ bucket, sourceRegion, secretKeyFile, ...rest }: SourceValues) => {
-    const secretKey = readSecretKey(secretKeyFile, SECRET_KEY_VARIABLE, context.env);
+    const secretKey = readSecretKey(secretKeyFile, SECRET_KEY_VARIABLE, context);
     return { ...rest, buckets: bucket, region: sourceRegion, secretKey };
   };
   withSource(command.command('plan'))
@@ -128,7 +128,7 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
       known += keys.length;
     keys = [];
   };
-  for await (const [name, key] of readKeyList(path)) {
+  for await (const [name, key] of readKeyList(admin.context.files, path)) {
     if (name !== bucket || keys.length === KEYS_PER_CALL) await send();
     bucket = name;
     keys.push(key);

@@ -62,12 +62,18 @@ function addRootKeyCommands(kms: CliCommand): void {
     .description(
       'seal all secrets with the first root key of the settings, so that the others can go',
     )
-    .calls('ResealSecrets', {
-      text: ({ count, fingerprint }) => [
-        `sealed ${counted(count, 'secret')} with the root key ${fingerprint}`,
-        'Sessions that began before end when the servers no longer have the other keys.',
-      ],
-    });
+    .runs((admin) =>
+      admin.call(
+        'ResealSecrets',
+        { fingerprint: [...admin.rootKeys().keys()][0] },
+        {
+          text: ({ count, fingerprint }) => [
+            `sealed ${counted(count, 'secret')} with the root key ${fingerprint}`,
+            'Sessions that began before end when the servers no longer have the other keys.',
+          ],
+        },
+      ),
+    );
   kms
     .command('rotate-token-key')
     .description('replace the key of session tokens; all sessions end at once')

@@ -1,9 +1,11 @@
 import { DEFAULT_CONDITIONS, planLayouts, planRequest } from '@azimuth/admin';
 import type { PlanInput } from '@azimuth/admin';
+import { liveNodes } from '@azimuth/dev-cluster';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
-import type { ClusterLocation } from '../open-cluster';
+import { devRegionsIn } from '../cluster-location';
+import type { ClusterLocation } from '../cluster-location';
 import { bytesOf, numberWhere, positive } from '../option-parsers';
 import { renderPlan } from '../output/plan-text';
 
@@ -72,7 +74,16 @@ export function planCommand(context: CliContext): CliCommand {
       const plan =
         (data ?? config) === undefined && !isAsked
           ? planLayouts(planRequest(input))
-          : planLayouts(await admin.call('GetPlanRequest', input));
+          : planLayouts(
+              await admin.call('GetPlanRequest', { ...input, ...curatorsIn(data, context) }),
+            );
       await admin.show([plan], () => renderPlan(plan));
     });
+}
+
+/** Only a development cluster lists the admin ports of its curators. */
+function curatorsIn(data: string | undefined, context: CliContext): Pick<PlanInput, 'curatorUrls'> {
+  if (data === undefined) return {};
+  const nodes = devRegionsIn(data, context).flatMap(liveNodes);
+  return { curatorUrls: nodes.filter(({ role }) => role === 'curator').map(({ admin }) => admin) };
 }

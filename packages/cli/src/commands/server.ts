@@ -1,6 +1,6 @@
-import { requireRootKey } from '@azimuth/admin';
 import { formatRootKey } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { selectRootKeys } from '@azimuth/encryption';
 import { systemHost } from '@azimuth/host';
 import {
   clusterSecretOf,
@@ -78,8 +78,9 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     .json()
     .action((_, self: CliCommand) =>
       // The key comes from the local settings. No operation returns it, so no API can.
-      new AdminSession(self.context, [{ server: sources() }]).use(async ({ cluster }) => {
-        const rootKey = formatRootKey(await requireRootKey(cluster));
+      new AdminSession(self.context, [{ server: sources() }]).use(async (admin) => {
+        const needed = await admin.call('ListRootKeys', {});
+        const rootKey = formatRootKey(selectRootKeys(admin.rootKeys(), needed));
         await self.show([{ rootKey }], () => rootKey);
       }),
     );

@@ -1,4 +1,4 @@
-import type { RequestListener, Server } from 'node:http';
+import type { IncomingMessage, RequestListener, Server } from 'node:http';
 
 import type { Registry } from 'prom-client';
 
@@ -25,6 +25,8 @@ export interface AdminEndpoints {
   readonly conditions?: Readonly<Record<string, () => string | null>>;
   /** Extra read-only documents by path, as JSON. */
   readonly documents?: Readonly<Record<string, () => unknown>>;
+  /** Takes over the socket of a CONNECT request, and must close it before the server closes. */
+  readonly onConnect?: (request: IncomingMessage, onAuthenticated: () => void) => void;
 }
 
 /** Serves `/metrics`, `/livez`, `/readyz` on `host:port`; port 0 picks a free one. */
@@ -38,7 +40,7 @@ export async function startAdminServer(
     '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
-  // Nobody authenticates on this port, so all its connections count.
+  // Monitors never authenticate, so their connections always count.
   const connections = new PreAuthConnections(
     preAuthLimit('control', process.descriptorLimit()),
     clock,
@@ -75,6 +77,11 @@ export async function startAdminServer(
   const server = network.createHttpServer({ requireHostHeader: false });
   server.on('request', serve).on('checkExpectation', serve);
   server.on('connection', (socket) => connections.add(socket));
+  server.on('connect', (request) => {
+    const { socket } = request;
+    if (endpoints.onConnect === undefined) socket.destroy();
+    else endpoints.onConnect(request, () => connections.release(socket));
+  });
   const port = await network.listen(server, listen);
   return { port, close: () => closeServer(server) };
 }

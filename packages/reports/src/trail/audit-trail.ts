@@ -16,12 +16,14 @@ import type { ChosenBucket, ReportContext } from '../report-context';
 import type { ServedRequest } from '../served-request';
 import { EMPTY_CHAIN, nextTrailFile } from './trail-chain';
 import type { ChainAnchor, ChainEnd, TrailFile } from './trail-chain';
-import { isDataEvent, isReadOnly, trailEvent } from './trail-event';
+import { isDataEvent, isReadOnly, privilegedEvent, trailEvent } from './trail-event';
+import { TrailOutbox } from './trail-outbox';
 
 /** Brokers refuse messages of more than 1 MiB by default. */
 const FILE_LENGTH = 256 * 1024;
 const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
 const ANCHORS_MAX = 5_000;
+const NO_ACCOUNT = '';
 export const TRAIL_NAME = 'default';
 
 export interface TrailSettings {
@@ -40,6 +42,7 @@ export function trailDocuments(access: DocumentAccess) {
   return {
     settings: new Documents<TrailSettings>(access, 'audit-trail'),
     anchors: new Documents<ChainAnchor>(access, 'audit-chain'),
+    outbox: new TrailOutbox(access),
   };
 }
 
@@ -93,7 +96,11 @@ export class AuditTrail {
     const text = JSON.stringify(
       trailEvent(served, { eventId: formatUuid(random.bytes(16)), timeMs, region, ownerId }),
     );
-    const { accountId } = served.principal;
+    this.#enqueue(served.principal.accountId, text, isChange);
+  }
+
+  #enqueue(accountId: string, text: string, isChange: boolean): void {
+    const { clock } = this.#reports.context;
     // A flood must hide neither the events of other accounts nor a change of permissions.
     if (!this.#room.fits(accountId, text.length, isChange ? 'upkeep' : 'share')) {
       this.#droppedEvents += 1;
@@ -114,6 +121,7 @@ export class AuditTrail {
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
     if (settings === null) return;
     this.#settings = settings;
+    if (!isLast && !this.#documents.outbox.isEmpty) await this.#drainOutbox();
     const isDue =
       this.#waiting.length > 0 && (isLast || context.clock.monotonicMs() >= this.#dueMs);
     const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
@@ -131,6 +139,19 @@ export class AuditTrail {
         { events: this.#waiting.length, reason: reasonOf(error, this.#reports) },
         'cannot deliver audit events',
       );
+    }
+  }
+
+  async #drainOutbox(): Promise<void> {
+    const { context, count } = this.#reports;
+    // While deliveries fail here, the events are safer in the outbox.
+    if (this.#chain?.unsent != null) return;
+    const { calls, droppedEvents } = await this.#documents.outbox.take();
+    this.#droppedEvents += droppedEvents;
+    if (droppedEvents > 0) count('audit-trail', 'dropped', droppedEvents);
+    for (const call of calls) {
+      const event = privilegedEvent({ ...call, region: context.region });
+      this.#enqueue(NO_ACCOUNT, JSON.stringify(event), true);
     }
   }
 

@@ -57,7 +57,7 @@ export function trailEvent(
             userName: principal.userName ?? undefined,
           }),
     },
-    eventTime: `${new Date(timeMs).toISOString().slice(0, 19)}Z`,
+    eventTime: eventTimeOf(timeMs),
     eventSource: `${notes.service ?? 's3'}.amazonaws.com`,
     eventName: served.operation,
     awsRegion: region,
@@ -85,6 +85,38 @@ export function trailEvent(
         ? undefined
         : { tlsVersion: `TLSv${client.tlsVersion}`, cipherSuite: client.cipher },
   };
+}
+
+/** A mutating admin call whose caller has proven the cluster secret instead of an access key. */
+export interface PrivilegedCall {
+  readonly operation: string;
+  readonly parameters: Readonly<Record<string, string>>;
+  readonly sourceIp: string | undefined;
+  readonly errorCode: string | undefined;
+}
+
+export function privilegedEvent(call: PrivilegedCall & Omit<EventPlace, 'ownerId'>): object {
+  return {
+    eventVersion: '1.09',
+    userIdentity: { type: 'ClusterSecret' },
+    eventTime: eventTimeOf(call.timeMs),
+    eventSource: 'admin.amazonaws.com',
+    eventName: call.operation,
+    awsRegion: call.region,
+    sourceIPAddress: call.sourceIp,
+    errorCode: call.errorCode,
+    requestParameters: call.parameters,
+    responseElements: null,
+    eventID: call.eventId,
+    readOnly: false,
+    eventType: 'AwsApiCall',
+    managementEvent: true,
+    eventCategory: 'Management',
+  };
+}
+
+function eventTimeOf(timeMs: number): string {
+  return `${new Date(timeMs).toISOString().slice(0, 19)}Z`;
 }
 
 /** An event that is too large for its receiver would hold up the whole trail. */

@@ -1,11 +1,9 @@
 /** What the main process of a server and a worker say to each other. All of it is plain data. */
 import type { LocalNodes, Staleness } from '@azimuth/clients';
-import { refusalError, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 import type { Address, PeerIdentity } from '@azimuth/rpc';
 import type { DiskMethod, DiskReport, SessionSecret } from '@azimuth/storage-node';
-import { createBirpc } from 'birpc';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 
 import type { NodeIdentity } from '../node-identity';
@@ -70,53 +68,6 @@ export interface Handover {
   readonly nth: number;
   /** What the main process has read from it. */
   readonly firstBytes: Uint8Array;
-}
-
-type Functions<Calls> = { [Name in keyof Calls]: (...args: never[]) => unknown };
-
-/** The other end. Calls reject with its StoreError, or with UNAVAILABLE when it has gone. */
-export interface Channel<Calls extends Functions<Calls>> {
-  call<Name extends keyof Calls>(
-    name: Name,
-    ...args: Parameters<Calls[Name]>
-  ): Promise<Awaited<ReturnType<Calls[Name]>>>;
-  /** A call without an answer. */
-  tell<Name extends keyof Calls>(name: Name, ...args: Parameters<Calls[Name]>): void;
-}
-
-interface Pipe {
-  send(message: object): void;
-  onMessage(listener: (message: unknown) => void): void;
-}
-
-/** Serves `own` over a pipe that carries structured clones. */
-export function openChannel<Remote extends Functions<Remote>>(
-  own: object,
-  pipe: Pipe,
-): Channel<Remote> & { close(): void } {
-  const gone = (): StoreError => new StoreError('UNAVAILABLE', { reason: 'the worker has ended' });
-  const rpc = createBirpc<Record<string, (...args: unknown[]) => unknown>, object>(own, {
-    post: (message: object) => pipe.send(message),
-    on: (listener) => pipe.onMessage(listener),
-    timeout: -1,
-    // A clone of an error has only its message and its stack.
-    serialize: (message: { e?: unknown }) =>
-      message.e instanceof StoreError
-        ? { ...message, e: { code: message.e.code, detail: message.e.detail } }
-        : message,
-    deserialize: (message: { e?: Error | StoreError }) =>
-      message.e !== undefined && 'detail' in message.e
-        ? { ...message, e: refusalError(message.e) }
-        : message,
-  });
-  return {
-    call: (name, ...args) =>
-      (rpc.$closed ? Promise.reject(gone()) : rpc.$call(String(name), ...args)) as Promise<never>,
-    tell(name, ...args) {
-      if (!rpc.$closed) void rpc.$callEvent(String(name), ...args);
-    },
-    close: () => rpc.$close(gone()),
-  };
 }
 
 /** Calls `pass` when the other end must learn of `seen`: at each step, or only at each recovery. */

@@ -7,10 +7,12 @@ import { systemHost } from '@azimuth/host';
 import type { DiskGroup } from '@azimuth/storage-node';
 
 import { hostIdentitiesOf } from '../admin-settings';
+import { openChannel } from '../channel';
+import type { Channel } from '../channel';
 import { NodeSet } from '../node-set';
 import { startRole } from '../roles';
-import { followHistory, openChannel } from './protocol';
-import type { Channel, Handover, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
+import { followHistory } from './protocol';
+import type { Handover, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
 
 /**
  * Makes this process a worker of the server that has forked it. It ends with that process.

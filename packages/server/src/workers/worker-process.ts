@@ -4,8 +4,9 @@ import type { Socket } from 'node:net';
 
 import type { ConfigSources } from '@azimuth/common';
 
-import { openChannel } from './protocol';
-import type { Channel, Handover, MainCalls, WorkerCalls } from './protocol';
+import { openChannel } from '../channel';
+import type { Channel } from '../channel';
+import type { Handover, MainCalls, WorkerCalls } from './protocol';
 
 /** A process that runs `runWorker`. Tests have others. */
 export interface WorkerProcess extends Channel<WorkerCalls> {

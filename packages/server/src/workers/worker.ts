@@ -1,8 +1,9 @@
 import { StoreError, systemProcess, untilBeatMs, waitForDescriptors } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
+import type { Channel } from '../channel';
 import { ConnectionQueue } from './connection-queue';
-import type { Channel, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
+import type { Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
 import type { Launch, WorkerProcess } from './worker-process';
 
 const POLL_UNTIL_READY_MS = 100;

@@ -45,6 +45,12 @@ export class SimulatedHttpServer extends Server {
     });
   }
 
+  override emit(event: string, ...args: unknown[]): boolean {
+    // A tunnel is no HTTP connection any more.
+    if (event === 'connect') this.#states.get(args[1] as Socket)?.cancelHeadersTimeout?.();
+    return super.emit(event, ...args);
+  }
+
   override closeAllConnections(): void {
     for (const socket of this.#states.keys()) socket.destroy();
   }

@@ -194,7 +194,12 @@ const LOSE_BEYOND_PARITY = procedure({
 });
 
 export const RECOVERY_ACTIONS = [
-  procedure({ name: 'back-up', weight: 4, operations: ['CreateBackup'], run: backUp }),
+  procedure({
+    name: 'back-up',
+    weight: 4,
+    operations: ['CreateBackup', 'ExportBackup'],
+    run: backUp,
+  }),
   task({
     name: 'configure-backups',
     weight: 1,

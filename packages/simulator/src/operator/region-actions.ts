@@ -20,7 +20,7 @@ const FAIL_OVER = procedure({
   name: 'fail-over',
   weight: 12,
   fits: hasTwoRegions,
-  operations: ['FailOver', 'SwitchOver', 'SetRegionMode'],
+  operations: ['SetRegionMode'],
   async run(first, random) {
     const { run } = first;
     const other = run.deployment.regions.find((region) => region !== first.region);

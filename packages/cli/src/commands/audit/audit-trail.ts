@@ -51,7 +51,7 @@ export function addAuditTrail(audit: CliCommand): void {
 
 async function verify(admin: AdminSession, values: VerifyValues): Promise<void> {
   const { directory, since: sinceMs, until: untilMs } = values;
-  const result = await verifyTrailCopy(admin.context.files, admin.cluster, directory, {
+  const result = await verifyTrailCopy(admin.context.files, admin.api, directory, {
     sinceMs,
     untilMs,
   });

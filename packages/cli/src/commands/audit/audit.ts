@@ -1,6 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs';
-
-import { counted, dictionaryOf, StoreError, systemFiles, writeDurably } from '@azimuth/common';
+import { counted, dictionaryOf, StoreError, writeDurably } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
 import { baselineSchema, SEVERITIES } from '@azimuth/reports';
 import type { AuditedBucket, Baseline } from '@azimuth/reports';
 import { InvalidArgumentError } from 'commander';
@@ -18,7 +17,6 @@ const anchorsSchema = dictionaryOf(z.string(), z.object({ length: z.int(), hash:
 const BASELINE = [
   '--baseline <file>',
   'JSON file with the settings that buckets must have',
-  readBaseline,
 ] as const;
 
 interface AuditValues {
@@ -33,7 +31,7 @@ export function auditCommand(context: CliContext): CliCommand {
   audit
     .command('buckets [name...]')
     .summary('check all buckets; with names, also show who may reach them')
-    .option(...BASELINE)
+    .option(...BASELINE, (file) => readBaseline(context.files, file))
     .json('print one line of JSON for each bucket')
     .choice('--fail-on <severity>', 'exit with 1 from this severity on', SEVERITIES, 'high')
     .runs(auditBuckets);
@@ -43,7 +41,7 @@ export function auditCommand(context: CliContext): CliCommand {
   report
     .command('set <bucket>')
     .summary('begin the reports')
-    .option(...BASELINE)
+    .option(...BASELINE, (file) => readBaseline(context.files, file))
     .calls('SetAuditReport', {
       text: (_, { bucket }) =>
         `a gateway writes the report to s3://${bucket}/bucket-audit/ now, and then daily`,
@@ -72,9 +70,9 @@ export function auditCommand(context: CliContext): CliCommand {
   );
 }
 
-function readBaseline(file: string): Baseline {
+function readBaseline(files: FileSystem, file: string): Baseline {
   try {
-    return baselineSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+    return baselineSchema.parse(JSON.parse(files.readFileSync(file).toString()));
   } catch (error) {
     throw new InvalidArgumentError(
       error instanceof z.ZodError ? z.prettifyError(error) : String(error),
@@ -96,8 +94,9 @@ function auditBuckets(admin: AdminSession, { name: names, baseline, failOn }: Au
 }
 
 async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly anchors?: string }) {
-  const isNew = file !== undefined && !existsSync(file);
-  const input = { anchors: file === undefined || isNew ? [] : readAnchors(file) };
+  const { files } = admin.context;
+  const isNew = file !== undefined && !files.existsSync(file);
+  const input = { anchors: file === undefined || isNew ? [] : readAnchors(files, file) };
   // A typing error or a missing mount looks the same as the first run.
   if (isNew)
     await admin.show([], () => `${file} does not exist, so no earlier anchors are compared`);
@@ -115,12 +114,12 @@ async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly an
   });
   if (result.problems > 0 || file === undefined) return;
   const ends = Object.fromEntries(result.anchors.map(({ group, ...end }) => [group, end]));
-  writeDurably(systemFiles, file, `${JSON.stringify(ends)}\n`);
+  writeDurably(files, file, `${JSON.stringify(ends)}\n`);
 }
 
-function readAnchors(file: string) {
+function readAnchors(files: FileSystem, file: string) {
   try {
-    const ends = anchorsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+    const ends = anchorsSchema.parse(JSON.parse(files.readFileSync(file).toString()));
     return Object.entries(ends).map(([group, end]) => ({ group, ...end }));
   } catch (error) {
     const reason = `cannot read the anchors in ${file}`;

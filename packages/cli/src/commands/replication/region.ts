@@ -1,6 +1,8 @@
+import { describeRegions, failOver, switchOver } from '@azimuth/admin';
 import type { InputOf, RecoveryPoint } from '@azimuth/admin';
 import { Argument } from 'commander';
 
+import type { AdminSession } from '../../admin-session';
 import { CliCommand } from '../../cli-command';
 import type { CliContext } from '../../cli-context';
 import { numberWhere } from '../../option-parsers';
@@ -27,7 +29,10 @@ export function regionCommand(context: CliContext): CliCommand {
     .command('status')
     .summary('show which regions take writes, and what has not been copied')
     .forAllRegions()
-    .calls('ListRegions', { text: renderRegions });
+    .runs(async (admin) => {
+      const regions = await describeRegions(await admin.regions());
+      await admin.show([regions], () => renderRegions(regions));
+    });
   switchCommand(region, 'failover')
     .summary('move the writes to another region')
     .description(
@@ -67,14 +72,29 @@ function switchCommand(region: CliCommand, verb: string): CliCommand {
     .forAllRegions()
     .requiredOption('--to <region>', 'region that is to take the writes')
     .option('--time-limit <seconds>', 'give up waiting for copies after this time', seconds, 3_600)
-    .runs((admin, { to, drain = true, timeLimit }: SwitchValues) => {
-      if (!drain) return admin.call('FailOver', { to }, { text: renderSwitch });
-      const input = { to, timeLimitSeconds: timeLimit };
-      return admin.call('SwitchOver', input, {
-        progress: ({ waitsFor, backlog }) => describeBacklog(waitsFor, to, backlog).slice(0, 1),
-        text: renderSwitch,
-      });
-    });
+    .runs(switchRegions);
+}
+
+async function switchRegions(admin: AdminSession, { to, drain = true, timeLimit }: SwitchValues) {
+  const regions = await admin.regions();
+  const result = await (drain
+    ? switchOver(
+        regions,
+        { to, timeLimitMs: 1_000 * timeLimit },
+        {
+          clock: admin.context.clock,
+          report(progress) {
+            const steps = [progress].flat();
+            return admin.show(steps, () =>
+              steps.flatMap(({ waitsFor, backlog }) =>
+                describeBacklog(waitsFor, to, backlog).slice(0, 1),
+              ),
+            );
+          },
+        },
+      )
+    : failOver(regions, to));
+  await admin.show([result], () => renderSwitch(result));
 }
 
 function describePoint({ bucket, completeMs }: RecoveryPoint): string {

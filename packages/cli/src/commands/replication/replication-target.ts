@@ -13,7 +13,6 @@ interface SetValues extends Omit<InputOf<'SetReplicationTarget'>, 'region' | 'se
 
 /** Adds `azimuth replication target set|list|remove`. */
 export function addTargetCommands(role: CliCommand): void {
-  const { env } = role.context;
   const kinds = 'azimuth, the default of a new target, keeps ids and times; s3 is any other store';
   const target = role
     .command('target')
@@ -33,7 +32,7 @@ export function addTargetCommands(role: CliCommand): void {
     .option(...SECRET_KEY_FILE)
     .choice('--kind <kind>', kinds, ['azimuth', 's3'])
     .runs(async (admin, { targetRegion: region, secretKeyFile, ...rest }: SetValues) => {
-      const secretKey = readSecretKey(secretKeyFile, SECRET_KEY_VARIABLE, env);
+      const secretKey = readSecretKey(secretKeyFile, SECRET_KEY_VARIABLE, role.context);
       const done = `bucket ${rest.bucket}: rules may copy to ${rest.destination} at ${rest.endpoint}`;
       await admin.call(
         'SetReplicationTarget',

@@ -1,0 +1,87 @@
+import { StoreError, withTimeout } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
+import { TRAIL_NAME, trailDocuments } from '@azimuth/reports';
+import type { PrivilegedCall } from '@azimuth/reports';
+
+import { ANSWER_TIMEOUT_MS } from '../cluster-access';
+import type { ClusterAccess } from '../cluster-access';
+import { callOperation, OPERATIONS } from '../operations';
+import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
+import type { AdminCaller } from './admin-caller';
+import { trailParameters } from './trail-parameters';
+
+interface SessionOptions {
+  /** Absent when the caller is this process. */
+  readonly sourceIp?: string | undefined;
+  readonly logger: Logger;
+}
+
+/**
+ * Runs and audits the calls of one holder of the cluster secret. IAM does not apply, so it needs
+ * neither a gateway nor a quorum. It owns `cluster`.
+ */
+export class PrivilegedSession implements AdminCaller {
+  readonly #cluster: ClusterAccess;
+  readonly #options: SessionOptions;
+  readonly #closed = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+
+  constructor(cluster: ClusterAccess, options: SessionOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+  }
+
+  call<Name extends OperationName>(
+    name: Name,
+    input: InputOf<Name>,
+    options: CallOptions<StepOf<Name>> = {},
+  ): Promise<ResultOf<Name>> {
+    const { signal } = this.#closed;
+    const run = () => callOperation(this.#cluster, name, input, { ...options, signal });
+    // The trail has no successful reads, and this caller is never refused.
+    if (OPERATIONS.get(name)?.isReadOnly !== false) return run();
+    const call = this.#audited(name, input, run);
+    this.#running.add(call);
+    return call.finally(() => this.#running.delete(call));
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort(new StoreError('CANCELLED'));
+    // A cancelled change still needs the cluster for its audit event.
+    const ended = Promise.allSettled(this.#running);
+    await withTimeout(ended, ANSWER_TIMEOUT_MS, this.#cluster.clock).catch(() => null);
+    await this.#cluster.close();
+  }
+
+  async #audited<Result>(operation: string, input: unknown, run: () => Promise<Result>) {
+    const { sourceIp, logger } = this.#options;
+    const call = { operation, parameters: trailParameters(input), sourceIp };
+    // Without a quorum, this line is the only record.
+    logger.info(call, 'admin call with the cluster secret');
+    let errorCode: string | undefined;
+    let endsTrail = false;
+    try {
+      if (operation === 'RemoveAuditTrail') endsTrail = await this.#isTrailOn();
+      return await run();
+    } catch (error) {
+      errorCode = error instanceof StoreError ? error.code : 'INTERNAL';
+      throw error;
+    } finally {
+      const recorded = this.#record({ ...call, errorCode }, endsTrail);
+      await withTimeout(recorded, ANSWER_TIMEOUT_MS, this.#cluster.clock).catch((error: unknown) =>
+        logger.warn({ operation, error }, 'cannot record an admin call in the audit trail'),
+      );
+    }
+  }
+
+  async #record(call: PrivilegedCall, endsTrail: boolean): Promise<void> {
+    const { clock } = this.#cluster;
+    if (endsTrail || (await this.#isTrailOn()))
+      await trailDocuments(this.#cluster).outbox.add(call, clock.wallMs());
+  }
+
+  /** Asks the leader, because the view may not yet show the change of this very call. */
+  async #isTrailOn(): Promise<boolean> {
+    return (await trailDocuments(this.#cluster).settings.read(TRAIL_NAME)) !== null;
+  }
+}

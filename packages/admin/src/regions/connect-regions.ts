@@ -1,0 +1,93 @@
+import { hasCode, invalidArgument, StoreError, withTimeout } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import type { AdminCaller } from '../api/admin-caller';
+import { ANSWER_TIMEOUT_MS, VIEW_POLL_MS } from '../cluster-access';
+import type { RegionAccess } from './region-switch';
+
+/** Enough to connect, and for a region without a quorum to say so. */
+const CONTACT_TIMEOUT_MS = 3 * ANSWER_TIMEOUT_MS;
+const MODE_ATTEMPTS_MAX = 10;
+
+/** The admin API of a region whose name is not known yet. */
+export interface RegionEndpoint extends Pick<AdminCaller, 'call'> {
+  /** What the operator wrote: a URL, a profile or a path. */
+  readonly label: string;
+}
+
+/**
+ * Asks each endpoint for its region. `notes` say why regions count as unreachable. A single
+ * endpoint also yields its replication peers as unreachable, so that a switch never looks complete
+ * while another region still takes writes.
+ *
+ * @throws StoreError when an endpoint refuses the credentials, or two lead to the same region
+ */
+export async function connectRegions(endpoints: readonly RegionEndpoint[], clock: Clock) {
+  const contacts = await Promise.all(endpoints.map((endpoint) => contact(endpoint, clock)));
+  const names = contacts.flatMap(({ found }) => found?.name ?? []);
+  const repeated = names.find((name, at) => names.indexOf(name) !== at);
+  if (repeated !== undefined) throw invalidArgument(`the region ${repeated} is named twice`);
+  const peers = new Set(contacts.flatMap(({ found }) => found?.peers ?? []));
+  const missing = [...peers].filter((name) => !names.includes(name));
+  // An unreachable endpoint cannot tell its name, which the recovery points need.
+  const isUnambiguous = missing.length === 1 && names.length === endpoints.length - 1;
+  const [inferred] = isUnambiguous ? missing : [];
+  const omitted = endpoints.length === 1 ? missing : [];
+  const regions = contacts.map(({ endpoint, found }): RegionAccess => {
+    if (found === null) return unreachable(inferred ?? endpoint.label);
+    return {
+      name: found.name,
+      // A switch reads the state only before its first change.
+      state: () => Promise.resolve(found.state),
+      setMode: (mode) => setMode(endpoint, mode, clock),
+      backlog: (to) => endpoint.call('GetRegionBacklog', { to }),
+      recoveryPoints: (from) => endpoint.call('ListRecoveryPoints', { from }),
+    };
+  });
+  return {
+    regions: [...regions, ...omitted.map(unreachable)],
+    notes: [
+      ...contacts.flatMap(({ note }) => note ?? []),
+      ...omitted.map(
+        (name) => `${name} was not contacted: add its --endpoint, --profile or --data`,
+      ),
+    ],
+  };
+}
+
+async function contact(endpoint: RegionEndpoint, clock: Clock) {
+  try {
+    const found = await withTimeout(endpoint.call('GetRegion', {}), CONTACT_TIMEOUT_MS, clock);
+    return { endpoint, found, note: null };
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error;
+    if (!error.isRetryable)
+      throw new StoreError(error.code, { ...error.detail, region: endpoint.label }, error);
+    const reason = String(error.detail['reason'] ?? error.code);
+    return { endpoint, found: null, note: `cannot reach ${endpoint.label}: ${reason}` };
+  }
+}
+
+async function setMode(endpoint: RegionEndpoint, mode: 'active' | 'passive', clock: Clock) {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await endpoint.call('SetRegionMode', { mode });
+      return;
+    } catch (error) {
+      // The server of this call may not have seen our previous change yet.
+      if (!hasCode(error, 'PRECONDITION_FAILED') || attempt === MODE_ATTEMPTS_MAX) throw error;
+      await clock.sleep(VIEW_POLL_MS);
+    }
+  }
+}
+
+function unreachable(name: string): RegionAccess {
+  const fail = () => Promise.reject(new StoreError('UNAVAILABLE', { region: name }));
+  return {
+    name,
+    state: () => Promise.resolve(null),
+    setMode: fail,
+    backlog: fail,
+    recoveryPoints: fail,
+  };
+}

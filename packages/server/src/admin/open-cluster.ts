@@ -1,0 +1,64 @@
+import type { AdminCaller, ClusterAccess } from '@azimuth/admin';
+import { createClusterView, createMetadataClient } from '@azimuth/clients';
+import { silentLogger } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
+import type { Host } from '@azimuth/host';
+
+import { isReservedPath, serverFaultsOf } from '../admin-settings';
+import type { AdminSettings } from '../admin-settings';
+
+/** Opens an audited session for a holder of the cluster secret. */
+export async function openSession(
+  settings: AdminSettings,
+  host: Host & { readonly logger: Logger },
+  sourceIp?: string,
+): Promise<AdminCaller> {
+  const { PrivilegedSession } = await import('@azimuth/admin');
+  return new PrivilegedSession(await openCluster(settings, host), {
+    sourceIp,
+    logger: host.logger,
+  });
+}
+
+/**
+ * Opens the cluster with the admin identity. The client and the view are its own, so it works while
+ * the roles of this server are stopped, and it sees all changes from before this call.
+ */
+export async function openCluster(settings: AdminSettings, host: Host): Promise<ClusterAccess> {
+  // Workers, and servers that get no command, never load the operations.
+  const { StorageInspector, VIEW_POLL_MS } = await import('@azimuth/admin');
+  const { clusterId, tls, metadataPeers, data } = settings;
+  const { clock, random, network, files } = host;
+  const runtime = { ...host, logger: silentLogger };
+  const metadata = createMetadataClient({ ...runtime, peers: metadataPeers, tls, clusterId });
+  const view = createClusterView({ ...runtime, metadata });
+  const storage = new StorageInspector({ ...runtime, tls, clusterId });
+  return {
+    metadata,
+    view,
+    clock,
+    random,
+    network,
+    storage,
+    metadataPeers,
+    rootKey: settings.rootKey ?? null,
+    rootAccessKeyId: settings.rootAccessKeyId,
+    isRootAccessKeyUnproven: settings.isRootAccessKeyUnproven,
+    region: settings.region ?? null,
+    serverFaults: () => (data === undefined ? [] : serverFaultsOf(files, data)),
+    isReservedPath: (path) => data !== undefined && isReservedPath(files, data, path),
+    map: async (timeoutMs) => {
+      const deadlineMs = clock.monotonicMs() + timeoutMs;
+      while (view.ageMs() > timeoutMs) {
+        if (clock.monotonicMs() >= deadlineMs) return null;
+        await view.waitForChange(VIEW_POLL_MS);
+      }
+      return view.map();
+    },
+    close: async () => {
+      view.close();
+      storage.close();
+      await metadata.close();
+    },
+  };
+}
