@@ -122,13 +122,21 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
       .map(({ diskId, nodeId, state }) => ({
         reason: `disk ${diskId.slice(0, 8)} of ${nodeId} is ${state}`,
         advice:
-          state === 'full'
-            ? 'add disks, or delete objects: their space is free after the grace period, 10 minutes by default'
-            : state === 'down'
-              ? downDiskAdvice(nodeId, storage)
-              : `replace it, wait for the rebuild, and then run \`azimuth disk remove ${diskId.slice(0, 8)}\``,
+          state === 'down'
+            ? downDiskAdvice(nodeId, storage)
+            : diskAdvice(diskId.slice(0, 8), state),
       })),
   ];
+}
+
+function diskAdvice(id: string, state: string): string {
+  if (state === 'full')
+    return 'add disks, or delete objects: their space is free after the grace period, 10 minutes by default';
+  const remove = `and then run \`azimuth disk remove ${id}\``;
+  // A fenced disk is still readable, and may have the only copy of its shards.
+  return state === 'fenced'
+    ? `add a disk to that server, run \`azimuth disk replace ${id} --wait\`, restart the server without the old disk, ${remove}`
+    : `replace it, wait for the rebuild, ${remove}`;
 }
 
 function downDiskAdvice(nodeId: string, storage: CheckedStatus['storage']): string {
