@@ -20,7 +20,9 @@ jobs:
       matrix:
         # `root` is for suites that mount file systems or create network namespaces.
         include:
-          - run: npm run simulate -- --cpu-minutes 120
+          - run: npm run simulate -- --cpu-minutes 240 --keep-going
+          - run: npm run simulate -- --seeds 100 --twice
+          - run: npm run simulate:raft -- --seeds 2000
           - run: npm run soak -- --minutes 60
           - run: npm run simulate:lifecycle
           - run: npm run explore -- --pairs
@@ -72,5 +74,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ strategy.job-index }}
-          path: /tmp/azimuth-soak-*/**/*.log
+          path: |
+            dist/simulation
+            /tmp/azimuth-soak-*/**/*.log
           if-no-files-found: ignore

@@ -68,8 +68,12 @@ export interface Server {
   kill(): Promise<void>;
   /** SIGSTOP. Returns the function that sends SIGCONT. */
   stall(): () => void;
-  /** Runs `azimuth ARGS` on the machine, with the server's secrets in its environment. */
+  /** Runs `azimuth ARGS` on the machine, with the server's settings in its environment. */
   command(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<CommandResult>;
+  /** Mounts an empty disk, which the next start uses. */
+  addDisk(): void;
+  /** Takes a disk out of a stopped server. */
+  removeDisk(path: string): void;
   /** Empties directories of a stopped server. Default: the data directory and all disks. */
   wipe(directories?: readonly string[]): void;
   /** Copies directories of a stopped server, like `wipe`. Returns what rolls them back. */

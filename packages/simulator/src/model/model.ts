@@ -41,6 +41,7 @@ export class RegionModel {
   modeSinceMs = -Infinity;
   rolledBackAtMs = -Infinity;
   hasAcceptedWrongClock = false;
+  hasLostData = false;
 
   constructor(model: Model, region: Region, names: readonly BucketName[]) {
     this.model = model;
@@ -194,6 +195,7 @@ export class Model {
 
   /** Declares that reads of the existing keys may fail. They must never return wrong bytes. */
   acceptLoss(region: Region): void {
+    this.of(region).hasLostData = true;
     const buckets = this.of(region).buckets.flatMap((each) => [each, each.mirror ?? each]);
     for (const { keys } of buckets) for (const key of keys.values()) key.mayBeUnreadable = true;
   }

@@ -102,7 +102,9 @@ export const BUCKET_ACTIONS = [
     operations: ['RewindBucket', 'CancelRewind'],
     run(admin, random) {
       const toMs = admin.nowMs - Math.floor(logUniform(random, 1_000, MINUTE_MS));
-      return rewind(admin, pickBucket(admin, random), toMs, chance(random, 0.15));
+      // The others are refused, unless they have a recovery window.
+      const names = chance(random, 0.6) ? ['versioned', 'locked'] : undefined;
+      return rewind(admin, pickBucket(admin, random, names), toMs, chance(random, 0.15));
     },
   }),
   oneOf('rewrap', 3, {

@@ -1,5 +1,6 @@
 /** Checks that `status` never says healthy while an invariant is broken. */
 import { RECOVERY_MS } from '../disruptions';
+import { Model } from '../model/model';
 import { probe } from '../workload';
 import type { RegionAdmin, Status } from './region-admin';
 import { takeCensus } from './shard-census';
@@ -56,13 +57,15 @@ async function unprotectedBlobs(admin: RegionAdmin): Promise<ReadonlyMap<string,
   const status = await readStatus(admin);
   if (status?.health.level !== 'healthy') return unprotected;
   const claimsZone = status.health.summary.includes('any one zone');
+  const { hasLostData } = admin.run.shared(Model).of(admin.region);
   const census = takeCensus(admin.region.servers);
   for (const { blobId, profile, zone: onlyZone, object } of blobs) {
     const [k = 0, m = 0] = profile.split('+').map(Number);
     const shards = census.get(blobId) ?? [];
     const countOutside = (zone: string | null): number =>
       new Set(shards.flatMap((each) => (each.server.zone === zone ? [] : each.shardIndex))).size;
-    if (admin.hasLostData && countOutside(null) < k) continue;
+    // `status` does not show the versions whose loss was accepted.
+    if (hasLostData && countOutside(null) < k) continue;
     const zones = claimsZone && onlyZone === null ? status.zones : [];
     if (countOutside(null) >= k + m && zones.every(({ zone }) => countOutside(zone) >= k)) continue;
     const places = shards.map(({ shardIndex, server }) => `${shardIndex}@${server.name}`);

@@ -62,9 +62,8 @@ export const operator: Participant = {
     await untilHealthy(admin);
     await untilReady(admin, admin.region.servers);
     await untilSpread(admin);
-    const disruptions = admin.run.disruptions.during(admin.region, 0, admin.nowMs);
     // Corruption is silent until a scrub finds it, and no run lasts that long.
-    if (disruptions.some(({ cause }) => cause.includes('corrupt')))
+    if (admin.mayBeCorrupt)
       await admin.eventually('all corrupt shards are repaired', () => isRepaired(admin));
     await checkProtection(admin);
     await checkService(admin);

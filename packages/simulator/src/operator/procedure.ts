@@ -51,7 +51,7 @@ export async function whenHealthy(
   work: () => Promise<unknown>,
 ): Promise<void> {
   const { disruptions } = admin.run;
-  if (!disruptions.allows(effect, servers)) return;
+  if (admin.mayBeCorrupt || !disruptions.allows(effect, servers)) return;
   const isHealthy = async (): Promise<boolean> =>
     admin.isCalmSince(admin.nowMs) && (await readStatus(admin))?.health.level === 'healthy';
   await disruptions.reserve(admin.region, async () => {

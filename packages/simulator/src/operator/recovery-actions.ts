@@ -183,7 +183,6 @@ const LOSE_BEYOND_PARITY = procedure({
       const end = run.disruptions.begin('loss beyond the parity', 'damaged', servers);
       await whileStopped(admin, 'all their disks have died', servers, async () => {
         run.shared(Model).acceptLoss(region);
-        admin.hasLostData = true;
         for (const server of servers) await replaceDirectories(admin, server, server.diskPaths);
       });
       await untilReady(admin, servers);

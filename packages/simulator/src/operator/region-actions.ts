@@ -62,8 +62,7 @@ async function switchRegions(verb: string, from: RegionAdmin, to: RegionAdmin): 
   const endpoints = [from, to].map((admin) => admin.nextServer().endpoint);
   const args = ['region', verb, '--to', name, '--time-limit', '60', '--endpoint', ...endpoints];
   const env = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
-  const { exitCode, stdout, stderr } = await to.nextServer().command([...args, '--json'], env);
-  to.note(`azimuth ${args.join(' ')}: exit ${String(exitCode)} ${stderr}`);
+  const { exitCode, stdout } = await to.shell(to.nextServer(), [...args, '--json'], env);
   if (exitCode !== 0) return;
   const report = JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as SwitchReport;
   const isFenced = report.former.every(({ backlog }) => backlog !== null);

@@ -1,11 +1,12 @@
 import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
-import { getOrAdd, required, StoreError } from '@azimuth/common';
+import { assert, getOrAdd, required, StoreError } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
 
 import type { Run } from '../action';
 import type { CommandResult, Region, Server } from '../deployment';
+import type { Disruption } from '../disruptions';
 
 export const MINUTE_MS = 60_000;
 /** Longer than the grace periods of nodes (15 minutes) and of garbage (10), and a backup's retry. */
@@ -23,8 +24,8 @@ export class RegionAdmin {
   readonly region: Region;
   /** True during a procedure. An operator carries out one at a time. */
   isBusy = false;
-  /** True after a loss beyond the parity. `status` does not show the versions that it has cost. */
-  hasLostData = false;
+  /** The fenced disks for which a new one has been added. */
+  readonly replacedDisks = new Set<string>();
   /** The error of the last call or command that failed. */
   lastError = '';
   #requestCount = 0;
@@ -104,11 +105,17 @@ export class RegionAdmin {
   }
 
   /** Runs `azimuth ARGS --data DIR` on a server. */
-  async command(server: Server, ...args: readonly string[]): Promise<CommandResult> {
-    const result = await server.command([...args, '--data', server.dataDirectory]);
+  command(server: Server, ...args: readonly string[]): Promise<CommandResult> {
+    return this.shell(server, [...args, '--data', server.dataDirectory]);
+  }
+
+  /** Runs `azimuth ARGS` on a server. */
+  async shell(server: Server, args: readonly string[], env = {}): Promise<CommandResult> {
+    const result = await server.command(args, env);
+    assert(!result.stderr.startsWith('error: '), `wrong usage: ${args.join(' ')}`);
     const outcome = `exit ${String(result.exitCode)} ${result.stderr}`.trim();
     if (result.exitCode !== 0) this.lastError = `${args.join(' ')}: ${outcome}`;
-    this.note(`${server.name}$ azimuth ${args.join(' ')}: ${outcome}`);
+    this.note(`${server.name}$ azimuth ${args.join(' ').replace(/ --data \S+/, '')}: ${outcome}`);
     return result;
   }
 
@@ -153,11 +160,10 @@ export class RegionAdmin {
 
   /** Checks liveness: `isDone` must hold at the latest after {@link LIVENESS_MS} without a fault. */
   async eventually(rule: string, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
-    const { ending, disruptions } = this.run;
+    const { ending } = this.run;
     let sinceMs = this.nowMs;
     const isLate = (): boolean => {
-      if (!ending.aborted && disruptions.during(this.region, sinceMs, this.nowMs).length > 0)
-        sinceMs = this.nowMs;
+      if (!ending.aborted && !this.isCalmSince(sinceMs)) sinceMs = this.nowMs;
       return this.nowMs > sinceMs + LIVENESS_MS;
     };
     if (await this.poll(isDone, isLate)) return true;
@@ -165,15 +171,24 @@ export class RegionAdmin {
     return false;
   }
 
-  /** True when nothing has disrupted the region since this time. */
+  /** True when nothing but latent corruption has disrupted the region since this time. */
   isCalmSince(fromMs: number): boolean {
-    return this.run.disruptions.during(this.region, fromMs, this.nowMs).length === 0;
+    return this.run.disruptions.during(this.region, fromMs, this.nowMs).every(isCorruption);
+  }
+
+  /** True when bits were flipped, which nobody may have noticed yet. */
+  get mayBeCorrupt(): boolean {
+    return this.run.disruptions.during(this.region, 0, this.nowMs).some(isCorruption);
   }
 
   #endpointOf({ endpoint: url }: Server): S3Endpoint {
     const { name: region, accessKey, secretKey } = this.region;
     return { url, region, accessKey, secretKey };
   }
+}
+
+function isCorruption({ cause }: Disruption): boolean {
+  return cause === 'corruption';
 }
 
 class Admins {

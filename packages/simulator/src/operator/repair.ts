@@ -5,7 +5,8 @@ import { parseAdvice } from './advice';
 import type { Advice } from './advice';
 import { readStatus } from './honesty';
 import { RegionAdmin } from './region-admin';
-import { diskIdAt, replaceDirectories, whileStopped } from './restart';
+import type { Status } from './region-admin';
+import { diskIdAt, whileStopped } from './restart';
 
 /** Resolves when all damage in a region is repaired, or when the schedule is over. */
 export async function untilRepaired(run: Run, region: Region): Promise<void> {
@@ -43,34 +44,48 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
   if (status === undefined) return false;
   const verdict = admin.lastError;
   // The command line costs a process, so it runs only when it may have something to add.
-  if (parseAdvice(verdict).length > 0 || status.isDeletionHeld || status.clock.jump !== null) {
+  const isDue = ({ line }: Advice) =>
+    status.slots.moving === 0 || !line.includes('wait for the rebuild');
+  if (
+    parseAdvice(verdict).some(isDue) ||
+    status.isDeletionHeld ||
+    (status.clock.jump !== null && admin.run.ending.aborted)
+  ) {
     const { stdout } = await admin.command(admin.nextServer(), 'status');
-    for (const advice of parseAdvice(stdout)) await follow(admin, advice);
+    for (const advice of parseAdvice(stdout).filter(isDue)) await follow(admin, status, advice);
   }
   admin.lastError = verdict;
   return status.health.level === 'healthy';
 }
 
-async function follow(admin: RegionAdmin, { args, line }: Advice): Promise<void> {
+async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
   const { run, region } = admin;
   const command = args.slice(0, 2).join(' ');
   // Until the schedule is over, a clock may be wrong by the time that the command arrives.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
-  if (line.includes('is fenced; replace it')) await replaceDisk(admin, args.at(-1) ?? '');
   const other = run.deployment.regions.find((each) => each !== region) ?? region;
   const target = line.endsWith('in that region') ? RegionAdmin.of(run, other) : admin;
-  const { exitCode } = await target.command(target.nextServer(), ...args);
+  // The operator watches `status` instead, which may have more advice meanwhile.
+  const unblocked = args.filter((each) => each !== '--wait');
+  const { exitCode } = await target.command(target.nextServer(), ...unblocked);
   if (exitCode === 0) run.cover(`advice ${command}`);
+  if (command === 'disk replace') await swapDisk(admin, status, args[2] ?? '');
 }
 
-async function replaceDisk(admin: RegionAdmin, idPrefix: string): Promise<void> {
-  const { disruptions } = admin.run;
+/** Takes the next manual step of the replacement of a fenced disk. */
+async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): Promise<void> {
+  const { ending, disruptions } = admin.run;
+  const disks = status.storage.flatMap((node) => node.disks);
+  const isDrained = disks.find(({ diskId }) => diskId.startsWith(idPrefix))?.intent === 'drained';
   for (const server of admin.region.servers) {
-    const paths = server.diskPaths.filter((path) => diskIdAt(server, path)?.startsWith(idPrefix));
-    if (paths.length === 0 || !disruptions.allows('damaged', [server])) continue;
-    const end = disruptions.begin('a fenced disk is replaced', 'damaged', [server]);
-    await whileStopped(admin, 'new disk', [server], () => replaceDirectories(admin, server, paths));
-    await untilRepaired(admin.run, admin.region);
-    end();
+    const path = server.diskPaths.find((each) => diskIdAt(server, each)?.startsWith(idPrefix));
+    const mayStop = server.isStarted && (ending.aborted || disruptions.allows('down', [server]));
+    if (path === undefined || !mayStop) continue;
+    if (!admin.replacedDisks.has(idPrefix)) {
+      admin.replacedDisks.add(idPrefix);
+      await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
+    } else if (isDrained) {
+      await whileStopped(admin, `remove ${path}`, [server], () => server.removeDisk(path));
+    }
   }
 }

@@ -25,14 +25,6 @@ export async function untilReady(admin: RegionAdmin, servers: readonly Server[])
   }
 }
 
-/** Tells a stopped server that it has lost a directory. See docs/operations/server.md. */
-async function declareLost(admin: RegionAdmin, server: Server, path: string): Promise<void> {
-  await admin.eventually(
-    'a lost directory can be declared lost',
-    async () => (await admin.command(server, 'server', 'declare-lost', path)).exitCode === 0,
-  );
-}
-
 /** Puts empty directories in the place of some of a stopped server. */
 export async function replaceDirectories(
   admin: RegionAdmin,
@@ -40,7 +32,8 @@ export async function replaceDirectories(
   paths: readonly string[],
 ): Promise<void> {
   server.wipe(paths);
-  for (const path of paths) await declareLost(admin, server, path);
+  // This fails for a disk that the server has already given up. Its start shows any other failure.
+  for (const path of paths) await admin.command(server, 'server', 'declare-lost', path);
 }
 
 /** The id of the disk in a directory, from its `disk.json`. */

@@ -1,4 +1,6 @@
 /** Operations that need a tenant's cooperation. The operator plays that tenant in its own bucket. */
+import { hash } from 'node:crypto';
+
 import { textOf } from '@azimuth/s3-client';
 
 import { procedure, task } from './procedure';
@@ -40,7 +42,7 @@ export const TENANT_ACTIONS = [
     operations: ['FollowBucket', 'RemoveBucketConsumer'],
     async run(admin, random) {
       const [bucket, consumer] = ['versioned', 'operator'];
-      const follow = ['bucket', 'follow', bucket, '--consumer', consumer, '--once'];
+      const follow = ['bucket', 'follow', bucket, consumer, '--once'];
       await admin.command(admin.nextServer(), ...follow);
       await admin.pause(random.below(30_000));
       await admin.command(admin.nextServer(), ...follow);
@@ -56,7 +58,8 @@ export const TENANT_ACTIONS = [
       const body = Buffer.from(
         `Action=CreateUser&Version=2010-05-08&UserName=u${random.below(1e6)}`,
       );
-      const response = await admin.s3({ method: 'POST', path: '/', headers, body }, 'iam');
+      const signed = { ...headers, 'x-amz-content-sha256': hash('sha256', body) };
+      const response = await admin.s3({ method: 'POST', path: '/', headers: signed, body }, 'iam');
       const principal = textOf(response?.body.toString() ?? '', 'Arn');
       if (principal !== '' && (await admin.change('RevokePrincipal', { principal })))
         await admin.change('ReinstatePrincipal', { principal });

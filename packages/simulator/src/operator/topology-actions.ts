@@ -10,6 +10,7 @@ import { untilHealthy, untilRepaired, untilSpread } from './repair';
 import { diskIdAt, replaceDirectories, untilReady, whileStopped } from './restart';
 
 const SERVERS_MAX = 6;
+const DISKS_MAX = 3;
 const ZONES = ['a', 'b', 'c'];
 const PROFILES = [
   { k: 2, m: 1 },
@@ -66,10 +67,13 @@ const DRAIN_SERVER = procedure({
 });
 
 function untilDrained(admin: RegionAdmin, diskIds: readonly (string | undefined)[]) {
-  return admin.within(LIVENESS_MS, async () => {
+  // Backups can delay a drain for hours, so the operator may give up.
+  const endMs = admin.nowMs + (admin.run.canWaitHours ? LIVENESS_MS : 3 * MINUTE_MS);
+  const isDrained = async (): Promise<boolean> => {
     const disks = (await readStatus(admin))?.storage.flatMap((node) => node.disks) ?? [];
     return diskIds.every((id) => disks.find(({ diskId }) => diskId === id)?.intent === 'drained');
-  });
+  };
+  return admin.poll(isDrained, () => admin.nowMs > endMs);
 }
 
 async function removeServer(admin: RegionAdmin, server: Server): Promise<void> {
@@ -167,6 +171,15 @@ export const TOPOLOGY_ACTIONS = [
   REPLACE_HARDWARE,
   MAINTAIN_ZONE,
   TRANSFER_LEADERS,
+  procedure({
+    name: 'add-disk',
+    weight: 2,
+    async run(admin, random) {
+      const server = pick(random, admin.region.servers);
+      if (server.diskPaths.length < DISKS_MAX && admin.run.disruptions.allows('down', [server]))
+        await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
+    },
+  }),
   task({
     name: 'split',
     weight: 4,

@@ -7,6 +7,7 @@ import { MACHINE_FAULTS } from '../faults/machine-faults';
 import { Fabric } from '../host/fabric';
 import { seedSecureBytes } from '../host/linked/secure-bytes';
 import { Scheduler } from '../host/scheduler';
+import { operator } from '../operator';
 import type { Plan } from '../plan';
 import { Recorder } from '../recorder';
 import type { Violation } from '../recorder';
@@ -14,7 +15,11 @@ import { workload } from '../workload';
 import { SimulatedDeployment } from './simulated-deployment';
 import { endProcess } from './simulated-server';
 
-export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [workload, MACHINE_FAULTS];
+export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [
+  workload,
+  operator,
+  MACHINE_FAULTS,
+];
 
 /** The result of one simulated run. */
 export interface Outcome {

@@ -73,7 +73,11 @@ class SimulatedRegion implements Region {
 
   addServer(zone: string): Server {
     const join = this.servers.map(({ machine }) => machine.address);
-    return this.#provision(zone, { ...this.servers[0]?.settings, join });
+    const added = this.#provision(zone, { ...this.servers[0]?.settings, join });
+    // Without it, a first server that has lost its directory would bootstrap a second cluster.
+    for (const server of this.servers.filter((each) => each !== added))
+      server.settings = { ...server.settings, join: [...join, simulated(added).machine.address] };
+    return added;
   }
 
   removeServer(server: Server): Promise<void> {

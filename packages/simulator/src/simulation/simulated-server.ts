@@ -20,8 +20,12 @@ export interface ServerSpec {
 const RESTART_DELAY_MS = 2_000;
 /** After this, a real server gives up its shutdown too. */
 const STOP_TIMEOUT_MS = 60_000;
-/** The variables through which a shell on the machine knows the secrets of its server. */
-const SECRET_VARIABLES = {
+/** The variables through which a shell on the machine knows the settings of its server. */
+const VARIABLES = {
+  AZIMUTH_NAME: 'name',
+  AZIMUTH_ZONE: 'zone',
+  AZIMUTH_HOST: 'host',
+  AZIMUTH_DISKS: 'disks',
   AZIMUTH_CLUSTER_SECRET: 'clusterSecret',
   AZIMUTH_ROOT_KEY: 'rootKey',
   AZIMUTH_ACCESS_KEY: 'accessKey',
@@ -35,7 +39,7 @@ export class SimulatedServer implements Server {
   readonly region: Region;
   readonly endpoint: string;
   readonly dataDirectory = '/var/lib/azimuth';
-  readonly diskPaths: readonly string[];
+  diskPaths: readonly string[] = [];
   readonly scratchDirectory = '/scratch';
   readonly machine: Machine;
   settings: Settings;
@@ -43,6 +47,7 @@ export class SimulatedServer implements Server {
   /** Null while no server process exists. */
   process: SimulatedProcess | null = null;
   #service: Awaited<ReturnType<typeof runServer>> | null = null;
+  #mountedDiskCount = 0;
   readonly #world: World;
 
   constructor(world: World, { region, name, zone, address, diskCount, settings }: ServerSpec) {
@@ -51,11 +56,10 @@ export class SimulatedServer implements Server {
     this.zone = zone;
     this.region = region;
     this.endpoint = `http://${address}:9000`;
-    this.diskPaths = Array.from({ length: diskCount }, (_, index) => `/srv/disk${index + 1}`);
     this.machine = new Machine(world, address);
     for (const path of [...this.directories, this.scratchDirectory]) this.machine.files.mount(path);
-    const { dataDirectory: data, diskPaths: disks } = this;
-    this.settings = { ...settings, name, zone, host: address, data, disks };
+    this.settings = { ...settings, name, zone, host: address, data: this.dataDirectory };
+    while (this.diskPaths.length < diskCount) this.addDisk();
   }
 
   /** The data directory and the disks. Each is a volume of its own. */
@@ -130,13 +134,13 @@ export class SimulatedServer implements Server {
   async command(args: readonly string[], env = {}): Promise<CommandResult> {
     const { process, host } = this.machine.spawn(`${this.name} cli`);
     const result = { exitCode: null as number | null, stdout: '', stderr: '' };
-    const secrets = Object.entries(SECRET_VARIABLES)
+    const variables = Object.entries(VARIABLES)
       .filter(([, setting]) => this.settings[setting] !== undefined)
       .map(([variable, setting]) => [variable, String(this.settings[setting])] as const);
     process.post(1, () => {
       void runCommand(args, {
         host,
-        env: { ...Object.fromEntries(secrets), ...env },
+        env: { ...Object.fromEntries(variables), ...env },
         stdout: (text) => void (result.stdout += text),
         stderr: (text) => void (result.stderr += text),
       }).then((exitCode) => {
@@ -146,6 +150,18 @@ export class SimulatedServer implements Server {
     });
     await this.#exitOf(process);
     return result;
+  }
+
+  addDisk(): void {
+    const path = `/srv/disk${(this.#mountedDiskCount += 1)}`;
+    this.machine.files.mount(path);
+    this.diskPaths = [...this.diskPaths, path];
+    this.settings = { ...this.settings, disks: this.diskPaths };
+  }
+
+  removeDisk(path: string): void {
+    this.diskPaths = this.diskPaths.filter((each) => each !== path);
+    this.settings = { ...this.settings, disks: this.diskPaths };
   }
 
   wipe(directories = this.directories): void {
@@ -160,13 +176,11 @@ export class SimulatedServer implements Server {
 
   filesBelow(directory: string): readonly InspectedFile[] {
     const { files } = this.machine;
-    return files
-      .paths(directory)
-      .map((path) => ({
-        path,
-        sizeBytes: files.file(path).content.sizeBytes,
-        read: () => files.read(path),
-      }));
+    return files.paths(directory).map((path) => ({
+      path,
+      sizeBytes: files.file(path).content.sizeBytes,
+      read: () => files.read(path),
+    }));
   }
 
   /** Resolves in an event of its own, so that the waiter is not mistaken for the dead process. */

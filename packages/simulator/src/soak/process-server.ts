@@ -45,7 +45,7 @@ export class ProcessServer implements Server {
   readonly port: number;
   readonly endpoint: string;
   readonly dataDirectory: string;
-  readonly diskPaths: readonly string[];
+  diskPaths: readonly string[] = [];
   readonly scratchDirectory: string;
   readonly logFile: string;
   settings: Settings;
@@ -66,11 +66,11 @@ export class ProcessServer implements Server {
     this.port = port;
     this.endpoint = `https://${LOOPBACK}:${port + HTTPS_PORT_OFFSET}`;
     this.dataDirectory = join(directory, 'data');
-    this.diskPaths = Array.from({ length: diskCount }, (_, n) => join(directory, `disk-${n}`));
     this.scratchDirectory = join(directory, 'scratch');
     this.logFile = join(directory, 'server.log');
     mkdirSync(this.scratchDirectory, { recursive: true });
     this.wipe();
+    while (this.diskPaths.length < diskCount) this.addDisk();
   }
 
   get directories(): readonly string[] {
@@ -115,6 +115,15 @@ export class ProcessServer implements Server {
         resolve({ exitCode: child.exitCode, stdout, stderr }),
       );
     });
+  }
+
+  addDisk(): void {
+    this.diskPaths = [...this.diskPaths, mkdtempSync(join(this.#options.directory, 'disk-'))];
+  }
+
+  removeDisk(path: string): void {
+    this.diskPaths = this.diskPaths.filter((each) => each !== path);
+    rmSync(path, { recursive: true });
   }
 
   wipe(directories = this.directories): void {

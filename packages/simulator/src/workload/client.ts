@@ -187,6 +187,7 @@ export class Client {
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;
+    if (code === 'InvalidObjectState' && bucket.home.hasLostData) return 'rejected';
     if (status >= 500 || status === 200) return 'unknown';
     if (!TRANSIENT_CODES.includes(code) && method !== 'HEAD')
       this.run.violate('safety', `a valid request does not get ${code}`, describe());
