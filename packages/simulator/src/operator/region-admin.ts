@@ -11,6 +11,8 @@ import type { Disruption } from '../disruptions';
 export const MINUTE_MS = 60_000;
 /** Longer than the grace periods of nodes (15 minutes) and of garbage (10), and a backup's retry. */
 export const LIVENESS_MS = 20 * MINUTE_MS;
+/** The same for a run that waits for no grace period. A failed backup is retried after 5 minutes. */
+const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
 /** A poll waits for this share of the time so far, so that a long wait costs few requests. */
@@ -160,11 +162,11 @@ export class RegionAdmin {
 
   /** Checks liveness: `isDone` must hold at the latest after {@link LIVENESS_MS} without a fault. */
   async eventually(rule: string, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
-    const { ending } = this.run;
+    const { ending, canWaitHours } = this.run;
     let sinceMs = this.nowMs;
     const isLate = (): boolean => {
       if (!ending.aborted && !this.isCalmSince(sinceMs)) sinceMs = this.nowMs;
-      return this.nowMs > sinceMs + LIVENESS_MS;
+      return this.nowMs > sinceMs + (canWaitHours ? LIVENESS_MS : SHORT_LIVENESS_MS);
     };
     if (await this.poll(isDone, isLate)) return true;
     this.run.violate('liveness', rule, `${this.region.name}: ${this.lastError}`);
