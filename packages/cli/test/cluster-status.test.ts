@@ -154,6 +154,22 @@ describe('the first line of azimuth status', () => {
     expect(lineOf({ ...lost, acceptedLoss: ['removed'] })).toMatch(/^healthy/);
   });
 
+  it('does not wait for a re-striping that the layout rules out', () => {
+    const map = makeMap(null, [{ ...makeMap(null).groups.get(1)!, pgId: 2, isReduced: true }]);
+    const { backlog, zones } = summarizeCluster(answers({ map }));
+    const waiting = { backlog: { ...backlog, restripeEntries: 3 } };
+    expect(linesOf({}, waiting)[0]).toMatch(/^degraded.*wait for the repair$/);
+    expect(linesOf({ map }, waiting)[0]).toMatch(/^degraded.*add disks/);
+    expect(linesOf({ map }, { ...waiting, zones: zones.slice(1) })[0]).toMatch(/^healthy.*2 zones/);
+  });
+
+  it('advises to empty a fenced disk before it is taken out', () => {
+    const map = makeMap(null);
+    const disks = [...map.disks].map(([id, disk]) => [id, { ...disk, state: 'fenced' }] as const);
+    const [line] = linesOf({ map: { ...map, disks: new Map(disks) } });
+    expect(line).toMatch(/add a disk.*disk replace \S+ --wait.*without the old disk.*disk remove/);
+  });
+
   it('advises to start the only server, once, and names no others', () => {
     const [first, second] = linesOf({ map: null, metadataNodes: [voterOf('a')], statuses: [] });
     expect(first).toContain('does not answer); start its server, and read what it prints if it');

@@ -210,7 +210,8 @@ function faultsOf(status: CheckedStatus): Problem[] {
 }
 
 /** What the cluster mends by itself. */
-function workOf({ shardsMissing, backlog, placementGroups }: CheckedStatus): Problem[] {
+function workOf(status: CheckedStatus): Problem[] {
+  const { shardsMissing, backlog, placementGroups, writesReduced, zones } = status;
   const [wait, missing] = ['wait for the repair', shardsMissing ?? 0];
   const blobs = counted(backlog.restripeEntries, 'blob');
   return [
@@ -220,7 +221,12 @@ function workOf({ shardsMissing, backlog, placementGroups }: CheckedStatus): Pro
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    ...when(backlog.restripeEntries > 0, `${blobs} to re-stripe after an outage`, wait),
+    // Two zones have a reduced profile by design, and `limitOf` names that.
+    ...when(
+      backlog.restripeEntries > 0 && !(writesReduced && zones.length < 3),
+      `${blobs} to re-stripe after an outage`,
+      writesReduced ? `${wait}; if that lasts, add disks, because the profile does not fit` : wait,
+    ),
     ...when(placementGroups.degraded > 0, 'some placement groups are not whole', wait),
   ];
 }
