@@ -65,9 +65,7 @@ export function newKey(client: Client, bucket: BucketModel, role: KeyRole = 'onc
 function chooseEncryption(client: Client, bucket: BucketModel): Encryption {
   // The other modes replicate only over HTTPS.
   if (bucket.name === 'mirrored' || client.chance(0.6)) return 'SSE-S3';
-  const { deployment, topology } = client.run;
-  const isSecure = deployment.caPem !== undefined || 'trustedProxies' in topology.settings;
-  return isSecure && client.chance(0.4) ? 'SSE-C' : client.pick(['SSE-KMS', 'SSE-KMS', 'DSSE-KMS']);
+  return client.pick(['SSE-C', 'SSE-C', 'SSE-KMS', 'SSE-KMS', 'DSSE-KMS']);
 }
 
 /** Chooses one of the few keys that all clients of a bucket contend for. */
