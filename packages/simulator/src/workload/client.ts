@@ -11,6 +11,7 @@ import type { Server } from '../deployment';
 import { isLate, promisedByMs } from '../model/availability';
 import type { BucketModel } from '../model/bucket-model';
 import type { Period } from '../model/key-history';
+import type { KeyModel } from '../model/key-model';
 import { Model } from '../model/model';
 import { Gateways } from './gateways';
 import type { Principal } from './gateways';
@@ -29,8 +30,8 @@ export interface Request {
   readonly principal?: Principal;
   /** The error codes that the caller judges. Without a body, the status is the code. */
   readonly expected?: readonly string[];
-  /** True when no availability is promised for it. */
-  readonly mayFail?: boolean;
+  /** The key whose body it reads. */
+  readonly reads?: KeyModel;
   /** Called before each attempt. Returns the function that gets its result. */
   readonly onAttempt?: () => (result: Response | Failure) => void;
 }
@@ -95,7 +96,7 @@ export class Client {
     }
     let response = await this.#attempt(request, gateway);
     if (this.#manner !== 'probing') return response ?? this.#retry(request, fromMs);
-    for (const other of request.mayFail === true ? [] : started)
+    for (const other of readsLostData(request) ? [] : started)
       response ??= await this.#attempt(request, other);
     return response;
   }
@@ -135,8 +136,9 @@ export class Client {
 
   /** False when the request may fail at this gateway even without a fault. */
   #isOwed(request: Request, gateway: Server, fromMs: number): boolean {
-    const { bucket, mayFail = false } = request;
-    if (mayFail || this.#manner === 'vanishing' || bucket.suspendedUntilMs > fromMs) return false;
+    const { bucket } = request;
+    if (readsLostData(request)) return false;
+    if (this.#manner === 'vanishing' || bucket.suspendedUntilMs > fromMs) return false;
     if (kindOf(request) === 'write' && bucket.home.modeSince(fromMs) !== 'active') return false;
     return gateway.isStarted && this.#gateways.joined.has(gateway);
   }
@@ -178,16 +180,16 @@ export class Client {
   }
 
   #classify(request: Request, response: Response, describe: () => string): Response | Failure {
-    const { bucket, method, key, expected = [] } = request;
+    const { bucket, method, expected = [] } = request;
     const { code, status, fromMs } = response;
-    const isObjectWrite = kindOf(request) === 'write' && key !== undefined && !request.query;
-    if (code === '' && isObjectWrite && bucket.home.modeSince(fromMs) === 'passive')
+    if (code === '' && isFenced(request, fromMs))
       this.run.violate('safety', 'a passive region refuses writes', describe());
     // The response to a HEAD does not say what is missing, or why it is forbidden.
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;
     if (code === 'InvalidObjectState' && bucket.home.hasLostData) return 'rejected';
+    if (code === 'InvalidObjectState' && readsLostData(request)) return 'rejected';
     if (status >= 500 || status === 200) return 'unknown';
     if (!TRANSIENT_CODES.includes(code) && method !== 'HEAD')
       this.run.violate('safety', `a valid request does not get ${code}`, describe());
@@ -216,6 +218,17 @@ export class Client {
 /** The value of a response header; empty when it is absent. */
 export function headerOf({ headers }: S3Answer, name: string): string {
   return String(headers[name] ?? '');
+}
+
+function readsLostData({ reads }: Request): boolean {
+  return reads?.mayBeUnreadable === true;
+}
+
+/** True for a PUT, copy or DELETE of an object in a region that has been passive since a time. */
+function isFenced(request: Request, fromMs: number): boolean {
+  const { bucket, key, query } = request;
+  const isObjectWrite = kindOf(request) === 'write' && key !== undefined && query === undefined;
+  return isObjectWrite && bucket.home.modeSince(fromMs) === 'passive';
 }
 
 function kindOf({ method }: Request): 'read' | 'write' {

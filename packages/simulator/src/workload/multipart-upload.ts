@@ -71,7 +71,7 @@ export class MultipartUpload {
         'x-amz-copy-source-range': `bytes=${start}-${end - 1}`,
       }),
     };
-    return { headers, expected: Object.keys(SOURCE_ERRORS) };
+    return { headers, expected: Object.keys(SOURCE_ERRORS), reads: source.key };
   }
 
   /** Returns the part's element for the completion, or null when it has failed. */

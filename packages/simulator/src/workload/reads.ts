@@ -43,9 +43,7 @@ export async function readObject(
     },
     principal: client.pick(['reader', 'writer']),
     expected: [...MISSING_CODES, ...MARKER_CODES, ...(range ? ['InvalidRange'] : [])],
-    get mayFail() {
-      return key.mayBeUnreadable;
-    },
+    reads: key,
   });
   if (response === null) return false;
   if (response.code === '' && !isIntact(response, options)) {

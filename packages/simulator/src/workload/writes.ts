@@ -102,7 +102,7 @@ export function copyObject(
     'x-amz-metadata-directive': 'REPLACE',
   };
   const errors = { ...errorsOf(key, put), ...SOURCE_ERRORS };
-  return mutate(client, key, put, { method: 'PUT', headers, errors });
+  return mutate(client, key, put, { method: 'PUT', headers, errors, reads: source.key });
 }
 
 export function deleteObject(client: Client, key: KeyModel, ifEtag?: string): Promise<boolean> {
