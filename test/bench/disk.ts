@@ -21,7 +21,7 @@ import {
 } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 
-import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
+import { LogDisk } from '../../packages/metadata-raft/src/disk/log-disk';
 import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
 import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
@@ -49,7 +49,7 @@ async function open(directory: string) {
     join(directory, 'state', GROUP),
     () => undefined,
   );
-  const values = await openFileLogDisk(systemFiles, join(directory, 'values', GROUP));
+  const values = await LogDisk.create(systemFiles, join(directory, 'values', GROUP));
   const machine = await GroupStateMachine.open(
     await SeparatedStore.open({ base: level, disk: values }),
     (records, counters) => new IndexCommandSet(records, counters),
@@ -59,8 +59,8 @@ async function open(directory: string) {
     voters: ['n1'],
     whenEmpty: 'bootstrap',
     isStateWhole: false,
-    disk: await openFileLogDisk(systemFiles, join(directory, 'log')),
-    openSnapshotDisk: (name) => openFileLogDisk(systemFiles, join(directory, 'snapshots', name)),
+    disk: await LogDisk.create(systemFiles, join(directory, 'log')),
+    openSnapshotDisk: (name) => LogDisk.create(systemFiles, join(directory, 'snapshots', name)),
     transport: new MemoryTransportHub().transport('n1'),
     clock: systemClock,
     random: systemRandom,

@@ -20,7 +20,7 @@ import type { SessionResponse } from '@azimuth/records';
 import { mergePages, shareOfGroup } from '../../packages/gateway/src/s3/object/list/list-page';
 import { contentsElements } from '../../packages/gateway/src/s3/object/list/listing-elements';
 import { xmlDocument } from '../../packages/messages/src/xml/xml-writer';
-import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
+import { LogDisk } from '../../packages/metadata-raft/src/disk/log-disk';
 import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { queryIndex } from '../../packages/metadata-raft/src/state-machine/index/index-queries';
@@ -44,7 +44,7 @@ type Page = Awaited<ReturnType<typeof readPart>>;
 
 async function open(directory: string): Promise<IndexMachine> {
   const level = await DiskKeyValueStore.open(systemHost, join(directory, 'state'), () => undefined);
-  const values = await openFileLogDisk(systemFiles, join(directory, 'values'));
+  const values = await LogDisk.create(systemFiles, join(directory, 'values'));
   return openIndex(await SeparatedStore.open({ base: level, disk: values }));
 }
 

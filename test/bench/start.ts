@@ -16,7 +16,7 @@ import { mapLimited, silentLogger, systemClock, systemFiles, systemRandom } from
 import { systemHost } from '@azimuth/host';
 import { newBlobId } from '@azimuth/records';
 import {
-  FileDisk,
+  Disk,
   indexBackendAt,
   openDiskIdentity,
   SegmentStore,
@@ -44,7 +44,7 @@ const sizeBytes = Number(values.bytes);
 const tailShards = TAIL_SHARDS[values.own ? 'own' : 'shared'];
 
 async function open(directory: string): Promise<SegmentStore> {
-  const disk = new FileDisk(systemFiles, directory);
+  const disk = new Disk(systemFiles, directory);
   return SegmentStore.open({
     disk,
     identity: await openDiskIdentity(disk, OWNER, systemRandom),

@@ -11,7 +11,7 @@ import {
 } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 import {
-  FileDisk,
+  Disk,
   indexBackendAt,
   openDiskIdentity,
   SegmentStore,
@@ -63,7 +63,7 @@ export class StoreUnderLoad {
   }
 
   async open(): Promise<void> {
-    const disk = new FileDisk(systemFiles, this.#directory);
+    const disk = new Disk(systemFiles, this.#directory);
     this.#hasFailed = false;
     this.#hasSmallPutsAlone = !this.#hasSmallPutsAlone;
     this.#store = await SegmentStore.open({

@@ -8,7 +8,7 @@ import { systemHost } from '@azimuth/host';
 import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../packages/metadata-raft/src/core/config';
-import { openFileLogDisk } from '../../packages/metadata-raft/src/disk/file-log-disk';
+import { LogDisk } from '../../packages/metadata-raft/src/disk/log-disk';
 import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
 import { GroupEndpoint } from '../../packages/metadata-raft/src/server/group-endpoint';
 import { FindingsLog } from '../../packages/metadata-raft/src/server/integrity/findings-log';
@@ -124,7 +124,7 @@ export class MetadataRot {
         minBytes: 65_536,
       },
     );
-    const values = await openFileLogDisk(systemFiles, join(root, 'values', GROUP));
+    const values = await LogDisk.create(systemFiles, join(root, 'values', GROUP));
     const machine = await GroupStateMachine.open(
       await SeparatedStore.open({ base: level, disk: values }),
       (records, counters) => new IndexCommandSet(records, counters),
@@ -135,8 +135,8 @@ export class MetadataRot {
     const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
-      disk: await openFileLogDisk(systemFiles, join(root, 'log')),
-      openSnapshotDisk: (name) => openFileLogDisk(systemFiles, join(root, 'snapshots', name)),
+      disk: await LogDisk.create(systemFiles, join(root, 'log')),
+      openSnapshotDisk: (name) => LogDisk.create(systemFiles, join(root, 'snapshots', name)),
       whenEmpty: 'bootstrap',
       isStateWhole: id !== VICTIM || this.#isStateWhole,
       transport: this.#hub.transport(id),

@@ -7,8 +7,8 @@ import { systemHost } from '@azimuth/host';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
+import { Disk } from '../../packages/storage-node/src/disk/disk';
 import { openDiskIdentity } from '../../packages/storage-node/src/disk/disk-identity';
-import { FileDisk } from '../../packages/storage-node/src/disk/file-disk';
 import { indexBackendAt } from '../../packages/storage-node/src/index/index-backend';
 import { SegmentStore } from '../../packages/storage-node/src/store/segment-store';
 import { silentObserver } from '../../packages/storage-node/src/store/store-observer';
@@ -99,7 +99,7 @@ export class StorageRot {
 
   /** As a node opens a large disk: the audit runs after the start, and may ask for a rebuild. */
   async #open(isIndexDamaged = false): Promise<SegmentStore> {
-    const disk = new FileDisk(systemFiles, this.#directory);
+    const disk = new Disk(systemFiles, this.#directory);
     this.#store = await SegmentStore.open({
       disk,
       identity: await openDiskIdentity(disk, OWNER, this.#random),

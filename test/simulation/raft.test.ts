@@ -56,7 +56,7 @@ describe('the checkers of the simulation', () => {
   });
 
   it('notice a log that is not synced (pitfall 6)', async () => {
-    const isSyncForgotten = (name: string): boolean => name.startsWith('wal-');
+    const isSyncForgotten = (path: string): boolean => path.startsWith('/log/wal-');
     expect(await failureOf({ isSyncForgotten })).toMatch(/^seed=/);
   });
 

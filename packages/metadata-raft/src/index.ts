@@ -1,4 +1,4 @@
-export type { LogDisk, LogFile } from './disk/log-disk';
+export { LogDisk } from './disk/log-disk';
 export { runMetadata } from './main';
 export { metadataConfigSchema } from './server/metadata-config';
 export { inspectReplica, recoverReplica } from './server/recover-replica';

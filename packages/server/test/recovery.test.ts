@@ -9,7 +9,7 @@ import { seededRandom, SET_ASIDE, silentLogger, systemFiles } from '@azimuth/com
 import { systemHost } from '@azimuth/host';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
-import { FileDisk, openDiskIdentity } from '@azimuth/storage-node';
+import { Disk, openDiskIdentity } from '@azimuth/storage-node';
 
 import { requireKeys } from '../src/cluster-secret';
 import { declareLost } from '../src/declare-lost';
@@ -76,7 +76,7 @@ describe('a restore with the disk of the server x in zone b', () => {
     const path = join(data(), 'mount');
     mkdirSync(path);
     const owner = { clusterId: CLUSTER.clusterId, nodeId: 'x', zone: 'b' };
-    await openDiskIdentity(new FileDisk(systemFiles, path), owner, seededRandom(1));
+    await openDiskIdentity(new Disk(systemFiles, path), owner, seededRandom(1));
     return { flags: { ...sources().flags, disks: [path], ...flags } };
   }
 

@@ -1,9 +1,8 @@
-export type { Disk, DiskFile, FreeSpace, OpenMode } from './disk/disk';
+export { Disk } from './disk/disk';
 export { openDiskIdentity, readDiskIdentity } from './disk/disk-identity';
 export type { DiskIdentity } from './disk/disk-identity';
 export { surveyDisks } from './disk/survey-disks';
 export type { DiskReport } from './disk-keeper';
-export { FileDisk } from './disk/file-disk';
 export { indexBackendAt } from './index/index-backend';
 export type { IndexBackend } from './index/index-backend';
 export type { Finding } from './scrubber/findings';

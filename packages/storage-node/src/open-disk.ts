@@ -6,12 +6,11 @@ import { JobRunner } from '@azimuth/jobs';
 
 import { BackupDisk } from './backups/backup-disk';
 import type { OpenDisk, Opening } from './disk-keeper';
-import type { Disk } from './disk/disk';
-import { isMounted, mountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
+import { Disk } from './disk/disk';
+import { isMounted, MountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
 import { DiskQueue } from './disk/disk-queue';
 import type { DiskSpaceOptions } from './disk/disk-space';
-import { FileDisk } from './disk/file-disk';
 import { faultyDisk, limitedDisk } from './disk/wrapped-disk';
 import { indexBackendAt } from './index/index-backend';
 import { Scrubber } from './scrubber/scrubber';
@@ -40,12 +39,12 @@ export interface DiskParts extends Pick<
 export function openDisk(path: string, parts: DiskParts, opening: Opening): Promise<OpenDisk> {
   const { settings, metrics, clock, logger, faults } = parts;
   const queue = new DiskQueue();
-  const plain = new FileDisk(parts.files, path);
+  const plain = new Disk(parts.files, path);
   const raw = limitedDisk(faults === null ? plain : faultyDisk(plain, { faults, clock }), queue);
   return startService(async (onClose) => {
     const identity = await identityOf(path, raw, parts, opening);
     const { diskId } = identity;
-    const disk = mountedDisk(raw, diskId);
+    const disk = new MountedDisk(raw, diskId);
     const space = await spaceOf(path, disk, settings);
     const backups: BackupDisk = new BackupDisk(parts.files, diskId, path, async () => {
       await requireMounted(disk, diskId);

@@ -8,8 +8,8 @@ import { systemHost } from '@azimuth/host';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { DiskKeeper } from '../src/disk-keeper';
+import { Disk } from '../src/disk/disk';
 import { isMounted, requireMounted } from '../src/disk/disk-identity';
-import { FileDisk } from '../src/disk/file-disk';
 import { openDisk } from '../src/open-disk';
 import type { DiskParts } from '../src/open-disk';
 import { storageConfigSchema } from '../src/storage-config';
@@ -82,12 +82,12 @@ it.each([
   ['another file', false],
 ])('a directory with only a rotten %s counts as mounted: %s', async (name, expected) => {
   await writeFile(join(root, name), 'rot');
-  expect(await isMounted(new FileDisk(systemFiles, root), 'ours')).toBe(expected);
+  expect(await isMounted(new Disk(systemFiles, root), 'ours')).toBe(expected);
 });
 
 it('allows no new directory while an I/O error hides whether the disk is mounted', async () => {
   await mkdir(join(root, 'disk.json'));
-  await expect(requireMounted(new FileDisk(systemFiles, root), 'ours')).rejects.toThrow('EISDIR');
+  await expect(requireMounted(new Disk(systemFiles, root), 'ours')).rejects.toThrow('EISDIR');
 });
 
 it('writes no last checkpoint onto another disk that has taken the path', async () => {

@@ -11,12 +11,11 @@ import {
   systemFiles,
 } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
-import { MemoryIndexBackend, SimDisk } from '@azimuth/testkit';
+import { MemoryIndexBackend, TestDisk } from '@azimuth/testkit';
 import type { ShardStoreHarness } from '@azimuth/testkit';
 
-import type { Disk } from '../src/disk/disk';
+import { Disk } from '../src/disk/disk';
 import { openDiskIdentity } from '../src/disk/disk-identity';
-import { FileDisk } from '../src/disk/file-disk';
 import { indexBackendAt } from '../src/index/index-backend';
 import type { IndexBackend } from '../src/index/index-backend';
 import { ClientLoad } from '../src/repair/client-load';
@@ -69,7 +68,7 @@ export async function openStore(
 }
 
 export interface SimMachine extends Machine {
-  readonly disk: SimDisk;
+  readonly disk: TestDisk;
   readonly indexBackend: MemoryIndexBackend;
   /** The disk loses its power: what was not synced may be gone, of the index as well. */
   powerLoss(): void;
@@ -77,7 +76,7 @@ export interface SimMachine extends Machine {
 
 export function simMachine(seed: number, capacityBytes = 256 * MIB): SimMachine {
   const random = seededRandom(seed);
-  const disk = new SimDisk({ random, capacityBytes });
+  const disk = new TestDisk({ random, capacityBytes });
   const indexBackend = new MemoryIndexBackend();
   const powerLoss = (): void => {
     disk.powerLoss();
@@ -89,7 +88,7 @@ export function simMachine(seed: number, capacityBytes = 256 * MIB): SimMachine 
 export async function fileMachine(): Promise<Machine & { remove(): Promise<void> }> {
   const root = await mkdtemp(join(tmpdir(), 'azimuth-store-'));
   return {
-    disk: new FileDisk(systemFiles, root),
+    disk: new Disk(systemFiles, root),
     indexBackend: indexBackendAt(systemHost, join(root, 'index')),
     remove: () => rm(root, { recursive: true, force: true }),
   };

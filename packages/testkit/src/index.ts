@@ -10,9 +10,10 @@ export type { AppliedEntry, MemoryMetadataOptions } from './memory-metadata-clie
 export { naughty } from './naughty';
 export type { Misbehaviour } from './naughty';
 export { testNodeHost } from './node-host';
-export { SimDisk } from './sim-disk';
-export type { SimDiskOptions, SimFault, SimOperation } from './sim-disk';
-export { SimFileDisk } from './sim-file-disk';
+export { LogMachine } from './log-machine';
+export { TestDisk } from './test-disk';
+export type { DiskFault } from './test-disk';
+export { TestFiles, TestProcess } from './test-files';
 export { PERFECT_NETWORK, SimNetwork } from './sim-network';
 export type { NetworkFaults } from './sim-network';
 export { VirtualClock } from './virtual-clock';

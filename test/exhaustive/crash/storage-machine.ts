@@ -1,7 +1,7 @@
 import { seededRandom, silentLogger } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { openDiskIdentity, SegmentStore, silentObserver } from '@azimuth/storage-node';
-import { MemoryIndexBackend, SimDisk } from '@azimuth/testkit';
+import { MemoryIndexBackend, TestDisk } from '@azimuth/testkit';
 
 export interface StorageMachineOptions {
   readonly nodeId: string;
@@ -20,7 +20,7 @@ const CAPACITY_BYTES = 64 * 1024 * 1024;
 export class StorageMachine {
   readonly nodeId: string;
   readonly zone: string;
-  readonly disk: SimDisk;
+  readonly disk: TestDisk;
   readonly #options: StorageMachineOptions;
   readonly #index = new MemoryIndexBackend();
   readonly #random: Random;
@@ -33,7 +33,7 @@ export class StorageMachine {
     this.zone = options.zone;
     this.#options = options;
     this.#random = seededRandom(options.seed);
-    this.disk = new SimDisk({ random: this.#random, capacityBytes: CAPACITY_BYTES });
+    this.disk = new TestDisk({ random: this.#random, capacityBytes: CAPACITY_BYTES });
   }
 
   get diskId(): string {

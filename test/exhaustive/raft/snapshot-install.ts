@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { PERFECT_NETWORK, SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
+import { PERFECT_NETWORK, LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import type { TransportReceiver } from '../../../packages/metadata-raft/src/transport/transport';
 
@@ -159,7 +159,7 @@ export class SnapshotInstall {
       checker: this.#checker,
       skewMs: 0,
       onFailure: fail,
-      disk: new SimFileDisk(this.#clock, this.#random),
+      disk: new LogMachine(this.#clock, this.#random),
       compactionBytesMin: 1_000,
       trailingEntries: 0,
       segmentBytesMax: 2_000,

@@ -1,6 +1,6 @@
 import type { Random } from '@azimuth/common';
 import { PERFECT_NETWORK } from '@azimuth/testkit';
-import type { SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
+import type { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { decodeRecord } from '../../../packages/metadata-raft/src/log/wal-segment';
 
@@ -13,7 +13,7 @@ export interface NemesisOptions {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly nodes: ReadonlyMap<string, SimNode>;
-  readonly disks: ReadonlyMap<string, SimFileDisk>;
+  readonly disks: ReadonlyMap<string, LogMachine>;
   readonly onTrace: (event: string) => void;
 }
 
@@ -159,13 +159,12 @@ export class Nemesis {
     const { disks, random, onTrace } = this.#options;
     const disk = disks.get(ROTTING_NODE);
     if (disk === undefined) return;
-    const names = [...disk.sizes().keys()].filter((name) => name.startsWith('wal-')).sort();
+    const names = disk.paths('/log').filter((path) => path.startsWith('/log/wal-'));
     const name = names[random.below(names.length)];
     if (name === undefined) return;
-    const range =
-      name === names.at(-1) ? lastBatchOffset(disk.contents(name)) : disk.sizes().get(name);
-    if (range === undefined || range === 0) return;
-    disk.flip(name, random.below(range), 1 << random.below(8));
+    const range = name === names.at(-1) ? lastBatchOffset(disk.read(name)) : disk.read(name).length;
+    if (range === 0) return;
+    disk.file(name).flip(random.below(range), 1 << random.below(8));
     onTrace(`rot ${name}`);
   }
 

@@ -1,6 +1,6 @@
 import { seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 import { crc32c } from '@node-rs/crc32';
 
 import type { Message } from '../../../packages/metadata-raft/src/core/message';
@@ -29,7 +29,7 @@ export interface RaftSimulationOptions {
   readonly ending?: Ending;
   readonly tamper?: (message: Message) => Message | null;
   /** Selects the files that no disk syncs. */
-  readonly isSyncForgotten?: (fileName: string) => boolean;
+  readonly isSyncForgotten?: (path: string) => boolean;
   /** Receives every event, for debugging. */
   readonly onTrace?: (event: string) => void;
 }
@@ -90,7 +90,7 @@ class RaftSimulation {
   readonly #network: SimNetwork;
   readonly #checker = new SafetyChecker();
   readonly #nodes = new Map<string, SimNode>();
-  readonly #disks = new Map<string, SimFileDisk>();
+  readonly #disks = new Map<string, LogMachine>();
   readonly #clients: Clients;
   readonly #nemesis: Nemesis;
   readonly #ending: Ending;
@@ -182,9 +182,12 @@ class RaftSimulation {
   #makeNode(id: string, voters: readonly string[]): SimNode {
     const { groups, compactionBytesMin, trailingEntries, segmentBytesMax } = this.#swarm;
     const { skewMsMax, syncMsMax } = this.#swarm;
-    const disk = new SimFileDisk(this.#clock, this.#random);
-    disk.syncMsMax = syncMsMax;
-    disk.isSyncForgotten = this.#options.isSyncForgotten ?? (() => false);
+    const disk = new LogMachine(this.#clock, this.#random);
+    disk.volume.syncMs.max = syncMsMax;
+    disk.intercept = (_file, path) =>
+      this.#options.isSyncForgotten?.(path) === true
+        ? { datasync: () => this.#clock.sleep(1) }
+        : {};
     this.#disks.set(id, disk);
     return new SimNode({
       id,

@@ -1,9 +1,7 @@
 import { silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import type { LogDisk } from '@azimuth/metadata-raft';
 import type { Command } from '@azimuth/records';
-import { SimFileDisk } from '@azimuth/testkit';
-import type { SimNetwork, VirtualClock } from '@azimuth/testkit';
+import type { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../../packages/metadata-raft/src/core/config';
 import type { Message } from '../../../packages/metadata-raft/src/core/message';
@@ -39,7 +37,7 @@ export interface SimNodeOptions {
   readonly skewMs: number;
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly disk: SimFileDisk;
+  readonly disk: LogMachine;
   readonly checker: SafetyChecker;
   readonly compactionBytesMin: number;
   readonly trailingEntries: number;
@@ -93,8 +91,6 @@ export class SimNode {
   readonly #options: SimNodeOptions;
   /** The files of the state machines. They outlive the process. */
   readonly #stores = new Map<string, MemoryKeyValueStore>();
-  /** The directories of the tables, the values and the snapshots of each group. */
-  readonly #directories = new Map<string, SimFileDisk>();
   readonly #groups = new Map<string, GroupOfNode>();
   #driver: MetadataDriver | null = null;
   #life = 0;
@@ -168,7 +164,6 @@ export class SimNode {
     this.#pausedUntilMs = 0;
     this.#groups.clear();
     this.#options.disk.crash(kind);
-    for (const disk of this.#directories.values()) disk.crash(kind);
     this.#options.onTrace(`${this.id} ${kind}`);
     if (kind === 'process') return;
     this.#isStateWhole = false;
@@ -177,11 +172,10 @@ export class SimNode {
 
   /** Replaces the disk of the dead process by an empty one. The next start uses `rejoin`. */
   replaceDisk(): void {
-    this.#options.disk.replace();
+    this.#options.disk.wipe('/');
     this.#isDiskReplaced = true;
     this.#isStateTorn = false;
     this.#stores.clear();
-    for (const disk of this.#directories.values()) disk.replace();
     this.#options.onTrace(`${this.id} disk replaced`);
   }
 
@@ -267,8 +261,8 @@ export class SimNode {
     const driver: MetadataDriver = new MetadataDriver({
       nodeId: this.id,
       voters,
-      disk: disk.mount(),
-      openSnapshotDisk: (group) => Promise.resolve(this.#mount(`snapshots/${group}`)),
+      disk: disk.open(),
+      openSnapshotDisk: (group) => Promise.resolve(this.#options.disk.open(`/snapshots/${group}`)),
       children: {
         ...(wantsChild && { founded: groups, isWanted: wantsChild }),
         open(name) {
@@ -324,7 +318,7 @@ export class SimNode {
     const removeFiles = (group: string): void => {
       for (const kept of [this.#stores, this.#groups, this.#lastCommit]) kept.delete(group);
       for (const folder of ['state', 'values', 'snapshots'])
-        this.#directories.delete(`${folder}/${group}`);
+        this.#options.disk.wipe(`/${folder}/${group}`);
     };
     for (const group of this.#stores.keys()) if (driver.isDropped(group)) removeFiles(group);
     const dropReplica = async (group: string): Promise<void> => {
@@ -342,8 +336,11 @@ export class SimNode {
     const files = this.#stores.get(name) ?? new MemoryKeyValueStore();
     this.#stores.set(name, files);
     const store = await SeparatedStore.open({
-      base: new TableStore(new SimKeyValueStore(files, clock), this.#mount(`state/${name}`)),
-      disk: this.#mount(`values/${name}`),
+      base: new TableStore(
+        new SimKeyValueStore(files, clock),
+        this.#options.disk.open(`/state/${name}`),
+      ),
+      disk: this.#options.disk.open(`/values/${name}`),
       valueBytesMin: VALUE_BYTES_MIN,
       fileBytesMax: VALUE_FILE_BYTES_MAX,
     });
@@ -373,15 +370,6 @@ export class SimNode {
       if (role === 'leader') this.#options.onLeader(this, name);
     });
     return endpoint;
-  }
-
-  #mount(name: string): LogDisk {
-    let disk = this.#directories.get(name);
-    if (disk === undefined) {
-      disk = new SimFileDisk(this.#options.clock, this.#options.random);
-      this.#directories.set(name, disk);
-    }
-    return disk.mount();
   }
 
   #require(name: string): GroupOfNode {

@@ -10,7 +10,7 @@ import type { ClusterSettings } from '@azimuth/placement';
 import { holdsGroup } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
-import { SimFileDisk, SimNetwork, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { SessionMetadataClient } from '../../../packages/clients/src/metadata/session-metadata-client';
 import type { MetadataSession } from '../../../packages/clients/src/metadata/session-table';
@@ -72,11 +72,11 @@ class SplitSimulation {
       ...FOUNDER,
       ...(!voters.includes(id) && HOST),
     }));
-    const disks = new Map(ids.map((id) => [id, new SimFileDisk(clock, random)]));
+    const disks = new Map(ids.map((id) => [id, new LogMachine(clock, random)]));
     const common = { clock, random, network: this.#network, onTrace };
     const checker = new SafetyChecker({ hasModel: false });
     for (const [id, disk] of disks) {
-      disk.syncMsMax = swarm.syncMsMax;
+      disk.volume.syncMs.max = swarm.syncMsMax;
       const node = new SimNode({
         ...swarm,
         ...common,

@@ -1,52 +1,190 @@
-/** Names a file to another disk on the same file system. For real files it is the path. */
-export type FileAddress = string | object;
+import { dirname, join } from 'node:path';
+
+import { existing, injectDiskFault, isOutOfSpace, StoreError } from '@azimuth/common';
+import type { DiskAccess, DiskFaultOptions, FileSystem, OpenFile } from '@azimuth/common';
+
+interface LogDiskOptions {
+  /** `list` and `open` create nothing, so the volume may be mounted read-only. */
+  readonly isReadOnly?: boolean;
+  /** Makes writes and syncs slow or failing, in a development cluster. */
+  readonly faults?: DiskFaultOptions | null;
+}
 
 /**
- * The files of the log, of the values or of snapshots. This is an interface so that a simulated
- * disk can lose, tear and corrupt written data. All names are in one flat directory.
+ * The flat directory of the log, of the values or of snapshots in a {@link FileSystem}.
  *
- * An operation without room fails with DISK_FULL. Its data was not written, or only in part, and
- * the caller may write it again later. A sync never fails with DISK_FULL.
+ * An operation without free space fails with DISK_FULL. Its data was not written, or only in part,
+ * and the caller may write it again later. A sync fails with DISK_FENCED, never with DISK_FULL.
  */
-export interface LogDisk {
+export class LogDisk {
+  readonly #files: FileSystem;
+  readonly #directory: string;
+  readonly #isReadOnly: boolean;
+  readonly #faults: DiskFaultOptions | null;
+
+  constructor(files: FileSystem, directory: string, options: LogDiskOptions = {}) {
+    this.#files = files;
+    this.#directory = directory;
+    this.#isReadOnly = options.isReadOnly ?? false;
+    this.#faults = options.faults ?? null;
+  }
+
+  /** Creates the directory durably when it does not exist. */
+  static async create(
+    files: FileSystem,
+    directory: string,
+    options?: LogDiskOptions,
+  ): Promise<LogDisk> {
+    const created = await files.mkdir(directory, { recursive: true });
+    if (created !== undefined) {
+      // Each new directory must be durable in its parent (pitfall 7).
+      for (let at = directory; at.length >= created.length; at = dirname(at)) {
+        await syncDirectoryAt(files, dirname(at));
+      }
+    }
+    return new LogDisk(files, directory, options);
+  }
+
   /** The names of all files, in no particular order. */
-  list(): Promise<readonly string[]>;
+  async list(): Promise<readonly string[]> {
+    if (this.#isReadOnly && !this.#files.existsSync(this.#directory)) return [];
+    return this.#files.readdir(this.#directory);
+  }
+
   /**
    * Opens `name`, and creates an empty file when it does not exist. A new file is durable after
    * syncDirectory.
    */
-  open(name: string): Promise<LogFile>;
+  async open(name: string): Promise<LogFile> {
+    const path = this.addressOf(name);
+    const handle = this.#isReadOnly
+      ? await existing(this.#files.open(path, 'read'))
+      : await fitting(this.#files.open(path, 'write-or-create'));
+    try {
+      return new LogFile(handle, await handle.size(), this.#faults);
+    } catch (error) {
+      await handle.close();
+      throw error;
+    }
+  }
+
   /** The removal is durable after syncDirectory. */
-  remove(name: string): Promise<void>;
+  remove(name: string): Promise<void> {
+    return this.#files.rm(this.addressOf(name), { force: true });
+  }
+
   /** Replaces `target`. Durable after syncDirectory. `source` must be synced before. */
-  rename(source: string, target: string): Promise<void>;
-  syncDirectory(): Promise<void>;
-  addressOf(name: string): FileAddress;
+  rename(source: string, target: string): Promise<void> {
+    return fitting(this.#files.rename(this.addressOf(source), this.addressOf(target)));
+  }
+
+  async syncDirectory(): Promise<void> {
+    if (this.#faults !== null) await inject('sync', this.#faults);
+    await syncDirectoryAt(this.#files, this.#directory);
+  }
+
+  /** The path of a file, for `link` and `isLink` of another directory. */
+  addressOf(name: string): string {
+    return join(this.#directory, name);
+  }
+
   /**
    * Makes `name`, which must be free, a hard link to `source`. Durable after syncDirectory.
    *
    * @throws StoreError NOT_FOUND when `source` is gone
    */
-  link(source: FileAddress, name: string): Promise<void>;
+  link(source: string, name: string): Promise<void> {
+    return fitting(existing(this.#files.link(source, this.addressOf(name))));
+  }
+
   /** True when both exist, and are links to one file. */
-  isLink(source: FileAddress, name: string): Promise<boolean>;
+  async isLink(source: string, name: string): Promise<boolean> {
+    const paths = [source, this.addressOf(name)];
+    const [a, b] = await Promise.all(paths.map((path) => this.#files.stat(path).catch(() => null)));
+    return a != null && a.inode === b?.inode && a.device === b.device;
+  }
 }
 
-export interface LogFile {
-  readonly sizeBytes: number;
+/** An open file of a {@link LogDisk}. It tracks its size, so it must be the only writer. */
+export class LogFile {
+  readonly #handle: OpenFile;
+  readonly #faults: DiskFaultOptions | null;
+  #sizeBytes: number;
+
+  constructor(handle: OpenFile, sizeBytes: number, faults: DiskFaultOptions | null) {
+    this.#handle = handle;
+    this.#faults = faults;
+    this.#sizeBytes = sizeBytes;
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
   /** Writes all of `bytes` at `offset`. They are not durable before `sync`. */
-  write(offset: number, bytes: Buffer): Promise<void>;
+  async write(offset: number, bytes: Buffer): Promise<void> {
+    if (this.#faults !== null) await inject('write', this.#faults);
+    await fitting(this.#handle.write([bytes], offset));
+    this.#sizeBytes = Math.max(this.#sizeBytes, offset + bytes.length);
+  }
+
   /**
    * Makes everything written before this call durable.
    *
    * @throws StoreError DISK_FENCED: the process must end, because a retry could succeed without the
    *   data.
    */
-  sync(): Promise<void>;
+  async sync(): Promise<void> {
+    if (this.#faults !== null) await inject('sync', this.#faults);
+    try {
+      await this.#handle.datasync();
+    } catch (error) {
+      throw new StoreError('DISK_FENCED', {}, error);
+    }
+  }
+
   /** Reads up to `lengthBytes` from `offset`. Returns less at the end of the file. */
-  read(offset: number, lengthBytes: number): Buffer;
+  read(offset: number, lengthBytes: number): Buffer {
+    const target = Buffer.allocUnsafe(Math.max(0, Math.min(lengthBytes, this.#sizeBytes - offset)));
+    return target.subarray(0, this.#handle.readSync(target, offset));
+  }
+
   /** Fills `target` without blocking the thread. Returns the part of it that the file has filled. */
-  readInto(offset: number, target: Buffer): Promise<Buffer>;
-  truncate(sizeBytes: number): Promise<void>;
-  close(): Promise<void>;
+  async readInto(offset: number, target: Buffer): Promise<Buffer> {
+    return target.subarray(0, await this.#handle.read(target, offset));
+  }
+
+  async truncate(sizeBytes: number): Promise<void> {
+    await this.#handle.truncate(sizeBytes);
+    this.#sizeBytes = sizeBytes;
+  }
+
+  close(): Promise<void> {
+    return this.#handle.close();
+  }
+}
+
+async function syncDirectoryAt(files: FileSystem, path: string): Promise<void> {
+  try {
+    await files.syncDirectory(path);
+  } catch (error) {
+    // A directory that did not even open has lost nothing.
+    if ((error as NodeJS.ErrnoException).syscall === 'open') throw error;
+    throw new StoreError('DISK_FENCED', {}, error);
+  }
+}
+
+/** @throws StoreError DISK_FULL when there is no room. */
+async function fitting<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw isOutOfSpace(error) ? new StoreError('DISK_FULL', {}, error) : error;
+  }
+}
+
+async function inject(access: DiskAccess, faults: DiskFaultOptions): Promise<void> {
+  const injected = await injectDiskFault(access, faults);
+  if (injected === null) return;
+  throw new StoreError(injected === 'EIO' ? 'DISK_FENCED' : 'DISK_FULL', { injected });
 }

@@ -14,9 +14,7 @@ import { CURRENT_NAME } from '@azimuth/kv';
 import type { WriteBufferLimits } from '@azimuth/kv';
 
 import type { LogIndex } from '../core/message';
-import { faultyLogDisk } from '../disk/faulty-log-disk';
-import { openFileLogDisk } from '../disk/file-log-disk';
-import type { LogDisk } from '../disk/log-disk';
+import { LogDisk } from '../disk/log-disk';
 import type { VolumeReserve } from '../disk/volume-reserve';
 import { STATE_FILE_NAME } from '../log/state-storage';
 import { SnapshotStore } from '../snapshot/snapshot-store';
@@ -60,12 +58,11 @@ export interface NodeStorageOptions extends Pick<
 }
 
 /** Opens a directory of this node. The disk fails when the faults of the process say so. */
-export async function openNodeDisk(
+export function openNodeDisk(
   directory: string,
   { files, faults, clock }: Pick<NodeStorageOptions, 'files' | 'faults' | 'clock'>,
 ): Promise<LogDisk> {
-  const disk = await openFileLogDisk(files, directory);
-  return faults === null ? disk : faultyLogDisk(disk, { faults, clock });
+  return LogDisk.create(files, directory, { faults: faults && { faults, clock } });
 }
 
 /**
@@ -227,7 +224,7 @@ export async function openSnapshots(
   dataDirectory: string,
   group: string,
 ): Promise<SnapshotStore> {
-  const disk = await openFileLogDisk(files, snapshotDirectory(dataDirectory, group));
+  const disk = await LogDisk.create(files, snapshotDirectory(dataDirectory, group));
   return SnapshotStore.open(disk, random);
 }
 

@@ -16,7 +16,7 @@ import { encodeConfiguration, isConfigurationEntry } from '../core/configuration
 import { staticConfiguration } from '../core/membership';
 import { INITIAL_HARD_STATE } from '../core/ready';
 import type { SnapshotMark } from '../core/ready';
-import { openFileLogDisk, readFileLogDisk } from '../disk/file-log-disk';
+import { LogDisk } from '../disk/log-disk';
 import { groupsToRebuild, removeRebuildMark } from '../driver/rebuild-marks';
 import { decodeSkip } from '../driver/skipped-entries';
 import type { GroupLog, GroupWrite } from '../log/log-storage';
@@ -119,7 +119,7 @@ export async function recoverReplica(
   recovery: Recovery,
 ): Promise<History> {
   const { directory, files, random } = replica;
-  const disk = await openFileLogDisk(files, join(directory, 'log'));
+  const disk = await LogDisk.create(files, join(directory, 'log'));
   const incarnation = random.bytes(16).toString('hex');
   const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
   try {
@@ -174,7 +174,10 @@ async function withLogsOf<Result>(
   const all: OpenDirectory[] = [];
   try {
     for (const directory of directories)
-      all.push({ directory, wal: await Wal.read(readFileLogDisk(files, join(directory, 'log'))) });
+      all.push({
+        directory,
+        wal: await Wal.read(new LogDisk(files, join(directory, 'log'), { isReadOnly: true })),
+      });
     return await work(all);
   } finally {
     for (const { wal } of all) await wal?.close();
@@ -248,13 +251,15 @@ async function endsIn(
   { directory, wal }: OpenDirectory,
   { files, random }: StoppedReplica,
 ): Promise<OpenGroup[]> {
-  const marked = await groupsToRebuild(readFileLogDisk(files, join(directory, 'log')));
+  const marked = await groupsToRebuild(
+    new LogDisk(files, join(directory, 'log'), { isReadOnly: true }),
+  );
   // A dropped group has nothing here, but it exists.
   const known = wal?.groups() ?? [];
   const ends: OpenGroup[] = [];
   // After a restore, only its snapshot tells of a group.
   for (const group of new Set([...known, ...groupsIn(files, directory, 'snapshots')])) {
-    const disk = readFileLogDisk(files, snapshotDirectory(directory, group));
+    const disk = new LogDisk(files, snapshotDirectory(directory, group), { isReadOnly: true });
     const snapshots = await SnapshotStore.open(disk, random);
     const newest = wal?.isDropped(group) === true ? null : snapshots.newest;
     if (newest === null && !known.includes(group)) continue;

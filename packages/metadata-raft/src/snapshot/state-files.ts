@@ -1,10 +1,8 @@
-import type { FileAddress } from '../disk/log-disk';
-
 /** A file of a state. It may grow or be deleted, but its first `sizeBytes` never change. */
 export interface StateFile {
   readonly name: string;
   readonly sizeBytes: number;
-  readonly address: FileAddress;
+  readonly address: string;
 }
 
 /** A file of a snapshot. A state may link to it, but must never write to it. */

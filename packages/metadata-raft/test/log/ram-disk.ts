@@ -1,14 +1,18 @@
-import { StoreError } from '@azimuth/common';
+import { basename, resolve } from 'node:path';
 
-import type { FileAddress, LogDisk, LogFile } from '../../src/disk/log-disk';
+import { seededRandom, sumOf } from '@azimuth/common';
+import type { OpenFile } from '@azimuth/common';
+import { MachineFiles } from '@azimuth/simulator/host';
+import { TestFiles, TestProcess } from '@azimuth/testkit';
 
-interface Address {
-  find(): { bytes: Buffer } | undefined;
-}
+import { LogDisk } from '../../src/disk/log-disk';
 
-/** Files in memory that can be copied, damaged and made to fail. */
-export class RamDisk implements LogDisk {
-  readonly #files = new Map<string, { bytes: Buffer }>();
+/** All disks share one volume, because snapshots link files across directories. */
+const machine = new MachineFiles(seededRandom(1));
+let diskCount = 0;
+
+/** A new directory in the simulated file system, with a quota and a record of its use. */
+export class RamDisk extends LogDisk {
   readonly calls: string[] = [];
   isSyncFailing = false;
   /** Of all files together. */
@@ -17,118 +21,72 @@ export class RamDisk implements LogDisk {
   openFiles = 0;
   bytesRead = 0;
 
-  list(): Promise<readonly string[]> {
-    this.calls.push('list');
-    return Promise.resolve([...this.#files.keys()]);
+  constructor() {
+    const files = new TestFiles(machine, new TestProcess());
+    super(files, `/${(diskCount += 1)}`);
+    machine.makeDirectory(this.addressOf(''));
+    files.intercept = (file, path) => this.#observe(file, path);
   }
 
-  open(name: string): Promise<LogFile> {
-    let file = this.#files.get(name);
-    if (file === undefined) {
-      file = { bytes: Buffer.alloc(0) };
-      this.#files.set(name, file);
-    }
-    this.openFiles += 1;
-    return Promise.resolve(this.#handle(name, file));
-  }
-
-  remove(name: string): Promise<void> {
-    this.#files.delete(name);
-    return Promise.resolve();
-  }
-
-  rename(source: string, target: string): Promise<void> {
-    const file = this.#files.get(source);
-    if (file !== undefined) this.#files.set(target, file);
-    this.#files.delete(source);
-    return Promise.resolve();
-  }
-
-  syncDirectory(): Promise<void> {
+  override syncDirectory(): Promise<void> {
     this.calls.push('sync directory');
-    return Promise.resolve();
-  }
-
-  addressOf(name: string): Address {
-    return { find: () => this.#files.get(name) };
-  }
-
-  link(source: FileAddress, name: string): Promise<void> {
-    this.#note(`link ${name}`);
-    const file = (source as Address).find();
-    if (file === undefined) return Promise.reject(new StoreError('NOT_FOUND'));
-    this.#files.set(name, file);
-    return Promise.resolve();
-  }
-
-  isLink(source: FileAddress, name: string): Promise<boolean> {
-    const file = this.#files.get(name);
-    return Promise.resolve(file !== undefined && file === (source as Address).find());
+    return super.syncDirectory();
   }
 
   get usedBytes(): number {
-    return [...this.#files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
+    return sumOf(
+      machine.paths(this.addressOf('')).map((path) => machine.file(path).content.sizeBytes),
+    );
   }
 
   copy(): RamDisk {
     const copy = new RamDisk();
-    for (const [name, { bytes }] of this.#files) copy.put(name, bytes);
+    machine.restore(copy.addressOf(''), machine.copy(this.addressOf('')));
     return copy;
   }
 
+  /** Empty for a missing file. Also takes the address of a file on another disk. */
   contents(name: string): Buffer {
-    return Buffer.from(this.#files.get(name)?.bytes ?? Buffer.alloc(0));
+    const path = resolve(this.addressOf(''), name);
+    return machine.locate(path).inode === undefined ? Buffer.alloc(0) : machine.read(path);
   }
 
   put(name: string, bytes: Buffer): void {
-    this.#files.set(name, { bytes: Buffer.from(bytes) });
+    machine.write(this.addressOf(name), bytes);
   }
 
-  /** Turns a bit over under the feet of who has the file open. */
+  /** Flips a bit, also for those who have the file open. */
   flipLive(name: string, offset: number): void {
-    const file = this.#files.get(name);
-    file?.bytes.writeUInt8(file.bytes.readUInt8(offset) ^ 1, offset);
+    machine.file(this.addressOf(name)).flip(offset, 1);
   }
 
-  #handle(name: string, file: { bytes: Buffer }): LogFile {
-    const read = (offset: number, lengthBytes: number): Buffer => {
-      const bytes = Buffer.from(file.bytes.subarray(offset, offset + lengthBytes));
-      this.bytesRead += bytes.length;
-      return bytes;
+  #observe(file: OpenFile, path: string): Partial<OpenFile> {
+    const counted = (sizeBytes: number): number => {
+      this.bytesRead += sizeBytes;
+      return sizeBytes;
     };
+    this.openFiles += 1;
     return {
-      get sizeBytes() {
-        return file.bytes.length;
+      write: async (buffers, offset) => {
+        this.#note(`write ${basename(path)}`);
+        if (this.capacityBytes === Infinity) return file.write(buffers, offset);
+        const bytes = Buffer.concat(buffers);
+        const fitting = Math.max(
+          0,
+          (await file.size()) + this.capacityBytes - this.usedBytes - offset,
+        );
+        await file.write([bytes.subarray(0, fitting)], offset);
+        if (fitting < bytes.length) throw Object.assign(new Error('EDQUOT'), { code: 'EDQUOT' });
       },
-      write: (offset, bytes) => {
-        this.#note(`write ${name}`);
-        const free = this.capacityBytes - this.usedBytes;
-        const fitting = bytes.subarray(0, Math.max(0, file.bytes.length + free - offset));
-        const grown = Buffer.alloc(Math.max(file.bytes.length, offset + fitting.length));
-        file.bytes.copy(grown);
-        fitting.copy(grown, offset);
-        file.bytes = grown;
-        return fitting.length === bytes.length
-          ? Promise.resolve()
-          : Promise.reject(new StoreError('DISK_FULL'));
+      datasync: () => {
+        this.#note(`sync ${basename(path)}`);
+        return this.isSyncFailing ? Promise.reject(new Error('EIO')) : file.datasync();
       },
-      sync: () => {
-        this.#note(`sync ${name}`);
-        if (this.isSyncFailing) return Promise.reject(new StoreError('DISK_FENCED'));
-        return Promise.resolve();
-      },
-      read,
-      readInto: (offset, target) =>
-        Promise.resolve(target.subarray(0, read(offset, target.length).copy(target))),
-      truncate: (sizeBytes) => {
-        const cut = Buffer.alloc(sizeBytes);
-        file.bytes.copy(cut, 0, 0, sizeBytes);
-        file.bytes = cut;
-        return Promise.resolve();
-      },
+      read: (target, offset) => file.read(target, offset).then(counted),
+      readSync: (target, offset) => counted(file.readSync(target, offset)),
       close: () => {
         this.openFiles -= 1;
-        return Promise.resolve();
+        return file.close();
       },
     };
   }

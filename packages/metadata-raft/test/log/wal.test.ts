@@ -3,10 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { seededRandom, systemFiles } from '@azimuth/common';
-import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, VirtualClock } from '@azimuth/testkit';
 
-import { openFileLogDisk } from '../../src/disk/file-log-disk';
-import type { LogDisk } from '../../src/disk/log-disk';
+import { LogDisk } from '../../src/disk/log-disk';
 import { Wal } from '../../src/log/wal';
 import { contents, entry, logStorageSuite, MEMBERS, write } from './log-storage-suite';
 import { RamDisk } from './ram-disk';
@@ -158,9 +157,9 @@ describe('recovery of the WAL', () => {
     const vote = { currentTerm: 2, votedFor: 'n2', repairIndex: 0, isRejoining: false };
     for (let seed = 0; seed < 40; seed += 1) {
       const clock = new VirtualClock();
-      const disk = new SimFileDisk(clock, seededRandom(seed));
+      const disk = new LogMachine(clock, seededRandom(seed));
       const start = async (): Promise<Wal> => {
-        const opening = open(disk.mount());
+        const opening = open(disk.open());
         await clock.runUntil(clock.monotonicMs() + 100);
         return opening;
       };
@@ -264,11 +263,11 @@ describe('recovery of the WAL', () => {
     async (kind) => {
       for (let crashMs = 0; crashMs < 16; crashMs += 0.5) {
         const clock = new VirtualClock();
-        const disk = new SimFileDisk(clock, seededRandom(crashMs * 2));
-        void Wal.open({ disk: disk.mount(), whenEmpty: 'bootstrap' });
+        const disk = new LogMachine(clock, seededRandom(crashMs * 2));
+        void Wal.open({ disk: disk.open(), whenEmpty: 'bootstrap' });
         await clock.runUntil(crashMs);
         disk.crash(kind);
-        const opening = Wal.open({ disk: disk.mount(), whenEmpty: 'bootstrap' });
+        const opening = Wal.open({ disk: disk.open(), whenEmpty: 'bootstrap' });
         await clock.runUntil(crashMs + 100);
         const { wal, condition } = await opening;
         expect(['created', 'whole']).toContain(condition);
@@ -317,9 +316,9 @@ describe('recovery of the WAL', () => {
     'keeps %s that only the page cache has after a failed sync (pitfall 10)',
     async (_, segmentBytesMax, failing) => {
       const clock = new VirtualClock();
-      const disk = new SimFileDisk(clock, seededRandom(1));
+      const disk = new LogMachine(clock, seededRandom(1));
       const start = async (): Promise<Wal> => {
-        const opening = Wal.open({ disk: disk.mount(), whenEmpty: 'bootstrap', segmentBytesMax });
+        const opening = Wal.open({ disk: disk.open(), whenEmpty: 'bootstrap', segmentBytesMax });
         await clock.runUntil(clock.monotonicMs() + 100);
         expect((await opening).condition).not.toBe('damaged');
         return (await opening).wal;
@@ -364,7 +363,7 @@ describe('recovery of the WAL', () => {
   it('syncs file and directory when it creates a segment (pitfall 7)', async () => {
     const disk = new RamDisk();
     await open(disk);
-    const order = disk.calls.filter((call) => !call.startsWith('list'));
+    const order = disk.calls;
     expect(order.slice(0, 4)).toEqual([
       `write ${SEGMENT}`,
       `sync ${SEGMENT}`,
@@ -377,11 +376,11 @@ describe('recovery of the WAL', () => {
   it('works over real files', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'azimuth-wal-'));
     try {
-      const disk = await openFileLogDisk(systemFiles, join(directory, 'a', 'b'));
+      const disk = await LogDisk.create(systemFiles, join(directory, 'a', 'b'));
       const wal = await writeBatches(disk);
       const expected = contents(wal);
       await wal.close();
-      const again = await open(await openFileLogDisk(systemFiles, join(directory, 'a', 'b')));
+      const again = await open(await LogDisk.create(systemFiles, join(directory, 'a', 'b')));
       expect(contents(again)).toEqual(expected);
       await again.close();
     } finally {

@@ -26,7 +26,7 @@ import {
 } from '../../src/core/configuration-entry';
 import { staticConfiguration } from '../../src/core/membership';
 import { INITIAL_HARD_STATE } from '../../src/core/ready';
-import { openFileLogDisk } from '../../src/disk/file-log-disk';
+import { LogDisk } from '../../src/disk/log-disk';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
 import { Wal } from '../../src/log/wal';
@@ -109,7 +109,7 @@ async function withWal<T>(
   work: (wal: Wal) => T | Promise<T>,
   directory = replica.directory,
 ): Promise<T> {
-  const disk = await openFileLogDisk(systemFiles, join(directory, 'log'));
+  const disk = await LogDisk.create(systemFiles, join(directory, 'log'));
   const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap', incarnation: 'ours' });
   return Promise.resolve(work(wal)).finally(() => wal.close());
 }
@@ -391,7 +391,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
       whenEmpty: 'join',
       isStateWhole: false,
     },
-    disk: await openFileLogDisk(systemFiles, join(replica.directory, 'log')),
+    disk: await LogDisk.create(systemFiles, join(replica.directory, 'log')),
     openSnapshotDisk: (group) => openSnapshotDisk(storage, group),
     children: { open, onAdded },
     transport: new MemoryTransportHub().transport(NODE.nodeId),

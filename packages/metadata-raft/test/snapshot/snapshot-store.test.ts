@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 
 import { seededRandom } from '@azimuth/common';
 import type { SnapshotFile, SnapshotManifest } from '@azimuth/records';
-import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, VirtualClock } from '@azimuth/testkit';
 
 import { IncomingSnapshot } from '../../src/snapshot/incoming-snapshot';
 import { decodeManifest, encodeManifest } from '../../src/snapshot/manifest-file';
@@ -29,7 +29,8 @@ async function append(name: string, sizeBytes: number): Promise<void> {
 }
 
 async function listFiles(): Promise<StateFile[]> {
-  return (await state.list()).map((name) => {
+  // The table comes before the log.
+  return (await state.list()).toReversed().map((name) => {
     return { name, sizeBytes: state.contents(name).length, address: state.addressOf(name) };
   });
 }
@@ -106,9 +107,9 @@ it('lists again when a compaction deletes a file before it is linked', async () 
 it('D1: a manifest that a start has found outlasts a power cut, wherever its writer was killed', async () => {
   for (let seed = 0; seed < 100; seed += 1) {
     const clock = new VirtualClock();
-    const real = new SimFileDisk(clock, seededRandom(seed));
+    const real = new LogMachine(clock, seededRandom(seed));
     const start = async (): Promise<SnapshotStore> => {
-      const opening = SnapshotStore.open(real.mount(), random);
+      const opening = SnapshotStore.open(real.open(), random);
       await clock.runUntil(clock.monotonicMs() + 100);
       return opening;
     };
@@ -125,10 +126,10 @@ it('D1: a snapshot that a start has found or completed outlasts a power cut, whi
   const manifest = await save(1);
   for (let failMs = 0; failMs < 12; failMs += 0.5) {
     const clock = new VirtualClock();
-    const real = new SimFileDisk(clock, seededRandom(1));
-    real.syncMsMin = real.syncMsMax = 1;
+    const real = new LogMachine(clock, seededRandom(1));
+    real.volume.syncMs = { min: 1, max: 1 };
     const run = async <T>(work: (store: SnapshotStore) => Promise<T>): Promise<T> => {
-      const running = SnapshotStore.open(real.mount(), random).then(work);
+      const running = SnapshotStore.open(real.open(), random).then(work);
       running.catch(() => undefined);
       await clock.runUntil(clock.monotonicMs() + 100);
       return running;
@@ -167,12 +168,9 @@ it('D2: keeps the files of a held snapshot, and what is not its own', async () =
   disk.put('lost+found', Buffer.alloc(0));
   await store.sweep(2);
   const manifest = 'manifest-0000000000000002';
-  expect(await disk.list()).toEqual([
-    first.files[1]!.id,
-    `${manifest}.copy`,
-    manifest,
-    'lost+found',
-  ]);
+  expect(await disk.list()).toEqual(
+    [first.files[1]!.id, `${manifest}.copy`, manifest, 'lost+found'].sort(),
+  );
 });
 
 it.each(['', '.copy'])(

@@ -14,9 +14,9 @@ import {
 import type { Role, RpcServer, TlsMaterial } from '@azimuth/rpc';
 import { freePort } from '@azimuth/testkit';
 
+import { LogDisk } from '../../src/disk/log-disk';
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
-import { openFileLogDisk } from '../../src/disk/file-log-disk';
 import { createRpcTransport } from '../../src/transport/rpc-transport';
 import { encodeCommand, RegisterMachine } from '../driver/register-machine';
 import { RamDisk } from '../log/ram-disk';
@@ -87,7 +87,7 @@ describe('raft over mutual TLS', () => {
       transport,
       whenEmpty: 'bootstrap',
       isStateWhole: true,
-      disk: await openFileLogDisk(systemFiles, join(directory, nodeId)),
+      disk: await LogDisk.create(systemFiles, join(directory, nodeId)),
       clock: systemClock,
       random: seededRandom(nodeId.charCodeAt(1)),
       logger: silentLogger,

@@ -2,10 +2,9 @@ import { join } from 'node:path';
 
 import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/backup';
 import type { BackupSpace } from '@azimuth/backup';
-import type { FileSystem } from '@azimuth/common';
+import type { FileSystem, FreeSpace } from '@azimuth/common';
 import { invalidArgument, StoreError } from '@azimuth/common';
 
-import type { FreeSpace } from '../disk/disk';
 import { KeyedMutex } from '../store/keyed-mutex';
 
 /** Backups take at most this share of a disk. */

@@ -7,11 +7,6 @@ declare const WebAssembly: {
   };
 };
 
-/**
- * Alignment of offsets, lengths and addresses for direct I/O. Block sizes of all disks divide it.
- */
-export const DIRECT_ALIGNMENT_BYTES = 4096;
-
 const WASM_PAGE_BYTES = 65_536;
 const BUFFERS_PER_SLAB = 16;
 /** These are never freed, so that ordinary load does not pay for new pages again and again. */

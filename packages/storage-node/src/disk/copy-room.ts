@@ -1,6 +1,6 @@
 import type { Random } from '@azimuth/common';
+import { nullIfMissing } from '@azimuth/common';
 
-import { nullIfMissing } from './disk';
 import type { Disk } from './disk';
 import type { DiskSpace } from './disk-space';
 

@@ -1,9 +1,14 @@
-import { requireFormat, SET_ASIDE, StoreError } from '@azimuth/common';
-import type { Random } from '@azimuth/common';
+import {
+  isSystemError,
+  nullIfMissing,
+  requireFormat,
+  SET_ASIDE,
+  StoreError,
+} from '@azimuth/common';
+import type { OpenFile, OpenMode, Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
-import { isSystemError, nullIfMissing, readWhole } from './disk';
-import type { Disk } from './disk';
+import { Disk, readWhole } from './disk';
 import { checksumOf, draftOf, encodeSealed, replaceFile } from './replace-file';
 
 /**
@@ -117,15 +122,23 @@ export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> 
  * A disk that passes {@link requireMounted} before it creates a directory, or a file at the top.
  * Other files are too many for that, and their directories go with the mount.
  */
-export function mountedDisk(disk: Disk, diskId: DiskId): Disk {
-  return {
-    ...disk,
-    open: (path, mode) =>
-      mode === 'read' || path.includes('/')
-        ? disk.open(path, mode)
-        : requireMounted(disk, diskId).then(() => disk.open(path, mode)),
-    makeDirectory: (path) => requireMounted(disk, diskId).then(() => disk.makeDirectory(path)),
-  };
+export class MountedDisk extends Disk {
+  readonly #diskId: DiskId;
+
+  constructor({ files, root }: Disk, diskId: DiskId) {
+    super(files, root);
+    this.#diskId = diskId;
+  }
+
+  override open(path: string, mode: OpenMode): Promise<OpenFile> {
+    if (mode === 'read' || path.includes('/')) return super.open(path, mode);
+    return requireMounted(this, this.#diskId).then(() => super.open(path, mode));
+  }
+
+  override async makeDirectory(path: string): Promise<void> {
+    await requireMounted(this, this.#diskId);
+    await super.makeDirectory(path);
+  }
 }
 
 function decodeIdentity(bytes: Buffer): DiskIdentity {

@@ -1,6 +1,7 @@
+import type { FreeSpace } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
 
-import type { Disk, FreeSpace } from './disk';
+import type { Disk } from './disk';
 import type { DiskHealth } from './disk-health';
 
 export interface DiskSpaceOptions {

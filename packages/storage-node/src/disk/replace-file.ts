@@ -1,6 +1,7 @@
+import { nullIfMissing } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import { nullIfMissing, readWhole } from './disk';
+import { readWhole } from './disk';
 import type { Disk } from './disk';
 
 const SEALED_BYTES_MAX = 4096;

@@ -1,12 +1,18 @@
 import { basename, dirname, join, resolve, sep } from 'node:path';
 
-import { countEach, invalidArgument, StoreError, withPatience } from '@azimuth/common';
+import {
+  countEach,
+  invalidArgument,
+  isSystemError,
+  nullIfMissing,
+  StoreError,
+  withPatience,
+} from '@azimuth/common';
 import type { Clock, FileSystem } from '@azimuth/common';
 
-import { isSystemError, nullIfMissing } from './disk';
+import { Disk } from './disk';
 import { isWrongDisk, readDiskIdentity } from './disk-identity';
 import type { DiskIdentity } from './disk-identity';
-import { FileDisk } from './file-disk';
 
 const LINKS_MAX = 8;
 const READ_WAIT_MS = 5_000;
@@ -55,7 +61,7 @@ export async function surveyDisks(
   requireDistinct(places);
   const identities = await Promise.all(
     places.map(({ path }) =>
-      read(path, readDiskIdentity(new FileDisk(files, path)).catch(nullIfMissing)),
+      read(path, readDiskIdentity(new Disk(files, path)).catch(nullIfMissing)),
     ),
   );
   const found = new Map<string, DiskIdentity>();

@@ -1,7 +1,8 @@
 import { injectDiskFault } from '@azimuth/common';
-import type { DiskAccess, DiskFaultOptions } from '@azimuth/common';
+import type { DiskAccess, DiskFaultOptions, OpenFile } from '@azimuth/common';
 
-import type { Disk, DiskFile } from './disk';
+import { Disk } from './disk';
+import type { DiskFiles } from './disk';
 import type { DiskQueue } from './disk-queue';
 
 const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
@@ -11,44 +12,47 @@ type Around = <T>(access: DiskAccess | null, work: () => Promise<T>) => Promise<
 
 /** A disk whose operations go through `queue`. */
 export function limitedDisk(disk: Disk, queue: DiskQueue): Disk {
-  return wrapDisk(disk, (_access, work) => queue.run(work));
+  return new Disk(
+    wrapFiles(disk.files, (_access, work) => queue.run(work)),
+    disk.root,
+  );
 }
 
 /** A disk that is slow, full or failing when fault injection asks for it, as a real one is. */
 export function faultyDisk(disk: Disk, options: DiskFaultOptions): Disk {
-  const faulty = wrapDisk(disk, async (access, work) => {
+  const faulty = wrapFiles(disk.files, async (access, work) => {
     const code = access && (await injectDiskFault(access, options));
     if (code === null) return work();
     throw Object.assign(new Error(`${code}: ${ERROR_TEXTS[code]} (injected)`), { code });
   });
-  return {
-    ...faulty,
-    async freeSpace() {
-      const space = await disk.freeSpace();
-      return options.faults.current().isDiskFull ? { ...space, freeBytes: 0 } : space;
-    },
+  const freeSpace: DiskFiles['freeSpace'] = async () => {
+    const space = await disk.freeSpace();
+    return options.faults.current().isDiskFull ? { ...space, freeBytes: 0 } : space;
   };
+  return new Disk({ ...faulty, freeSpace }, disk.root);
 }
 
-function wrapDisk(disk: Disk, around: Around): Disk {
-  const wrapFile = (file: DiskFile): DiskFile => ({
+function wrapFiles(files: DiskFiles, around: Around): DiskFiles {
+  const wrapFile = (file: OpenFile): OpenFile => ({
     write: (buffers, offsetBytes) => around('write', () => file.write(buffers, offsetBytes)),
     read: (target, offsetBytes) => around('read', () => file.read(target, offsetBytes)),
     datasync: () => around('sync', () => file.datasync()),
     truncate: (sizeBytes) => around('write', () => file.truncate(sizeBytes)),
     size: () => around(null, () => file.size()),
+    readSync: (target, offsetBytes) => file.readSync(target, offsetBytes),
     close: () => around(null, () => file.close()),
   });
   return {
-    open: (path, mode) =>
-      around(mode === 'read' ? 'read' : 'write', () => disk.open(path, mode)).then(wrapFile),
-    rename: (from, to) => around('write', () => disk.rename(from, to)),
-    unlink: (path) => around(null, () => disk.unlink(path)),
-    list: (directory) => around(null, () => disk.list(directory)),
-    makeDirectory: (path) => around('write', () => disk.makeDirectory(path)),
-    removeDirectory: (path) => around(null, () => disk.removeDirectory(path)),
-    syncDirectory: (path) => around('sync', () => disk.syncDirectory(path)),
-    syncParent: () => around(null, () => disk.syncParent()),
-    freeSpace: () => around(null, () => disk.freeSpace()),
+    open: (path, mode, permissions) =>
+      around(mode === 'read' ? 'read' : 'write', () => files.open(path, mode, permissions)).then(
+        wrapFile,
+      ),
+    rename: (from, to) => around('write', () => files.rename(from, to)),
+    unlink: (path) => around(null, () => files.unlink(path)),
+    readdir: (path) => around(null, () => files.readdir(path)),
+    mkdir: (path, options) => around('write', () => files.mkdir(path, options)),
+    rmdir: (path) => around(null, () => files.rmdir(path)),
+    syncDirectory: (path) => around('sync', () => files.syncDirectory(path)),
+    freeSpace: (path) => around(null, () => files.freeSpace(path)),
   };
 }

@@ -1,4 +1,5 @@
-import { isSystemError } from '../disk/disk';
+import { isSystemError } from '@azimuth/common';
+
 import type { SegmentContext } from '../segment/segment-log';
 import type { Segment, SegmentName } from '../segment/segment-table';
 import type { ScrubSegment } from './scrub-run';

@@ -1,11 +1,9 @@
+import type { OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { ShardAttributes } from '@azimuth/clients';
-import { hasCode, StoreError } from '@azimuth/common';
+import { DIRECT_ALIGNMENT_BYTES, hasCode, isSystemError, StoreError } from '@azimuth/common';
 
-import { DIRECT_ALIGNMENT_BYTES } from '../disk/aligned-buffers';
-import type { DiskFile } from '../disk/disk';
-import { isSystemError } from '../disk/disk';
 import type { GroupSync } from '../disk/group-sync';
 import type { RecordEntry, RecordHead, SegmentBinding } from './segment-format';
 import {
@@ -52,7 +50,7 @@ export class OwnSegmentWriter {
   #header: Buffer;
   /** True when the file begins with the header of a longer shard. */
   #isShortened = false;
-  readonly #file: DiskFile;
+  readonly #file: OpenFile;
   /**
    * The current buffer. Its first byte belongs at a file offset that is a multiple of
    * `DIRECT_ALIGNMENT_BYTES`.
@@ -71,7 +69,7 @@ export class OwnSegmentWriter {
     segment: SegmentName,
     directorySync: GroupSync,
     head: RecordHead,
-    file: DiskFile,
+    file: OpenFile,
   ) {
     const binding = newBinding(context, segment.number);
     this.#context = context;

@@ -1,4 +1,5 @@
-import { isSystemError } from '../disk/disk';
+import { isSystemError } from '@azimuth/common';
+
 import type { Disk } from '../disk/disk';
 import type { DiskHealth } from '../disk/disk-health';
 import { GroupSync } from '../disk/group-sync';

@@ -1,8 +1,8 @@
 import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
+import type { Clock, OpenFile, Random } from '@azimuth/common';
 
 import type { AlignedBuffers } from '../disk/aligned-buffers';
-import type { Disk, DiskFile } from '../disk/disk';
+import type { Disk } from '../disk/disk';
 import type { DiskHealth } from '../disk/disk-health';
 import type { GroupSync } from '../disk/group-sync';
 import {
@@ -56,7 +56,7 @@ interface QueuedAppend {
 interface OpenSegment {
   readonly segment: Segment;
   readonly binding: SegmentBinding;
-  readonly file: DiskFile;
+  readonly file: OpenFile;
   readonly entries: RecordEntry[];
 }
 
@@ -192,7 +192,7 @@ export class SegmentLog {
     const context = this.#context;
     const segment = newSegment(context.table.takeNumber(), 'shared');
     const binding = newBinding(context, segment.number);
-    let file: DiskFile | undefined;
+    let file: OpenFile | undefined;
     try {
       file = await context.disk.open(segmentPath(segment), 'create');
       await writeOrFence(context, file, [encodeSegmentHeader({ ...binding, kind: 'shared' })], 0);
@@ -235,7 +235,7 @@ export class SegmentLog {
 export async function discardSegment(
   { table }: SegmentContext,
   segment: SegmentName,
-  file: DiskFile | undefined,
+  file: OpenFile | undefined,
 ): Promise<void> {
   await file?.close().catch(() => undefined);
   table.unsettle(segment.number);
@@ -263,7 +263,7 @@ export function noteEntry(segment: Segment, entry: RecordEntry): void {
 /** Writes the buffers. ENOSPC and EDQUOT become DISK_FULL; an I/O error fences the disk. */
 export async function writeOrFence(
   context: SegmentContext,
-  file: DiskFile,
+  file: OpenFile,
   buffers: readonly Uint8Array[],
   offsetBytes: number,
 ): Promise<void> {
@@ -279,7 +279,7 @@ export async function writeOrFence(
 }
 
 /** Syncs once. A failure fences the disk (L4). */
-export async function syncOrFence(context: SegmentContext, file: DiskFile): Promise<void> {
+export async function syncOrFence(context: SegmentContext, file: OpenFile): Promise<void> {
   const startedMs = context.clock.monotonicMs();
   try {
     await file.datasync();

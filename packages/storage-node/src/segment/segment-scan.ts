@@ -1,8 +1,8 @@
 import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
+import type { OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { readAt } from '../disk/disk';
-import type { DiskFile } from '../disk/disk';
 import {
   decodeFooterEntries,
   decodeFooterTail,
@@ -48,14 +48,14 @@ interface SegmentOfDisk {
   readonly segment: number;
 }
 
-type Readable = Pick<DiskFile, 'read'>;
+type Readable = Pick<OpenFile, 'read'>;
 
 const READ_BYTES = 1024 * 1024;
 
 /**
  * Reads the entries of a segment: from its footer if that is intact, otherwise record by record.
  */
-export async function readSegment(file: DiskFile, name: SegmentOfDisk): Promise<SegmentContent> {
+export async function readSegment(file: OpenFile, name: SegmentOfDisk): Promise<SegmentContent> {
   const sizeBytes = await file.size();
   const header = decodeSegmentHeader(await readAt(file, 0, SEGMENT_HEADER_BYTES), name);
   if (header !== null) {

@@ -1,7 +1,7 @@
-import { descriptorBudget } from '@azimuth/common';
+import type { OpenFile } from '@azimuth/common';
+import { descriptorBudget, nullIfMissing } from '@azimuth/common';
 
-import { nullIfMissing } from '../disk/disk';
-import type { Disk, DiskFile } from '../disk/disk';
+import type { Disk } from '../disk/disk';
 import type { SegmentKind } from './segment-format';
 
 export const SEGMENT_DIRECTORY = 'segments';
@@ -79,7 +79,7 @@ export function openFilesMaxOf(descriptorLimit: number, diskCount: number): numb
 }
 
 interface OpenSegmentFile {
-  readonly file: Promise<DiskFile>;
+  readonly file: Promise<OpenFile>;
   users: number;
   isDropped: boolean;
 }
@@ -189,7 +189,7 @@ export class SegmentTable {
    * Runs `use` with the segment's file, and keeps the file open meanwhile. Returns null when the
    * segment no longer exists; the caller must then look up the shard's new place.
    */
-  async withFile<T>(name: SegmentName, use: (file: DiskFile) => Promise<T>): Promise<T | null> {
+  async withFile<T>(name: SegmentName, use: (file: OpenFile) => Promise<T>): Promise<T | null> {
     const opened = this.acquire(name);
     if (opened === null) return null;
     try {
@@ -201,7 +201,7 @@ export class SegmentTable {
   }
 
   /** Like `withFile`, for a caller that reads in several steps. The caller must call `release`. */
-  acquire(name: SegmentName): { readonly file: Promise<DiskFile>; release(): void } | null {
+  acquire(name: SegmentName): { readonly file: Promise<OpenFile>; release(): void } | null {
     const { kind, number } = name;
     if (kind === 'shared' && !this.#segments.has(number)) return null;
     let opened = this.#files.get(number);

@@ -1,7 +1,7 @@
 import { checksumTableBytes } from '@azimuth/clients';
+import type { OpenFile } from '@azimuth/common';
 
 import { readAt } from '../disk/disk';
-import type { DiskFile } from '../disk/disk';
 import {
   decodeRecordTrailer,
   RECORD_HEADER_BYTES,
@@ -11,14 +11,14 @@ import {
 import type { RecordEntry } from './segment-format';
 
 /** Reads the page checksums of a stored shard from the disk. */
-export function readTable(file: DiskFile, entry: RecordEntry): Promise<Buffer> {
+export function readTable(file: OpenFile, entry: RecordEntry): Promise<Buffer> {
   const { shardSizeBytes } = entry.attributes;
   const tableAt = entry.offsetBytes + RECORD_HEADER_BYTES + shardSizeBytes;
   return readAt(file, tableAt, checksumTableBytes(shardSizeBytes));
 }
 
 /** True when the trailer on the disk belongs to this record. */
-export async function hasIntactTrailer(file: DiskFile, entry: RecordEntry): Promise<boolean> {
+export async function hasIntactTrailer(file: OpenFile, entry: RecordEntry): Promise<boolean> {
   const trailerAt = entry.offsetBytes + trailerOffset(entry.attributes.shardSizeBytes);
   const header = await readAt(file, entry.offsetBytes, RECORD_HEADER_BYTES);
   const bytes = await readAt(file, trailerAt, RECORD_TRAILER_BYTES);

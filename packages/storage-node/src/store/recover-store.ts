@@ -1,7 +1,6 @@
-import { hasCode } from '@azimuth/common';
+import { hasCode, isSystemError } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
 
-import { isSystemError } from '../disk/disk';
 import type { ShardLocation } from '../index/index-record';
 import { IndexMerge } from '../index/rebuild-index';
 import type { IndexChange, ShardIndex } from '../index/shard-index';

@@ -1,9 +1,8 @@
 import type { ShardAttributes, ShardRange } from '@azimuth/clients';
 import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/clients';
-import { required, StoreError } from '@azimuth/common';
+import type { OpenFile } from '@azimuth/common';
+import { isSystemError, required, StoreError } from '@azimuth/common';
 
-import type { DiskFile } from '../disk/disk';
-import { isSystemError } from '../disk/disk';
 import type { ShardLocation } from '../index/index-record';
 import { findBadPage, pageCount } from '../segment/page-checksums';
 import { decodeRecordHeader, RECORD_HEADER_BYTES } from '../segment/segment-format';
@@ -16,7 +15,7 @@ export const READ_PIECE_BYTES = 1024 * 1024 + PAGE_BYTES;
 const NO_TABLE = Buffer.alloc(0);
 
 export interface ReaderSource {
-  readonly file: DiskFile;
+  readonly file: OpenFile;
   readonly diskId: string;
   readonly location: ShardLocation;
   readonly pool: BufferPool;

@@ -1,11 +1,16 @@
 import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
-import { hasCode, isOutOfSpace, isResourceExhaustion, StoreError } from '@azimuth/common';
+import {
+  hasCode,
+  isOutOfSpace,
+  isResourceExhaustion,
+  isSystemError,
+  StoreError,
+} from '@azimuth/common';
 import { KvError } from '@azimuth/kv';
 import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
 import { COPY_ROOM_PATH } from '../disk/copy-room';
-import { isSystemError } from '../disk/disk';
 import { DiskHealth, FENCED_MARKER_PATH } from '../disk/disk-health';
 import { DiskQueue } from '../disk/disk-queue';
 import { DiskSpace } from '../disk/disk-space';

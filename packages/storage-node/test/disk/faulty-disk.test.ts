@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { NO_FAULTS, systemClock, systemFiles } from '@azimuth/common';
 import type { Clock, Faults } from '@azimuth/common';
 
+import { Disk } from '../../src/disk/disk';
 import { faultyDisk } from '../../src/disk/wrapped-disk';
-import { FileDisk } from '../../src/disk/file-disk';
 
 describe('a disk that fails when it is told to', () => {
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-faulty-disk-'));
@@ -19,7 +19,7 @@ describe('a disk that fails when it is told to', () => {
       return Promise.resolve();
     },
   };
-  const disk = faultyDisk(new FileDisk(systemFiles, directory), {
+  const disk = faultyDisk(new Disk(systemFiles, directory), {
     faults: { current: () => faults, close: () => undefined },
     clock,
   });

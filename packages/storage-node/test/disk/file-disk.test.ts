@@ -2,20 +2,20 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { systemFiles } from '@azimuth/common';
+import { DIRECT_ALIGNMENT_BYTES, systemFiles } from '@azimuth/common';
 
-import { AlignedBuffers, DIRECT_ALIGNMENT_BYTES } from '../../src/disk/aligned-buffers';
-import { FileDisk } from '../../src/disk/file-disk';
+import { AlignedBuffers } from '../../src/disk/aligned-buffers';
+import { Disk } from '../../src/disk/disk';
 
 const SIZE_BYTES = 64 * 1024;
 
 describe('files that bypass the page cache', () => {
   let root: string;
-  let disk: FileDisk;
+  let disk: Disk;
 
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'azimuth-file-disk-'));
-    disk = new FileDisk(systemFiles, root);
+    disk = new Disk(systemFiles, root);
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 

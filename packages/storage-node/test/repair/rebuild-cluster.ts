@@ -13,7 +13,7 @@ import type { Profile } from '@azimuth/placement';
 import { newBlobId } from '@azimuth/records';
 import { systemRpc } from '@azimuth/rpc';
 import { putShard, readShard } from '@azimuth/testkit';
-import type { ShardFixture, SimDisk } from '@azimuth/testkit';
+import type { ShardFixture, TestDisk } from '@azimuth/testkit';
 
 import { RepairService } from '../../src/repair/repair-service';
 import type { RebuildRequest } from '../../src/repair/shard-rebuilder';
@@ -34,7 +34,7 @@ const codec = createCodec({ arenaBytes: 8 * MIB });
 export interface RebuildNode {
   readonly nodeId: string;
   readonly zone: string;
-  readonly disk: SimDisk;
+  readonly disk: TestDisk;
   readonly store: SegmentStore;
   readonly server: ShardServer;
   readonly repair: RepairService;
@@ -182,7 +182,7 @@ function tableOf(bytes: Uint8Array): Buffer {
 }
 
 /** Flips a byte of the shard's page as it lies on the disk. */
-export function damage(disk: SimDisk, shard: Buffer): void {
+export function damage(disk: TestDisk, shard: Buffer): void {
   for (const path of disk.paths().filter((name) => name.endsWith('.segment'))) {
     const at = disk.contentOf(path).indexOf(shard.subarray(0, 65_536));
     if (at >= 0) disk.flip(path, at + 40_000);

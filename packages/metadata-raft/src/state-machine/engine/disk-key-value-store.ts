@@ -85,7 +85,7 @@ export class DiskKeyValueStore implements KeyValueStore {
     restore: async (files) => {
       const draft = join(this.#directory, 'store.new');
       await this.#files.rm(draft, { recursive: true, force: true });
-      const checkpoint = files.map((file) => ({ ...file, path: file.address as string }));
+      const checkpoint = files.map((file) => ({ ...file, path: file.address }));
       await restoreCheckpoint(this.#files, draft, checkpoint);
       try {
         await this.#replace(draft);

@@ -168,13 +168,14 @@ describe('values beside the store', () => {
       expect(await textOf(again, `key-${count}`)).toBe(`${count}${LARGE}`);
     }
     expect(await files.names()).toEqual(names);
-    const last = snapshot.at(-1)!.address as ReturnType<RamDisk['addressOf']>;
-    const bytes = Buffer.from(last.find()!.bytes);
+    const last = snapshot.at(-1)!.address;
+    const bytes = files.disk.contents(last);
+    expect(bytes.length).toBeGreaterThan(0);
     // New bodies go to new files, and the store that was loaded goes on as any other.
     for (let count = 0; count < 50; count += 1) {
       await again.run('CommitVersion', put(`key-${count}`, `again${LARGE}`));
     }
-    expect(last.find()?.bytes).toEqual(bytes);
+    expect(files.disk.contents(last)).toEqual(bytes);
     expect(await files.names()).not.toContain(names[0]);
     expect(await textOf(again, 'key-17')).toBe(`again${LARGE}`);
   });

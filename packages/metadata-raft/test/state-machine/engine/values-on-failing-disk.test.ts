@@ -1,13 +1,9 @@
 import { seededRandom } from '@azimuth/common';
-import { SimFileDisk, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, VirtualClock } from '@azimuth/testkit';
 
-import type { LogDisk } from '../../../src/disk/log-disk';
 import { SnapshotStore } from '../../../src/snapshot/snapshot-store';
 import { MemoryKeyValueStore } from '../../../src/state-machine/engine/memory-key-value-store';
 import { SeparatedStore } from '../../../src/state-machine/engine/separated-store';
-import { FailingDisk } from '../../log/failing-disk';
-import type { DiskFailure } from '../../log/failing-disk';
-import { RamDisk } from '../../log/ram-disk';
 import { BUCKET_ID, draftOf, IndexDriver, inlineData, openIndex } from '../index-fixture';
 import type { IndexMachine } from '../index-fixture';
 import { saveSnapshot, TableStore } from '../table-store';
@@ -20,26 +16,29 @@ const CUT_STEP_MS = 3;
 
 const textAt = (command: number): string => `${command}`.padEnd(700, '.');
 
-/** A directory within `disk`, so that one crash or failure covers all files of a story. */
-function folderOf(disk: LogDisk, folder: string): LogDisk {
-  const at = (name: string): string => `${folder}/${name}`;
-  return {
-    list: async () => {
-      const names = (await disk.list()).filter((name) => name.startsWith(at('')));
-      return names.map((name) => name.slice(at('').length));
-    },
-    open: (name) => disk.open(at(name)),
-    remove: (name) => disk.remove(at(name)),
-    rename: (source, target) => disk.rename(at(source), at(target)),
-    syncDirectory: () => disk.syncDirectory(),
-    addressOf: (name) => disk.addressOf(at(name)),
-    link: (source, name) => disk.link(source, at(name)),
-    isLink: (source, name) => disk.isLink(source, at(name)),
-  };
+/** A machine on which the nth operation that can have this failure has it. */
+function failingMachine(failure: 'EIO' | 'ENOSPC' | 'short read', nth: number) {
+  const disk = new LogMachine(null, seededRandom(nth));
+  let count = 0;
+  const isDue = (...possible: (typeof failure)[]) =>
+    possible.includes(failure) && (count += 1) === nth;
+  const cut = (sizeBytes: number) => (isDue('short read') ? sizeBytes >> 1 : sizeBytes);
+  disk.volumeOf('/').inject((operation, path) => {
+    // `isLink` may ignore a failed stat. The failure of `size` stands for that of an open.
+    if (operation === 'lookup' && disk.locate(path).inode?.kind !== 'directory') return null;
+    const isReading = operation === 'lookup' || operation === 'read';
+    return (isReading ? isDue('EIO') : isDue('EIO', 'ENOSPC')) ? failure : null;
+  });
+  disk.intercept = (file) => ({
+    size: () => (isDue('EIO') ? Promise.reject(new Error('EIO')) : file.size()),
+    read: (target, offset) => file.read(target, offset).then(cut),
+    readSync: (target, offset) => cut(file.readSync(target, offset)),
+  });
+  return { disk, hasFailed: () => count >= nth, heal: () => (count = nth) };
 }
 
-const snapshotsOn = (disk: LogDisk): Promise<SnapshotStore> =>
-  SnapshotStore.open(folderOf(disk, 'snapshots'), seededRandom(1));
+const snapshotsOn = (disk: LogMachine): Promise<SnapshotStore> =>
+  SnapshotStore.open(disk.open('/snapshots'), seededRandom(1));
 
 /** One replica whose files lie on `disk`; what it acknowledges is noted as it goes. */
 class Story {
@@ -53,15 +52,15 @@ class Story {
     this.base = base;
   }
 
-  async open(disk: LogDisk): Promise<IndexMachine> {
-    const base = new TableStore(this.base, folderOf(disk, 'state'));
-    const options = { base, disk: folderOf(disk, 'values'), fileBytesMax: FILE_BYTES_MAX };
+  async open(disk: LogMachine): Promise<IndexMachine> {
+    const base = new TableStore(this.base, disk.open('/state'));
+    const options = { base, disk: disk.open('/values'), fileBytesMax: FILE_BYTES_MAX };
     this.machine = await openIndex(await SeparatedStore.open(options));
     return this.machine;
   }
 
   /** Overwrites a few keys, and makes snapshots. */
-  async run(disk: LogDisk): Promise<void> {
+  async run(disk: LogMachine): Promise<void> {
     const driver = new IndexDriver(await this.open(disk));
     const snapshots = await snapshotsOn(disk);
     for (let command = 1; command <= COMMANDS; command += 1) {
@@ -97,7 +96,7 @@ async function expectSound(machine: IndexMachine, hashes: Map<number, string>): 
 }
 
 /** As after a power cut: nothing but the snapshot and what it refers to is believed. */
-async function expectRestorable(story: Story, disk: LogDisk): Promise<void> {
+async function expectRestorable(story: Story, disk: LogMachine): Promise<void> {
   const snapshots = await snapshotsOn(disk);
   const { newest } = snapshots;
   expect(newest?.index ?? 0).toBeGreaterThanOrEqual(story.snapshotIndex);
@@ -113,9 +112,9 @@ async function expectRestorable(story: Story, disk: LogDisk): Promise<void> {
 /** A story that is cut short, a little later for each `cut`. */
 async function crashedStory(cut: number, how: 'power' | 'process') {
   const clock = new VirtualClock();
-  const disk = new SimFileDisk(clock, seededRandom(cut));
+  const disk = new LogMachine(clock, seededRandom(cut));
   const story = new Story();
-  void story.run(disk.mount());
+  void story.run(disk);
   await clock.runUntil(cut * CUT_STEP_MS);
   disk.crash(how);
   return { clock, disk, story };
@@ -127,7 +126,7 @@ describe('value files and snapshots on a disk that fails', () => {
     for (let cut = 0; cut < CUTS; cut += 1) {
       const { clock, disk, story } = await crashedStory(cut, 'power');
       seen.add(story.snapshotIndex);
-      const checked = expectRestorable(story, disk.mount());
+      const checked = expectRestorable(story, disk);
       await clock.runUntil(clock.monotonicMs() + 500);
       await checked;
     }
@@ -137,41 +136,42 @@ describe('value files and snapshots on a disk that fails', () => {
   it('a killed process finds the state that it left, whenever it dies', async () => {
     for (let cut = 0; cut < CUTS; cut += 1) {
       const { clock, disk, story } = await crashedStory(cut, 'process');
-      const opened = story.open(disk.mount());
+      const opened = story.open(disk);
       await clock.runUntil(clock.monotonicMs() + 500);
       await expectSound(await opened, story.hashes);
     }
   });
 
-  it.each<DiskFailure>(['EIO', 'ENOSPC'])(
+  it.each(['EIO', 'ENOSPC'] as const)(
     'after %s of any operation the state and its newest snapshot are sound, or it is said',
     async (failure) => {
       let isOver = false;
       for (let nth = 1; !isOver; nth += 1) {
-        const ram = new RamDisk();
-        const disk = new FailingDisk(ram, failure, nth);
+        const { disk, hasFailed, heal } = failingMachine(failure, nth);
         const story = new Story();
         const error: unknown = await story.run(disk).then(
           () => null,
           (reason: unknown) => reason,
         );
         // Nothing is swallowed: what failed ends the process.
-        expect(error !== null).toBe(disk.hasFailed);
-        isOver = nth > disk.operations;
+        expect(error !== null).toBe(hasFailed());
+        isOver = !hasFailed();
+        heal();
         await story.base.reopen();
-        await expectSound(await story.open(ram), story.hashes);
-        await expectRestorable(story, ram);
+        await expectSound(await story.open(disk), story.hashes);
+        await expectRestorable(story, disk);
       }
     },
   );
 
   it('a read that is cut short is damage, never another value', async () => {
-    const ram = new RamDisk();
+    const ram = new LogMachine(null, seededRandom(1));
     const story = new Story();
     await story.run(ram);
     let isOver = false;
     for (let nth = 1; !isOver; nth += 1) {
-      const disk = new FailingDisk(ram.copy(), 'short read', nth);
+      const { disk, hasFailed } = failingMachine('short read', nth);
+      disk.restore('/', ram.copy('/'));
       const snapshots = await snapshotsOn(disk);
       // A manifest that cannot be read is no snapshot.
       if (snapshots.newest === null) continue;
@@ -182,7 +182,7 @@ describe('value files and snapshots on a disk that fails', () => {
         .then(() => expectSound(machine, story.hashes))
         .catch((reason: unknown) => reason);
       if (error !== undefined) expect(error).toMatchObject({ code: 'STATE_CORRUPT' });
-      isOver = nth > disk.operations;
+      isOver = !hasFailed();
     }
   });
 });

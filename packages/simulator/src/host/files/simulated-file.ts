@@ -1,4 +1,5 @@
 import type { OpenFile } from '@azimuth/common';
+import { isSystemError } from '@azimuth/common';
 
 import { endOf, sliceOf } from './file-content';
 import type { ContentChange } from './file-content';
@@ -72,7 +73,8 @@ export class SimulatedFile implements OpenFile {
       this.#enter('sync');
     } catch (error) {
       // After a failed sync, Linux marks the pages as clean although they are not on the device.
-      if (this.#process.isAlive) this.#inode.markClean(version);
+      if (isSystemError(error, 'EIO') || isSystemError(error, 'ENOSPC'))
+        this.#inode.markClean(version);
       throw error;
     }
     this.#inode.sync(version);
@@ -132,6 +134,7 @@ export class SimulatedFile implements OpenFile {
     if (this.#closed !== null) return Promise.reject(systemError('EBADF', this.#path));
     const run = (): Result => {
       this.#pending.delete(result);
+      if (this.#removeExitListener === null) throw systemError('EBADF', this.#path);
       return work();
     };
     const result = submit(this.#process, this.#volume, run, isSync);

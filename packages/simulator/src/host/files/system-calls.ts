@@ -10,8 +10,8 @@ export interface CallingProcess {
   readonly isOutOfDescriptors: boolean;
   post(delayMs: number, callback: () => void): unknown;
   onExit(listener: () => void): () => void;
-  stall(): void;
-  resume(): void;
+  stall?(): void;
+  resume?(): void;
 }
 
 /**
@@ -55,7 +55,7 @@ export function enter(
   if (code !== null) throw systemError(code, path);
   if (volume.isHung && operation !== 'lookup' && operation !== 'read') {
     // Only a blocking call gets here. It cannot be suspended, so the stall begins after its event.
-    process.stall();
-    volume.afterHang(() => process.resume());
+    process.stall?.();
+    volume.afterHang(() => process.resume?.());
   }
 }
