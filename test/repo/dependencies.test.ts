@@ -61,7 +61,8 @@ const EXPECTED: Readonly<Record<string, readonly string[]>> = {
   rpc: ['@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata'],
   's3-client': [],
   'storage-node': ['@node-rs/crc32', 'prom-client', 'zod'],
-  simulator: ['@node-rs/crc32'],
+  host: [],
+  simulator: ['@node-rs/crc32', 'commander'],
   testkit: [],
 };
 
