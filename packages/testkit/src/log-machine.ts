@@ -32,9 +32,14 @@ export class LogMachine extends MachineFiles {
   /** Opens a directory for the current process, and creates it if it is missing. */
   open(directory = '/log'): LogDisk {
     this.makeDirectory(directory);
+    return new LogDisk(this.files(), directory);
+  }
+
+  /** The files of the current process. */
+  files(): TestFiles {
     const files = new TestFiles(this, this.#process);
     files.intercept = this.intercept;
-    return new LogDisk(files, directory);
+    return files;
   }
 
   /** Kills the current process. With `power`, the page cache is lost too. */

@@ -1,6 +1,7 @@
 import { silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { Command } from '@azimuth/records';
+import { SimulatedKv } from '@azimuth/simulator/host';
 import type { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../../packages/metadata-raft/src/core/config';
@@ -8,24 +9,24 @@ import type { Message } from '../../../packages/metadata-raft/src/core/message';
 import { MetadataDriver } from '../../../packages/metadata-raft/src/driver/metadata-driver';
 import type { RaftGroup } from '../../../packages/metadata-raft/src/driver/state-machine';
 import { GroupEndpoint } from '../../../packages/metadata-raft/src/server/group-endpoint';
-import { MemoryKeyValueStore } from '../../../packages/metadata-raft/src/state-machine/engine/memory-key-value-store';
+import { DiskKeyValueStore } from '../../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
 import { SeparatedStore } from '../../../packages/metadata-raft/src/state-machine/engine/separated-store';
 import { GroupStateMachine } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
 import { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
 import { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
 import type { TransportReceiver } from '../../../packages/metadata-raft/src/transport/transport';
-import { TableStore } from '../../../packages/metadata-raft/test/state-machine/table-store';
 import { CheckedMachine } from './checked-machine';
 import type { SimCommandSet } from './checked-machine';
 import { answerTo, isRangeQuestion } from './question';
 import type { Question } from './question';
 import type { SafetyChecker } from './safety-checker';
-import { SimKeyValueStore, tearStore } from './sim-key-value-store';
 import { SimTransport } from './sim-transport';
 
 /** Small limits, so that most values of the workload are stored in many separate files. */
 const VALUE_BYTES_MIN = 16;
 const VALUE_FILE_BYTES_MAX = 1024;
+/** Small, so that flushes and compactions overlap with snapshots. */
+const WRITE_BUFFER = { minBytes: 65_536 };
 
 export interface SimNodeOptions {
   readonly id: string;
@@ -89,15 +90,12 @@ interface GroupOfNode {
 export class SimNode {
   readonly id: string;
   readonly #options: SimNodeOptions;
-  /** The files of the state machines. They outlive the process. */
-  readonly #stores = new Map<string, MemoryKeyValueStore>();
   readonly #groups = new Map<string, GroupOfNode>();
   #driver: MetadataDriver | null = null;
   #life = 0;
   /** False after a power cut, until a start has finished. */
   #isStateWhole = true;
   #isStarting = false;
-  #isStateTorn = false;
   #isDiskReplaced = false;
   #pausedUntilMs = 0;
   /** The node stopped after its disk failed. Only an operator can restart it. */
@@ -167,15 +165,12 @@ export class SimNode {
     this.#options.onTrace(`${this.id} ${kind}`);
     if (kind === 'process') return;
     this.#isStateWhole = false;
-    this.#isStateTorn = this.#options.random.below(2) === 0;
   }
 
   /** Replaces the disk of the dead process by an empty one. The next start uses `rejoin`. */
   replaceDisk(): void {
     this.#options.disk.wipe('/');
     this.#isDiskReplaced = true;
-    this.#isStateTorn = false;
-    this.#stores.clear();
     this.#options.onTrace(`${this.id} disk replaced`);
   }
 
@@ -240,10 +235,6 @@ export class SimNode {
   async #open(life: number): Promise<void> {
     const { voters, groups, random, checker, disk, network, clock } = this.#options;
     const nodeClock = this.#clockOf(life);
-    if (this.#isStateTorn) {
-      for (const store of this.#stores.values()) await tearStore(store, random);
-      this.#isStateTorn = false;
-    }
     const machines = new Map<string, CheckedMachine>();
     const endpoints = new Map<string, GroupEndpoint<SimCommandSet>>();
     const open = async (name: string): Promise<CheckedMachine> => {
@@ -316,11 +307,12 @@ export class SimNode {
   #announce(driver: MetadataDriver, indexes: Map<string, GroupEndpoint<SimCommandSet>>): void {
     const life = this.#life;
     const removeFiles = (group: string): void => {
-      for (const kept of [this.#stores, this.#groups, this.#lastCommit]) kept.delete(group);
+      for (const kept of [this.#groups, this.#lastCommit]) kept.delete(group);
       for (const folder of ['state', 'values', 'snapshots'])
         this.#options.disk.wipe(`/${folder}/${group}`);
     };
-    for (const group of this.#stores.keys()) if (driver.isDropped(group)) removeFiles(group);
+    for (const group of this.#options.disk.directory('/state').entries.keys())
+      if (driver.isDropped(group)) removeFiles(group);
     const dropReplica = async (group: string): Promise<void> => {
       this.#options.onTrace(`${this.id} drops ${group}`);
       indexes.delete(group);
@@ -333,12 +325,14 @@ export class SimNode {
   }
 
   async #openMachine(name: string, clock: Clock): Promise<CheckedMachine> {
-    const files = this.#stores.get(name) ?? new MemoryKeyValueStore();
-    this.#stores.set(name, files);
+    const files = this.#options.disk.files();
+    const kv = new SimulatedKv().attach({ clock, isAlive: true }, files);
     const store = await SeparatedStore.open({
-      base: new TableStore(
-        new SimKeyValueStore(files, clock),
-        this.#options.disk.open(`/state/${name}`),
+      base: await DiskKeyValueStore.open(
+        { files, kv },
+        `/state/${name}`,
+        () => undefined,
+        WRITE_BUFFER,
       ),
       disk: this.#options.disk.open(`/values/${name}`),
       valueBytesMin: VALUE_BYTES_MIN,
@@ -401,6 +395,7 @@ export class SimNode {
       wallMs: () => clock.wallMs() + skewMs,
       monotonicMs: () => clock.monotonicMs(),
       schedule,
+      defer: (callback) => void schedule(0, callback),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),
     };
   }

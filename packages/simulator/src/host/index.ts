@@ -3,3 +3,4 @@ export { MachineFiles } from './files/machine-files';
 export { SimulatedFiles } from './files/simulated-files';
 export type { CallingProcess } from './files/system-calls';
 export type { FileOperation, Volume } from './files/volume';
+export { SimulatedKv } from './kv/simulated-kv';
