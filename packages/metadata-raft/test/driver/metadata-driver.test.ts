@@ -27,7 +27,11 @@ class Cluster {
   readonly snapshots = Object.fromEntries(VOTERS.map((id) => [id, new RamDisk()]));
   readonly fatal: unknown[] = [];
 
-  async start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
+  async start(
+    id: string,
+    more: Partial<MetadataDriverOptions> = {},
+    machine = new RegisterMachine(),
+  ): Promise<Node> {
     const driver = new MetadataDriver({
       nodeId: id,
       voters: VOTERS,
@@ -44,7 +48,6 @@ class Cluster {
       raft: { ...DEFAULT_RAFT_CONFIG, electionTimeoutTicksMin: 10 },
       ...more,
     });
-    const machine = new RegisterMachine();
     const group = driver.addGroup('root', machine);
     await driver.start();
     const node = { id, driver, machine, group };
@@ -227,7 +230,11 @@ describe('metadata driver', () => {
     let leader: Node;
     let late: string;
 
-    function start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
+    function start(
+      id: string,
+      more: Partial<MetadataDriverOptions> = {},
+      machine = new RegisterMachine(),
+    ): Promise<Node> {
       const transport = cluster.hub.transport(id);
       const sendSnapshot: RaftTransport['sendSnapshot'] = async (to, request) => {
         await onStep(request);
@@ -363,9 +370,14 @@ describe('metadata driver', () => {
   it('rebuilds a state machine that was not closed', async () => {
     for (const id of VOTERS) await cluster.start(id);
     const leader = await cluster.leader();
-    await leader.group.propose(write('a', '1'));
+    const index = (await leader.group.propose(write('a', '1'))) as number;
     for (const id of VOTERS) await cluster.stop(id);
-    for (const id of VOTERS) await cluster.start(id, { isStateWhole: false });
+    for (const id of VOTERS) {
+      // The power loss has kept the applied index, but not the record.
+      const torn = new RegisterMachine();
+      torn.restoreApplied(index);
+      await cluster.start(id, { isStateWhole: false }, torn);
+    }
     const next = await cluster.leader();
     await next.group.readIndex();
     expect(next.machine.registers.get('a')?.value).toBe('1');
