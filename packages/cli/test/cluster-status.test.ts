@@ -155,12 +155,17 @@ describe('the first line of azimuth status', () => {
   });
 
   it('does not wait for a re-striping that the layout rules out', () => {
-    const map = makeMap(null, [{ ...makeMap(null).groups.get(1)!, pgId: 2, isReduced: true }]);
+    const map = makeMap(null);
     const { backlog, zones } = summarizeCluster(answers({ map }));
     const waiting = { backlog: { ...backlog, restripeEntries: 3 } };
-    expect(linesOf({}, waiting)[0]).toMatch(/^degraded.*wait for the repair$/);
     expect(linesOf({ map }, waiting)[0]).toMatch(/^degraded.*add disks/);
     expect(linesOf({ map }, { ...waiting, zones: zones.slice(1) })[0]).toMatch(/^healthy.*2 zones/);
+  });
+
+  it('is not healthy while one of three zones has half of the voters', () => {
+    const { metadata } = summarizeCluster(answers({}));
+    const [line] = linesOf({}, { metadata: [...metadata, { ...metadata[1]!, nodeId: 'b-2' }] });
+    expect(line).toMatch(/^degraded.*no quorum without zone b.*`azimuth metadata remove b-2`/);
   });
 
   it('advises to empty a fenced disk before it is taken out', () => {

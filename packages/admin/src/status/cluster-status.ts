@@ -66,12 +66,6 @@ export function slotWorkOf(map: ClusterMap | null) {
   };
 }
 
-function writesReduced(map: ClusterMap | null): boolean {
-  return [...(map?.groups.values() ?? [])].some(
-    (each) => each.isReduced && each.state === 'active',
-  );
-}
-
 function countBeyondParity(map: ClusterMap | null): number {
   if (map === null) return 0;
   return [...map.groups.values()].filter(
@@ -109,8 +103,6 @@ export function summarizeCluster(answers: ClusterAnswers) {
     raftGroups: raftGroups(answers),
     storage,
     placementGroups: countGroups(map),
-    /** True while new blobs get a reduced profile, because the full one finds too few disks. */
-    writesReduced: writesReduced(map),
     slots: slotWorkOf(map),
     /** Placement groups with more disks gone than parity, until an operator accepts the loss. */
     groupsBeyondParity: countBeyondParity(map),

@@ -1,5 +1,5 @@
 /** The verdict on a cluster in a few words: its state, what it survives, and what to do. Pure. */
-import { counted } from '@azimuth/common';
+import { counted, countEach } from '@azimuth/common';
 import { isIndexHost } from '@azimuth/records';
 import { describeSurvival } from '@azimuth/placement';
 
@@ -46,7 +46,7 @@ export function healthOf(status: CheckedStatus): Health {
   const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
   const causes = [...stops, ...lossesOf(status), ...outages];
   // Missing shards are no news while their disks are out, and no wait brings lost ones back.
-  const work = causes.length === 0 ? workOf(status) : [];
+  const work = causes.length === 0 ? [...crowdedZoneOf(status), ...workOf(status)] : [];
   const problems = [...causes, ...faultsOf(status), ...work];
   const shown = problems.slice(0, PROBLEMS_MAX);
   if (stops.length > 0 || durability === null || durability.losses.length === 0) {
@@ -209,9 +209,20 @@ function faultsOf(status: CheckedStatus): Problem[] {
   ];
 }
 
+/** Removing one of five voters can leave half of them in one zone, whose loss stops the cluster. */
+function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
+  const voters = metadata.filter((node) => !isIndexHost(node));
+  const counts = countEach(voters.map(({ zone }) => zone));
+  const spare = voters.findLast(({ zone }) => 2 * (counts.get(zone) ?? 0) >= voters.length);
+  const isChanging = voters.some(({ state }) => state !== 'voter');
+  if (spare === undefined || counts.size < 3 || isChanging) return [];
+  const reason = `the metadata has no quorum without zone ${spare.zone}`;
+  return [{ reason, advice: `run \`azimuth metadata remove ${spare.nodeId}\`` }];
+}
+
 /** What the cluster mends by itself. */
 function workOf(status: CheckedStatus): Problem[] {
-  const { shardsMissing, backlog, placementGroups, writesReduced, zones } = status;
+  const { shardsMissing, backlog, placementGroups, zones } = status;
   const [wait, missing] = ['wait for the repair', shardsMissing ?? 0];
   const blobs = counted(backlog.restripeEntries, 'blob');
   return [
@@ -221,11 +232,11 @@ function workOf(status: CheckedStatus): Problem[] {
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    // Two zones have a reduced profile by design, and `limitOf` names that.
+    // The default profiles do not fit into two zones. `limitOf` advises a third.
     ...when(
-      backlog.restripeEntries > 0 && !(writesReduced && zones.length < 3),
+      backlog.restripeEntries > 0 && zones.length !== 2,
       `${blobs} to re-stripe after an outage`,
-      writesReduced ? `${wait}; if that lasts, add disks, because the profile does not fit` : wait,
+      `${wait}; if that lasts, add disks, because the profile does not fit`,
     ),
     ...when(placementGroups.degraded > 0, 'some placement groups are not whole', wait),
   ];
