@@ -163,7 +163,7 @@ describe('the first line of azimuth status', () => {
   });
 
   it('is not healthy while one of three zones has half of the voters', () => {
-    const { metadata } = summarizeCluster(answers({}));
+    const { metadata } = summarizeCluster(answers({ statuses: ALL_ANSWER }));
     const [line] = linesOf({}, { metadata: [...metadata, { ...metadata[1]!, nodeId: 'b-2' }] });
     expect(line).toMatch(/^degraded.*no quorum without zone b.*`azimuth metadata remove b-2`/);
   });

@@ -47,6 +47,7 @@ export {
   METADATA_ID_SUFFIX_BYTES,
   METADATA_NODES_MAX,
   serverNameOf,
+  surplusVoter,
   VOTERS_WANTED,
   wantsIndexHost,
 } from './cluster/metadata-records';

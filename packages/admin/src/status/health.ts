@@ -1,6 +1,6 @@
 /** The verdict on a cluster in a few words: its state, what it survives, and what to do. Pure. */
-import { counted, countEach } from '@azimuth/common';
-import { isIndexHost } from '@azimuth/records';
+import { counted } from '@azimuth/common';
+import { isIndexHost, surplusVoter } from '@azimuth/records';
 import { describeSurvival } from '@azimuth/placement';
 
 import type { BackupStatus } from '../backups/backup-operations';
@@ -209,13 +209,10 @@ function faultsOf(status: CheckedStatus): Problem[] {
   ];
 }
 
-/** Removing one of five voters can leave half of them in one zone, whose loss stops the cluster. */
+/** A server resigns by itself. A metadata node with a static configuration does not. */
 function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
-  const voters = metadata.filter((node) => !isIndexHost(node));
-  const counts = countEach(voters.map(({ zone }) => zone));
-  const spare = voters.findLast(({ zone }) => 2 * (counts.get(zone) ?? 0) >= voters.length);
-  const isChanging = voters.some(({ state }) => state !== 'voter');
-  if (spare === undefined || counts.size < 3 || isChanging) return [];
+  const spare = surplusVoter(metadata);
+  if (spare === undefined) return [];
   const reason = `the metadata has no quorum without zone ${spare.zone}`;
   return [{ reason, advice: `run \`azimuth metadata remove ${spare.nodeId}\`` }];
 }

@@ -107,3 +107,19 @@ export interface GroupMembership {
     readonly isAlive: boolean;
   }[];
 }
+
+/**
+ * Returns a voter of a zone that has half of all votes although three zones have voters. The loss
+ * of that zone would stop the cluster. Undefined while the voters are changing.
+ */
+export function surplusVoter<Node extends Pick<MetadataNodeEntry, 'zone' | 'state'>>(
+  nodes: readonly Node[],
+): Node | undefined {
+  const voters = nodes.filter((node) => !isIndexHost(node));
+  const zones = voters.map(({ zone }) => zone);
+  if (new Set(zones).size < VOTERS_WANTED || voters.some(({ state }) => state !== 'voter'))
+    return undefined;
+  return voters.findLast(
+    ({ zone }) => 2 * zones.filter((each) => each === zone).length >= zones.length,
+  );
+}

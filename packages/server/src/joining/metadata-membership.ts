@@ -2,7 +2,7 @@ import { createMetadataClient, RootDocuments } from '@azimuth/clients';
 import type { MetadataAdministration } from '@azimuth/clients';
 import { hasCode } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
-import { isIndexHost, RECOVERY, withLostHistory } from '@azimuth/records';
+import { isIndexHost, RECOVERY, surplusVoter, withLostHistory } from '@azimuth/records';
 import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
 
@@ -154,7 +154,7 @@ async function follow(
   switch (step.kind) {
     case 'run':
       state.change({ membership: step.isVoter ? 'voter' : 'joining' });
-      if (nodes.names.includes('metadata')) return offerVote(members, self, client);
+      if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
       return startReplica(context);
@@ -173,12 +173,20 @@ async function follow(
   }
 }
 
-/** An index host takes the place of a voter that its zone has lost. */
-async function offerVote(
+/**
+ * An index host takes the place of a voter that its zone has lost. A surplus voter resigns: all
+ * servers that bootstrap a cluster vote, however they are spread over the zones.
+ */
+async function balanceVotes(
   members: readonly MetadataNodeEntry[],
   self: MetadataPeer,
+  known: Known,
   client: MetadataAdministration,
 ): Promise<void> {
+  if (surplusVoter(members)?.nodeId === self.nodeId) {
+    known.wasDisplaced = true;
+    await client.intend({ kind: 'change', add: [], remove: [self.nodeId] }, false);
+  }
   const isHost = members.some(({ nodeId, state }) => nodeId === self.nodeId && state === 'host');
   const wanted = isHost ? wantedMember(members, self) : null;
   if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
