@@ -2,10 +2,10 @@ import { createMetadataClient } from '@azimuth/clients';
 import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
-import { askIdentity, startRpcServer } from '@azimuth/rpc';
+import { askIdentity, probePort, startRpcServer } from '@azimuth/rpc';
 import type { Address, RpcAccess } from '@azimuth/rpc';
 
-import { openIssuer } from '../server-certificates';
+import { ensureCertificates, openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
@@ -14,6 +14,11 @@ import { contactsOf, firstStep, NO_CLUSTER } from './first-step';
 import type { FirstStep, Greeting } from './first-step';
 
 const RETRY_MS = 500;
+/** Servers that start together appear within these rounds. */
+const PROBING_ROUNDS = 20;
+const PROBE_INTERVAL_MS = 50;
+/** Long enough for the other founders to probe and greet this one. */
+const LINGER_MS = 4 * PROBE_INTERVAL_MS;
 const ROUNDS_PER_WARNING = 20;
 
 /**
@@ -36,20 +41,39 @@ export async function findCluster(context: ServerContext): Promise<void> {
   const listen = { host: config.listenHost, port: self.port };
   const greeter = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
+    let silent: readonly Address[] = [];
     for (let round = 0; state.current.cluster === null; round += 1) {
-      if (round > 0) await clock.sleep(RETRY_MS);
+      if (round > 0) await pause(context, round < PROBING_ROUNDS ? silent : []);
       const greetings = await Promise.all(config.join.map((address) => greet(address, access)));
       const step = firstStep(self.nodeId, greetings);
       nodes.waitsFor = step.kind === 'wait' ? step.waitsFor : 'a leader of the metadata';
+      silent = config.join.filter((_, index) => greetings[index] === null);
       if (round % ROUNDS_PER_WARNING === 2) {
-        const silent = config.join.filter((_, index) => greetings[index] === null);
         logger.warn({ waitsFor: nodes.waitsFor, silent }, 'cannot join the cluster yet');
       }
       if (step.kind === 'found') found(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
+    // A founder that misses this greeter must wait until the metadata node has opened the port again.
+    const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
+    if (isAwaited) await Promise.all([ensureCertificates(context), clock.sleep(LINGER_MS)]);
   } finally {
     await greeter.close();
+  }
+}
+
+/** Waits for the next round, which begins early when the last silent server opens its port. */
+async function pause(context: ServerContext, silent: readonly Address[]): Promise<void> {
+  const { clock } = context;
+  const endMs = clock.monotonicMs() + RETRY_MS;
+  while (clock.monotonicMs() < endMs) {
+    await clock.sleep(PROBE_INTERVAL_MS);
+    const states = await Promise.all(
+      silent.map(({ host, port }) =>
+        probePort({ host, port: port + PORT_OFFSETS.metadata }, RETRY_MS, context),
+      ),
+    );
+    if (states.length > 0 && states.every((state) => state === 'answers')) return;
   }
 }
 

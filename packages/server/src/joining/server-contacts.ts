@@ -57,7 +57,9 @@ export class ServerContacts {
    */
   async requireNoTwin(): Promise<void> {
     const { config, state } = this.#context;
-    const { name, address } = state.current;
+    const { name, address, membership } = state.current;
+    // A founder that has never run has just been greeted under its own id. Its peers wait for it.
+    if (membership === 'founding' && address === null) return;
     const places = [...(address === null ? [] : [address]), ...(await this.#recordedPlaces())];
     for (const { host, port } of places) {
       if (host === config.host && port === config.port) continue;
