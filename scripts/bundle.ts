@@ -2,8 +2,10 @@
  * Joins the program and its libraries into one file. Node needs a second to load them as 1,500
  * files, and in one scope a call between packages needs no getter.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 
@@ -57,4 +59,17 @@ writeFileSync(
   join(PACKAGES, '../dist/bundles.json'),
   JSON.stringify({ ...program.metafile.outputs, ...page.metafile.outputs }),
 );
-execFileSync(process.execPath, [join(PACKAGES, 'cli/bin/bundle.js'), '--help']);
+
+const RECORDER = join(PACKAGES, 'cli/bin/bundle.js');
+execFileSync(process.execPath, [RECORDER, '--help']);
+// Adds the bytecode of a server's startup. If this run fails, servers only start more slowly.
+const data = mkdtempSync(join(tmpdir(), 'azimuth-bytecode-'));
+const flags = `--host 127.0.0.1 --port ${randomInt(4_000, 5_000)} --workers 1 --exit-with-parent`;
+const server = spawn(process.execPath, [RECORDER, 'server', '--data', data, ...flags.split(' ')], {
+  env: {},
+  stdio: ['pipe', 'ignore', 'pipe'],
+  timeout: 30_000,
+});
+// It prints its endpoint when all roles run.
+server.stderr.once('data', () => server.stdin.destroy());
+server.once('exit', () => rmSync(data, { recursive: true }));

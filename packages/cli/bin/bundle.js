@@ -22,6 +22,8 @@ exports.runBundle = function runBundle({ keepsBytecode = false } = {}) {
   const source = readFileSync(BUNDLE, 'utf8').replace(/^#!.*/, '');
   const script = new Script(wrap(source), { filename: BUNDLE, cachedData });
   if (keepsBytecode) {
+    // V8 ignores bytecode that was stored under other flags, and a server changes some.
+    require('node:v8').setFlagsFromString = () => undefined;
     process.on('exit', () => {
       writeFileSync(`${BYTECODE}.part`, script.createCachedData());
       renameSync(`${BYTECODE}.part`, BYTECODE);
