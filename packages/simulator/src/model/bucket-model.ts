@@ -7,7 +7,7 @@ import type { Encryption, KeyRole } from './key-model';
 import type { Observation } from './key-specification';
 import type { RegionModel } from './model';
 
-/** `locked` has Object Lock, `limited` a quota, and `mirrored` replicates in both directions. */
+/** `limited` has a quota, and `mirrored` replicates in both directions. */
 export type BucketName = 'plain' | 'versioned' | 'locked' | 'limited' | 'mirrored';
 
 /** All pages of one listing. */
@@ -29,6 +29,7 @@ export class BucketModel {
   readonly home: RegionModel;
   readonly name: BucketName;
   readonly isVersioned: boolean;
+  readonly hasObjectLock: boolean;
   readonly keys = new Map<string, KeyModel>();
   /** The keys that are not purged, oldest first. */
   readonly liveKeys = new Set<KeyModel>();
@@ -45,6 +46,7 @@ export class BucketModel {
     this.home = home;
     this.name = name;
     this.isVersioned = name !== 'plain' && name !== 'limited';
+    this.hasObjectLock = name === 'locked' || name === 'mirrored';
   }
 
   get label(): string {

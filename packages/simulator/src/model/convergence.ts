@@ -3,6 +3,7 @@ import { groupBy } from '@azimuth/common';
 import type { ListedVersion } from '@azimuth/s3-client';
 
 import type { BucketModel } from './bucket-model';
+import type { Lock } from './key-specification';
 
 /**
  * Describes the first key of `source` that differs in its mirror, or returns null. The mirror has
@@ -46,6 +47,15 @@ export function findMissingReplica(
     }
   }
   return null;
+}
+
+/** O-25: a replica has the legal hold of its source, and a retention that is at least as strict. */
+export function isLockReplicated(source: Lock, replica: Lock, wallMs: number): boolean {
+  if (source.hasLegalHold !== replica.hasLegalHold) return false;
+  const [wanted, actual] = [source.retention, replica.retention];
+  if (wanted === null || wanted.untilWallMs <= wallMs) return true;
+  if (actual === null || actual.untilWallMs < wanted.untilWallMs) return false;
+  return actual.mode === 'COMPLIANCE' || wanted.mode === 'GOVERNANCE';
 }
 
 function describe({ versionId, etag, sizeBytes, lastModifiedMs }: ListedVersion): string {

@@ -39,7 +39,8 @@ function chooseSize(client: Client): number {
 /** Chooses a new body, and in a bucket with Object Lock a lock. */
 export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(client)): Put {
   const content = `${client.model.nextSerial()}-${sizeBytes}`;
-  if (key.bucket.name !== 'locked') return { kind: 'put', content, etag: null, lock: UNLOCKED };
+  if (!key.bucket.hasObjectLock || key.role === 'shared')
+    return { kind: 'put', content, etag: null, lock: UNLOCKED };
   const retention = client.chance(0.7) ? chooseRetention(client) : null;
   return {
     kind: 'put',
@@ -53,7 +54,7 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 export function chooseRetention(client: Client): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  const longSeconds = { GOVERNANCE: 86_400, COMPLIANCE: canWaitHours ? 600 : 30 }[mode];
+  const longSeconds = { GOVERNANCE: 86_400, COMPLIANCE: canWaitHours ? 600 : 15 }[mode];
   const seconds = 2 + client.random.below(client.pick([10, longSeconds]));
   return { mode, untilWallMs: (Math.ceil(clock.wallMs() / 1_000) + seconds) * 1_000 };
 }

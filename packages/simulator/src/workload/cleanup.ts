@@ -41,12 +41,12 @@ export async function purge(client: Client, bucket: BucketModel, prefix: string)
     const layer = stacks.flatMap((stack) => stack.pop() ?? []);
     for (const batch of inBatches(layer, BATCH_KEYS_MAX)) {
       const isDeleted = await deleteObjects(client, bucket, batch);
-      if (!isDeleted && bucket.name !== 'locked') return false;
+      if (!isDeleted && !bucket.hasObjectLock) return false;
     }
   }
   const left = await list(client, bucket, { prefix });
   for (const { key: name, versionId: id, isDeleteMarker } of left ?? []) {
-    if (bucket.name !== 'locked' || isDeleteMarker) continue;
+    if (!bucket.hasObjectLock || isDeleteMarker) continue;
     // The next purge gets these versions.
     await changeVersion(client, bucket.keyNamed(name), { kind: 'hold', id, isOn: false });
   }

@@ -188,7 +188,6 @@ export class Client {
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;
-    if (code === 'InvalidObjectState' && bucket.home.hasLostData) return 'rejected';
     if (code === 'InvalidObjectState' && readsLostData(request)) return 'rejected';
     if (status >= 500 || status === 200) return 'unknown';
     if (!TRANSIENT_CODES.includes(code) && method !== 'HEAD')
@@ -238,7 +237,7 @@ function kindOf({ method }: Request): 'read' | 'write' {
 function callOf({ method, bucket, key, query = {}, headers, body }: Request): S3Call {
   const encodedQuery = encodeQuery(query);
   // Documents and locked bodies need a checksum (O-14). Elsewhere it could hide a truncated upload.
-  const needsChecksum = body !== undefined && (bucket.name === 'locked' || key === undefined);
+  const needsChecksum = body !== undefined && (bucket.hasObjectLock || key === undefined);
   return {
     method,
     path: key === undefined ? `/${bucket.name}` : `/${bucket.name}/${encodeKey(key)}`,

@@ -70,7 +70,7 @@ function observationsOf(key: KeyModel, response: Response): Observation[] {
     id: headerOf(response, 'x-amz-version-id') || NULL_ID,
     etag: unquoted(headerOf(response, 'etag')),
     content: headerOf(response, CONTENT_HEADER),
-    ...(key.bucket.name === 'locked' && { lock: parseLock(response) }),
+    ...(key.bucket.hasObjectLock && { lock: parseLock(response) }),
   };
   return [observation];
 }

@@ -65,7 +65,7 @@ const SESSIONS: readonly Session[] = [
   {
     name: 'replicate',
     weight: 6,
-    tasks: [task.writeInBothRegions, task.deleteCurrent, ...TRANSFERS],
+    tasks: [task.writeInBothRegions, task.deleteCurrent, task.changeLock, ...TRANSFERS],
     buckets: ['mirrored'],
   },
   { name: 'trespass', weight: 1, tasks: [task.trespass] },

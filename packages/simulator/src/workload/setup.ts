@@ -145,7 +145,7 @@ async function createUser(
 }
 
 async function createBucket(client: Client, bucket: BucketModel): Promise<void> {
-  const headers = bucket.name === 'locked' ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
+  const headers = bucket.hasObjectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
   const expected = ['BucketAlreadyOwnedByYou'];
   const created = await client.send({
     method: 'PUT',

@@ -1,17 +1,18 @@
 /** Checks of a whole region: at any time for the operator, and of everything at the end of a run. */
-import { mapLimited, seededRandom } from '@azimuth/common';
+import { mapLimited, required, seededRandom } from '@azimuth/common';
 
 import type { Property, Run } from '../action';
 import type { Region } from '../deployment';
 import { PROBE_PREFIX } from '../model/bucket-model';
 import type { BucketModel } from '../model/bucket-model';
 import { bytesOf } from '../model/content';
-import { findDivergence, findMissingReplica } from '../model/convergence';
+import { findDivergence, findMissingReplica, isLockReplicated } from '../model/convergence';
+import type { KeyModel } from '../model/key-model';
 import { Model } from '../model/model';
 import { checkNoPlaintext } from '../model/plaintext';
 import { purge } from './cleanup';
 import { Client } from './client';
-import { CONTENT_HEADER } from './object-headers';
+import { CONTENT_HEADER, parseLock } from './object-headers';
 import { isIntact, list, readObject } from './reads';
 import { asAdmin, putLifecycle, setReplicationTarget } from './setup';
 import { checkQuota } from './tasks';
@@ -148,7 +149,28 @@ function hasExpiringKeys({ liveKeys }: BucketModel): boolean {
 async function compareWithMirror(client: Client, bucket: BucketModel): Promise<Problem> {
   if (bucket.mirror === undefined) return null;
   const [here, there] = [await list(client, bucket), await list(client, bucket.mirror)];
-  return here === null || there === null ? client.lastFailure : findDivergence(bucket, here, there);
+  if (here === null || there === null) return client.lastFailure;
+  let problem = findDivergence(bucket, here, there);
+  // The mirror keeps the lock changes that a rollback of the source has undone.
+  if (bucket.home.rolledBackAtMs > -Infinity) return problem;
+  for (const { key: name, versionId, isDeleteMarker } of here) {
+    const key = bucket.keys.get(name);
+    if (key === undefined || key.role === 'shared' || isDeleteMarker) continue;
+    if (!key.isRetired && !key.mayBeUnreadable)
+      problem ??= await compareLocks(client, key, versionId);
+  }
+  return problem;
+}
+
+async function compareLocks(client: Client, key: KeyModel, versionId: string): Promise<Problem> {
+  const locks = [key.bucket, required(key.bucket.mirror, 'mirror')].map(async (bucket) => {
+    const head = await client.send({ method: 'HEAD', bucket, key: key.name, query: { versionId } });
+    return head && parseLock(head);
+  });
+  const [source, replica] = await Promise.all(locks);
+  if (source == null || replica == null) return client.lastFailure;
+  if (isLockReplicated(source, replica, client.run.clock.wallMs())) return null;
+  return `${key.label} ${versionId}: ${JSON.stringify({ source, replica })}`;
 }
 
 /** The listing proves that no version is missing, and the reads that no byte is. */

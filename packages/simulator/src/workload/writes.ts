@@ -151,7 +151,7 @@ function chooseCaller(
   { bucket }: KeyModel,
   bypass: boolean,
 ): Pick<Request, 'principal' | 'headers'> {
-  if (bucket.name !== 'locked') return {};
+  if (!bucket.hasObjectLock) return {};
   if (!bypass && client.chance(0.3)) return { principal: 'clerk', headers: BYPASS };
   return { principal: client.pick(['writer', 'root']), headers: bypass ? BYPASS : {} };
 }
@@ -180,7 +180,7 @@ export async function deleteObjects(
     bucket,
     query: { delete: '' },
     body: Buffer.from(`<Delete>${objects.join('')}</Delete>`),
-    ...(bucket.name === 'locked' && { headers: BYPASS, expected: ['AccessDenied'] }),
+    ...(bucket.hasObjectLock && { headers: BYPASS, expected: ['AccessDenied'] }),
     onAttempt,
   });
   return response?.code === '';

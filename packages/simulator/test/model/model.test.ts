@@ -6,7 +6,7 @@ import type { Region, Server } from '../../src/deployment';
 import { Disruptions } from '../../src/disruptions';
 import { isLate, promisedByMs } from '../../src/model/availability';
 import { bytesOf } from '../../src/model/content';
-import { findDivergence, findMissingReplica } from '../../src/model/convergence';
+import { findDivergence, findMissingReplica, isLockReplicated } from '../../src/model/convergence';
 import { UNLOCKED } from '../../src/model/key-specification';
 import { Model } from '../../src/model/model';
 import { checkNoPlaintext } from '../../src/model/plaintext';
@@ -100,6 +100,17 @@ test.each([
   ['an extra version', [version(3), V2, V1], false],
 ])('convergence of a mirror with %s', (_name, entries, hasConverged) => {
   expect(findDivergence(makeRun().bucket, [V2, V1], entries) === null).toBe(hasConverged);
+});
+
+test.each([
+  ['COMPLIANCE', 10, true, true],
+  ['COMPLIANCE', 8, true, false],
+  ['GOVERNANCE', 9, true, false],
+  ['COMPLIANCE', 9, false, false],
+] as const)('a replica in %s until %d, held: %s', (mode, untilWallMs, hasLegalHold, expected) => {
+  const source = { retention: { mode: 'COMPLIANCE', untilWallMs: 9 }, hasLegalHold: true } as const;
+  const replica = { retention: { mode, untilWallMs }, hasLegalHold };
+  expect(isLockReplicated(source, replica, 0)).toBe(expected);
 });
 
 test('a recovery point covers exactly the writes before it', () => {
