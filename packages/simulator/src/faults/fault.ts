@@ -4,6 +4,7 @@ import type { Action, Run } from '../action';
 import { chance, logUniform, pick, pickWeighted } from '../choice';
 import type { Deployment, Server } from '../deployment';
 import type { Effect } from '../disruptions';
+import { WriteTrigger } from '../workload/write-trigger';
 
 /** Ends a fault. */
 export type Heal = () => void;
@@ -29,6 +30,8 @@ export function actionOf<Target extends Deployment>(fault: Fault<Target>): Actio
     name,
     weight,
     async run(run, random) {
+      if (chance(random, 0.7)) await run.shared(WriteTrigger).duringWrite(random);
+      if (run.ending.aborted) return;
       const victims = pickVictims(run, random);
       if (!run.disruptions.allows(effect, victims)) return;
       const isLong = run.canWaitHours && chance(random, 0.3);

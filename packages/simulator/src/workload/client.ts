@@ -15,6 +15,7 @@ import type { KeyModel } from '../model/key-model';
 import { Model } from '../model/model';
 import { Gateways } from './gateways';
 import type { Principal } from './gateways';
+import { WriteTrigger } from './write-trigger';
 
 export type Headers = Readonly<Record<string, string>>;
 
@@ -145,6 +146,7 @@ export class Client {
 
   async #attempt(request: Request, gateway: Server): Promise<Response | null> {
     const { run, model } = this;
+    if (kindOf(request) === 'write') run.shared(WriteTrigger).fire();
     const settle = request.onAttempt?.();
     const fromMs = model.now();
     const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
