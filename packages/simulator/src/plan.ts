@@ -35,6 +35,17 @@ const LAYOUTS = [
   { zones: 'abcab', weight: 1 },
   { zones: 'abcabc', weight: 1 },
 ];
+/**
+ * Sizes that a seed may lower, so that its few megabytes reach what takes gigabytes by default:
+ * snapshots and their transfer, segment rollover and compaction, and the move of old inline bodies.
+ */
+const SMALL_SIZES = {
+  snapshotLogBytes: [8_192, 65_536],
+  keptLogBytes: [0],
+  segmentBytesMax: [1_048_576],
+  ownSegmentAboveBytes: [4_096, 65_536],
+  inlineBytesKept: [0],
+};
 const TWO_REGIONS_SHARE = 0.2;
 const LONG_SEEDS_SHARE = 0.015;
 
@@ -68,6 +79,11 @@ function topologyOf(random: Random): Topology {
       indexGroups: pick(random, [1, 1, 2, 3]),
       // Lifecycle rules count in days, and no seed lasts that long.
       ...(chance(random, 0.3) && { lifecycleDaySeconds: pick(random, [60, 120, 600]) }),
+      ...Object.fromEntries(
+        Object.entries(SMALL_SIZES)
+          .filter(() => chance(random, 0.6))
+          .map(([name, sizes]) => [name, pick(random, sizes)]),
+      ),
     },
   };
 }

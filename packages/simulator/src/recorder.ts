@@ -22,6 +22,7 @@ export class Recorder {
   /** Resolves at the first violation. */
   readonly violated: Promise<Violation>;
   #resolve: (violation: Violation) => void = () => undefined;
+  #isViolated = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #hash = createHash('sha256');
 
@@ -31,6 +32,8 @@ export class Recorder {
   }
 
   readonly note = (actor: string, text: string): void => {
+    // The timeline ends with the violation, and not with the teardown that follows it.
+    if (this.#isViolated) return;
     const line = `${formatTime(this.#clock.monotonicMs())} ${actor.padEnd(18)} ${text}`;
     this.#hash.update(line);
     if (this.timeline.push(line) > 2 * LINES_MAX) this.timeline.splice(0, LINES_MAX);
@@ -42,6 +45,7 @@ export class Recorder {
 
   readonly violate = (property: Property, rule: string, detail: string): void => {
     this.note('VIOLATION', `${property}: ${rule}`);
+    this.#isViolated = true;
     this.#resolve({ property, rule, detail, atMs: this.#clock.monotonicMs() });
   };
 

@@ -37,7 +37,7 @@ export function actionOf<Target extends Deployment>(fault: Fault<Target>): Actio
       const isLong = run.canWaitHours && chance(random, 0.3);
       const durationMs = isLong
         ? logUniform(random, 600_000, 7_200_000)
-        : logUniform(random, 300, 120_000);
+        : logUniform(random, 300, 60_000);
       const label = `${name} of ${victims.map((server) => server.name).join(', ')}`;
       run.note('fault', label);
       run.cover(`fault: ${name}`);

@@ -65,6 +65,13 @@ function afterWrite(server: Server, run: SimulatedRun, random: Random): Promise<
   });
 }
 
+function cutPower(victims: readonly Server[]): Promise<Heal[]> {
+  return takeDown(victims, (server) => {
+    simulated(server).losePower();
+    return Promise.resolve();
+  });
+}
+
 const FAULTS: readonly SimulatedFault[] = [
   {
     name: 'power loss',
@@ -72,10 +79,20 @@ const FAULTS: readonly SimulatedFault[] = [
     effect: 'down',
     async inject(victims, run, random) {
       await afterWrite(pick(random, victims), run, random);
-      return takeDown(victims, (server) => {
-        simulated(server).losePower();
-        return Promise.resolve();
-      });
+      return cutPower(victims);
+    },
+  },
+  {
+    name: 'repeated power loss',
+    weight: 3,
+    effect: 'down',
+    // Each loss but the first interrupts the recovery from the one before.
+    async inject(victims, run, random) {
+      for (let left = 1 + random.below(3); left > 0; left -= 1) {
+        for (const boot of await cutPower(victims)) boot();
+        await run.clock.sleep(logUniform(random, 2, 2_000));
+      }
+      return cutPower(victims);
     },
   },
   {

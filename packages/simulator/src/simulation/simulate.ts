@@ -13,7 +13,6 @@ import { Recorder } from '../recorder';
 import type { Violation } from '../recorder';
 import { workload } from '../workload';
 import { SimulatedDeployment } from './simulated-deployment';
-import { endProcess } from './simulated-server';
 
 export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [
   workload,
@@ -41,10 +40,8 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   const world = { scheduler, random, recorder, fabric: new Fabric(seededRandom(nextSeed(random))) };
   const deployment = new SimulatedDeployment(world, plan.topology);
   const onUncaught = (error: unknown): void => {
-    const { current } = scheduler;
-    if (current === null || current.pid === deployment.client.process.pid)
-      recorder.crash('the simulator', error);
-    else endProcess(world, current, 'uncaught error', error);
+    // What is left of a killed process unwinds with errors from its system calls.
+    if (scheduler.current?.isAlive !== false) recorder.crash('an event', error);
   };
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
   try {

@@ -191,7 +191,7 @@ export class SimulatedServer implements Server {
 }
 
 /** Ends a process for a fatal error, as `azimuth server` does. A programming error fails the run. */
-export function endProcess(
+function endProcess(
   { recorder }: World,
   process: SimulatedProcess,
   what: string,
