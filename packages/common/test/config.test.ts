@@ -2,10 +2,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { environmentName, NODE_CONFIG_SHAPE, parseConfig, portSchema } from '@azimuth/common';
+import {
+  environmentName,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  portSchema,
+  secretSchema,
+  systemFiles,
+} from '@azimuth/common';
 import { z } from 'zod';
-
-import { systemFiles } from '../src/adapters/system-files';
 
 const schema = z.object({ httpPort: portSchema, secretKey: z.string().min(8) });
 
@@ -71,4 +76,15 @@ describe('parseConfig', () => {
       parseConfig(z.object(NODE_CONFIG_SHAPE), { flags: {} }, systemFiles);
     expect(parse).toThrow(/clusterId.*nodeId/);
   });
+});
+
+it('reads a secret from the file system that it is given', () => {
+  const files = {
+    ...systemFiles,
+    readFileSync: (path: string) => Buffer.from(`in ${path}\n`),
+  };
+  const secrets = z.object({ key: secretSchema });
+  const env = { AZIMUTH_KEY: 'file:/no/key' };
+  expect(parseConfig(secrets, { env }, files).key).toBe('in /no/key');
+  expect(() => parseConfig(secrets, { env }, systemFiles)).toThrow('cannot read file:/no/key');
 });

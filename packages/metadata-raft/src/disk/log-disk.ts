@@ -29,18 +29,18 @@ export class LogDisk {
     this.#faults = options.faults ?? null;
   }
 
-  /** Creates the directory durably when it does not exist. */
+  /** Creates the directory when it does not exist, and makes it durable. */
   static async create(
     files: FileSystem,
     directory: string,
     options?: LogDiskOptions,
   ): Promise<LogDisk> {
     const created = await files.mkdir(directory, { recursive: true });
-    if (created !== undefined) {
-      // Each new directory must be durable in its parent (pitfall 7).
-      for (let at = directory; at.length >= created.length; at = dirname(at)) {
-        await syncDirectoryAt(files, dirname(at));
-      }
+    // Each new directory must be durable in its parent (pitfall 7). The last two, as in
+    // `snapshots/GROUP`, may be from a process that was killed before it synced them.
+    const topLength = Math.min(created?.length ?? Infinity, dirname(directory).length);
+    for (let at = directory; at.length >= topLength && at !== dirname(at); at = dirname(at)) {
+      await syncDirectoryAt(files, dirname(at));
     }
     return new LogDisk(files, directory, options);
   }

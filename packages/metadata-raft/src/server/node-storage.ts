@@ -1,4 +1,4 @@
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import type { NodeRuntime } from '@azimuth/clients';
 import {
@@ -176,15 +176,19 @@ export function keepCopyOfReplica({
   const keep = (path: string): void => {
     const [from, to] = [join(dataDirectory, path), join(folder, path)];
     const { kind } = files.statSync(from);
-    if (kind === 'directory') for (const name of files.readdirSync(from)) keep(join(path, name));
+    if (kind === 'directory') {
+      files.mkdirSync(to, { recursive: true });
+      for (const name of files.readdirSync(from)) keep(join(path, name));
+      files.fsyncSync(to);
+    }
     if (kind !== 'file') return;
-    files.mkdirSync(dirname(to), { recursive: true });
     // Only the file with the votes is overwritten in place.
     if (basename(path) !== STATE_FILE_NAME) files.linkSync(from, to);
-    else files.writeFileSync(to, files.readFileSync(from), { mode: 0o600 });
+    else files.writeFileSync(to, files.readFileSync(from), { mode: 0o600, flush: true });
   };
   for (const name of ['log', 'snapshots'])
     if (files.existsSync(join(dataDirectory, name))) keep(name);
+  files.fsyncSync(folder);
   logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
 }
 
