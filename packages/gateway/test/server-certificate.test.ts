@@ -1,5 +1,5 @@
 import { seededRandom } from '@azimuth/common';
-import { MachineFiles } from '@azimuth/simulator/host';
+import { MachineFiles } from '@azimuth/simulator';
 import { TestFiles, TestProcess, VirtualClock } from '@azimuth/testkit';
 
 import { watchCertificate } from '../src/server-certificate';

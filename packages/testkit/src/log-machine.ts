@@ -1,7 +1,7 @@
 import type { Random } from '@azimuth/common';
 import { LogDisk } from '@azimuth/metadata-raft';
-import { MachineFiles } from '@azimuth/simulator/host';
-import type { Volume } from '@azimuth/simulator/host';
+import { MachineFiles } from '@azimuth/simulator';
+import type { Volume } from '@azimuth/simulator';
 
 import { TestFiles, TestProcess } from './test-files';
 import type { VirtualClock } from './virtual-clock';

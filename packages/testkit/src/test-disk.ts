@@ -1,7 +1,7 @@
 import { addTo } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { MachineFiles } from '@azimuth/simulator/host';
-import type { FileOperation } from '@azimuth/simulator/host';
+import { MachineFiles } from '@azimuth/simulator';
+import type { FileOperation } from '@azimuth/simulator';
 import { Disk } from '@azimuth/storage-node';
 
 import { TestFiles, TestProcess } from './test-files';

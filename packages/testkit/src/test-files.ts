@@ -1,6 +1,6 @@
 import type { OpenFile, OpenMode } from '@azimuth/common';
-import { SimulatedFiles } from '@azimuth/simulator/host';
-import type { CallingProcess } from '@azimuth/simulator/host';
+import { SimulatedFiles } from '@azimuth/simulator';
+import type { CallingProcess } from '@azimuth/simulator';
 
 import type { VirtualClock } from './virtual-clock';
 

@@ -1,7 +1,7 @@
 import { silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { Command } from '@azimuth/records';
-import { SimulatedKv } from '@azimuth/simulator/host';
+import { SimulatedKv } from '@azimuth/simulator';
 import type { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { DEFAULT_RAFT_CONFIG } from '../../../packages/metadata-raft/src/core/config';

@@ -1,5 +1,5 @@
 import { seededRandom, silentLogger } from '@azimuth/common';
-import { MachineFiles } from '@azimuth/simulator/host';
+import { MachineFiles } from '@azimuth/simulator';
 import { TestFiles, TestProcess, VirtualClock } from '@azimuth/testkit';
 
 import { LogDisk } from '../../src/disk/log-disk';

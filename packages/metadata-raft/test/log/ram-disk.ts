@@ -2,7 +2,7 @@ import { basename, resolve } from 'node:path';
 
 import { seededRandom, sumOf } from '@azimuth/common';
 import type { OpenFile } from '@azimuth/common';
-import { MachineFiles } from '@azimuth/simulator/host';
+import { MachineFiles } from '@azimuth/simulator';
 import { TestFiles, TestProcess } from '@azimuth/testkit';
 
 import { LogDisk } from '../../src/disk/log-disk';
