@@ -325,6 +325,20 @@ describe('compaction', () => {
     }
   });
 
+  it('C3: syncs the index before it removes a segment', async () => {
+    const { machine, store } = await filled();
+    const writes = jest.spyOn(machine.indexBackend.database, 'write');
+    const syncs = jest.spyOn(machine.indexBackend, 'sync');
+    const unlinks = jest.spyOn(machine.disk, 'unlink').mock;
+    await compactAll(store);
+    const removal = unlinks.invocationCallOrder[unlinks.calls.flat().indexOf(FIRST)]!;
+    const lastBefore = (order: number[]) => order.findLast((each) => each < removal) ?? 0;
+    expect(lastBefore(syncs.mock.invocationCallOrder)).toBeGreaterThan(
+      lastBefore(writes.mock.invocationCallOrder),
+    );
+    await store.close();
+  });
+
   it('C1: shards may be read, put and deleted while they are moved', async () => {
     const { store, kept, gone } = await filled();
     const deleted = kept.splice(0, 3);
