@@ -46,6 +46,8 @@ const SMALL_SIZES = {
   ownSegmentAboveBytes: [4_096, 65_536],
   inlineBytesKept: [0],
 };
+/** The expected number of a participant's actions in a seed is at least this. */
+const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.2;
 const LONG_SEEDS_SHARE = 0.015;
 
@@ -113,7 +115,7 @@ function stepsOf(
   topology: Topology,
   periods: readonly Period[],
 ): Step[] {
-  const share = logUniform(random, 0.2, 1);
+  const share = Math.max(logUniform(random, 0.2, 1), SWARM_SIZE_MIN / actions.length);
   const gapMs = meanGapMs * logUniform(random, 0.5, 2);
   const swarm = actions
     .filter((action) => chance(random, share) && action.fits?.(topology) !== false)

@@ -20,6 +20,7 @@ interface Options {
   readonly cpuMinutes?: number;
   readonly plan?: string;
   readonly without?: RegExp;
+  readonly focus?: RegExp;
   readonly jobs: number;
   readonly shrinkSeconds: number;
   readonly out: string;
@@ -51,6 +52,7 @@ function parseOptions(): Options {
     .option('--cpu-minutes <count>', 'begin seeds until this much CPU time is used', wholeNumber(1))
     .option('--plan <file>', 'replay the plan that a failure has saved')
     .option('--without <pattern>', 'leave out the actions that match', (text) => new RegExp(text))
+    .option('--focus <pattern>', 'prefer the actions that match', (text) => new RegExp(text))
     .option('--short', 'skip the seeds that span hours')
     .option('--jobs <count>', 'processes', wholeNumber(1), availableParallelism())
     .option('--twice', 'replay each seed, and fail when the traces differ')
@@ -73,10 +75,14 @@ function* plansOf(options: Options): Generator<Plan, undefined> {
     yield filtered(JSON.parse(readFileSync(options.plan, 'utf8')) as Plan);
     return;
   }
+  const participants = PARTICIPANTS.map((each) => {
+    const actions = each.actions.filter(({ name }) => options.focus?.test(name));
+    return actions.length === 0 ? each : { ...each, actions };
+  });
   const usual = options.seed === undefined ? DEFAULT_SEEDS : 1;
   let left = options.seeds ?? (cpuMinutes === undefined ? usual : Infinity);
   for (let seed = first; left > 0; seed += 1) {
-    const plan = planOf(seed, PARTICIPANTS);
+    const plan = planOf(seed, participants);
     if (options.short && plan.canWaitHours) continue;
     left -= 1;
     yield filtered(plan);
