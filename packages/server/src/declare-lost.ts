@@ -11,7 +11,14 @@ import { askServers, requireStopped } from './recovery/ask-servers';
 import { parseServerConfig } from './server-config';
 import type { ServerConfig } from './server-config';
 import { findDisks, readDisks } from './server-disks';
-import { LOST_MARK, readState, withoutReplica, writeState } from './server-state';
+import {
+  isStateCorrupt,
+  LOST_MARK,
+  readState,
+  STATE_FILE_NAME,
+  withoutReplica,
+  writeState,
+} from './server-state';
 import type { ClusterMember, ServerState } from './server-state';
 
 /**
@@ -28,9 +35,17 @@ export async function declareLost(
 ): Promise<string[]> {
   const config = parseServerConfig(sources, host);
   const data = resolve(config.data);
+  const path = resolve(lost);
+  if (path === data && isStateCorrupt(host.files, data)) {
+    // Only the settings still know the address.
+    await requireStopped({ address: config }, host);
+    host.files.renameSync(
+      join(data, STATE_FILE_NAME),
+      join(data, `server-${host.clock.wallMs()}.json`),
+    );
+  }
   const state = readState(host.files, data);
   await requireStopped(state, host);
-  const path = resolve(lost);
   if (path === data) return loseServer(data, state, host);
   if (state?.cluster == null)
     throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');

@@ -5,7 +5,6 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   invalidArgument,
   NODE_CONFIG_SHAPE,
-  parseConfig,
   readSettings,
   required,
   requireFormat,
@@ -117,9 +116,33 @@ export function freshState(
 export function readState(files: FileSystem, data: string): ServerState | null {
   const file = join(data, STATE_FILE_NAME);
   if (!files.existsSync(file)) return null;
-  const flags = readSettings(files, file);
-  requireFormat(file, flags['format'], FORMAT);
-  return parseConfig(stateSchema, { flags }, files);
+  const state = decodeState(files, file);
+  if (state !== null) return state;
+  throw invalidArgument(
+    `${file} is corrupt`,
+    'restore that file; if the other servers have a quorum, you can instead run ' +
+      `\`azimuth server declare-lost ${data} --data ${data}\``,
+  );
+}
+
+/** True when `server.json` exists and can be read, but holds no state. */
+export function isStateCorrupt(files: FileSystem, data: string): boolean {
+  const file = join(data, STATE_FILE_NAME);
+  return files.existsSync(file) && decodeState(files, file) === null;
+}
+
+/** Returns null for corrupt content. An I/O error or another format is no corruption, and throws. */
+function decodeState(files: FileSystem, file: string): ServerState | null {
+  let fields: Readonly<Record<string, unknown>>;
+  try {
+    fields = readSettings(files, file);
+  } catch (error) {
+    // Only an I/O error has a cause.
+    if ((error as Error).cause !== undefined) throw error;
+    return null;
+  }
+  requireFormat(file, fields['format'], FORMAT);
+  return stateSchema.safeParse(fields).data ?? null;
 }
 
 export function writeState(files: FileSystem, data: string, state: ServerState): void {

@@ -1,9 +1,19 @@
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { systemFiles, systemRandom } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
+import { freePort } from '@azimuth/testkit';
 
 import { declareLost } from '../src/declare-lost';
 import { claimDirectory } from '../src/joining/replica-directory';
@@ -128,5 +138,25 @@ it.each([{ clusterId: 'e'.repeat(32) }, { metadataId: 'other-000000' }])(
       0,
     );
     expect(() => open()).toThrow('belongs to the server');
+  },
+);
+
+it.each([
+  ['its syntax', '{', 'z'],
+  ['a field', 'voter', 'vnter'],
+])(
+  'can be declared lost when a flipped bit in server.json breaks %s',
+  async (_, intact, flipped) => {
+    voterOf(3);
+    const file = join(data, 'server.json');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(intact, flipped));
+    expect(() => open()).toThrow(/is corrupt.*declare-lost/);
+    await declareLost(
+      { flags: { data, host: '127.0.0.1', port: await freePort() } },
+      systemHost,
+      data,
+    );
+    expect(open().current.cluster).toBeNull();
+    expect(readdirSync(join(data, 'metadata', 'set-aside'))).toHaveLength(1);
   },
 );

@@ -25,7 +25,10 @@ export interface ServerAnswers {
 }
 
 /** @throws StoreError UNAVAILABLE while the server runs on this machine */
-export async function requireStopped(state: ServerState | null, { network }: Host): Promise<void> {
+export async function requireStopped(
+  state: Pick<ServerState, 'address'> | null,
+  { network }: Host,
+): Promise<void> {
   const { host, port } = state?.address ?? {};
   if (host === undefined || port === undefined) return;
   // The first check fails for an address of another machine, and the second one for a busy port.
