@@ -129,6 +129,11 @@ describe('the first line of azimuth status', () => {
       { statuses: ALL_ANSWER.slice(0, 2) },
     ],
     ['any one zone (3 shards missing); wait for the repair', { unreadableShards: 3 }],
+    [
+      'add a server to its zone, run `azimuth node replace n --wait`, and then `azimuth node remove n`',
+      {},
+      { outages: [{ scope: 'node', name: 'n', reason: 'down', leftMs: 0, downs: null, bytes: 0 }] },
+    ],
     ['(repair is paused); run `azimuth jobs resume repair`', {}, { pausedJobs: ['repair'] }],
     [
       'unavailable: reads and writes fail (no quorum: 1 of 3 metadata nodes answer); start',

@@ -162,8 +162,11 @@ function outageProblem({ scope, name, reason }: OutageStatus): Problem {
   if (reason === 'hold-down') return { reason: `${what} has just returned`, advice: 'wait' };
   if (reason === 'maintenance')
     return { reason: `${what} is off for maintenance`, advice: 'start it when the work is done' };
-  const giveUp = `; if it is gone for good, run \`azimuth zone retire ${name}\``;
-  const advice = `start it again, ${IF_REFUSED}${scope === 'zone' ? giveUp : ''}`;
+  const giveUp =
+    scope === 'zone'
+      ? `run \`azimuth zone retire ${name}\``
+      : `add a server to its zone, run \`azimuth node replace ${name} --wait\`, and then \`azimuth node remove ${name}\``;
+  const advice = `start it again, ${IF_REFUSED}; if it is gone for good, ${giveUp}`;
   return { reason: `${what} is down`, advice };
 }
 
