@@ -122,8 +122,8 @@ function unreachableDisks(map: ClusterMap, { blob }: OutboxEntry): readonly Disk
 }
 
 /**
- * Disks that must confirm the deletion of a shard. Excludes lost disks and disks that an operator
- * has given up. If such a disk returns, its shards are orphans.
+ * Disks that must confirm the deletion of a shard. Excludes lost and fenced disks, and those that
+ * an operator has given up. If such a disk returns, its shards are orphans.
  */
 function disksToAsk(
   map: ClusterMap,
@@ -134,7 +134,7 @@ function disksToAsk(
       diskId,
       slot: index < group.slots.length ? index : (group.backfill?.slot ?? 0),
     }))
-    .filter(({ diskId }) => !isGivenUp(map, diskId));
+    .filter(({ diskId }) => !isGivenUp(map, diskId) && map.disks.get(diskId)?.state !== 'fenced');
 }
 
 /** Deletes a blob's shards on the disks that are reachable in `map`. True if all confirmed it. */

@@ -87,7 +87,11 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
       silent.length <= group.profile.k &&
       silent.every((diskId) => isGivenUp(map, diskId)));
   if (!isProven) return false;
-  for (const diskId of readable) if (await mayHaveShards(context, group, diskId)) return false;
+  // A fenced disk is read-only, so the garbage of an emptied group stays on it for good.
+  const listed = readable.filter(
+    (diskId) => group.interim !== 'emptied' || map.disks.get(diskId)?.state !== 'fenced',
+  );
+  for (const diskId of listed) if (await mayHaveShards(context, group, diskId)) return false;
   return true;
 }
 
