@@ -14,10 +14,15 @@ export interface Advice {
  */
 const INAPPLICABLE = /gone for good|if it is dead|before you run|to go on without/;
 
-/** The commands that `status` tells the operator to run. Those to "see" or "read" change nothing. */
-export function parseAdvice(output: string): Advice[] {
+/**
+ * The commands that `status` tells the operator to run. Those to "see" or "read" change nothing.
+ *
+ * @param removed the names of the servers that are gone for good. A restore may not know that.
+ */
+export function parseAdvice(output: string, removed: readonly string[] = []): Advice[] {
   return output.split('\n').flatMap((line) => {
-    const [applicable = ''] = line.split(INAPPLICABLE);
+    const isGone = removed.some((name) => line.includes(`node ${name} is down`));
+    const [applicable = ''] = isGone ? [line] : line.split(INAPPLICABLE);
     const commands = [...applicable.matchAll(/(?:run|then) `azimuth ([^`]+)`/g)];
     return commands.map(([, command = '']) => ({ args: command.split(' '), line }));
   });

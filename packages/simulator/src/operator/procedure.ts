@@ -9,6 +9,8 @@ import type { Effect } from '../disruptions';
 import { readStatus } from './honesty';
 import { MINUTE_MS, RegionAdmin } from './region-admin';
 
+const QUEUE_MS = 20_000;
+
 /** An action of the operator in one region. */
 interface Task extends Omit<Action, 'run'> {
   readonly operations?: readonly OperationName[];
@@ -25,12 +27,13 @@ export function task(declared: Task): Action {
   };
 }
 
-/** Declares an action that is skipped while another procedure is under way in its region. */
+/** Declares an action that waits briefly for the procedure under way in its region, or is skipped. */
 export function procedure(declared: Task): Action {
   return task({
     ...declared,
     async run(admin, random) {
-      if (admin.isBusy) return;
+      await admin.within(QUEUE_MS, () => !admin.isBusy);
+      if (admin.isBusy || admin.run.ending.aborted) return;
       admin.isBusy = true;
       await declared.run(admin, random).finally(() => (admin.isBusy = false));
     },

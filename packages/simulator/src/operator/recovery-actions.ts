@@ -3,6 +3,7 @@ import type { Random } from '@azimuth/common';
 
 import { pick } from '../choice';
 import type { Region, Server } from '../deployment';
+import { RESTORE_ON_NEW_DISKS } from '../expected-failures';
 import { Model } from '../model/model';
 import { hasThreeZones, procedure, task, whenHealthy } from './procedure';
 import { MINUTE_MS } from './region-admin';
@@ -20,6 +21,7 @@ interface Backup {
   readonly toMs: number;
   /** The server that has it in its scratch directory; null on the storage disks. */
   readonly holder: Server | null;
+  readonly disks: ReturnType<typeof disksOf>;
 }
 
 /** The last backup of each region. */
@@ -29,15 +31,24 @@ export class Backups {
 
 const directoryOf = (server: Server): string => `${server.scratchDirectory}/backups`;
 
+function disksOf({ servers }: Region) {
+  return servers.flatMap((server) =>
+    server.diskPaths.map((path) => ({ server, id: diskIdAt(server, path) ?? '' })),
+  );
+}
+
 async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   const fromMs = admin.nowMs;
   const server = admin.nextServer();
+  const disks = disksOf(admin.region);
   const holder = random.below(3) === 0 ? server : null;
   const place = holder === null ? ['--time-limit', '60'] : ['--to', directoryOf(holder)];
   const { stdout } = await admin.command(server, 'backup', 'create', ...place);
   const id = /^(?:took and verified|nothing has changed since) the backup (\S+)/.exec(stdout)?.[1];
   if (id === undefined) return;
-  admin.run.shared(Backups).last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder });
+  admin.run
+    .shared(Backups)
+    .last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder, disks });
   admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
 }
 
@@ -69,12 +80,19 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   const source = ['--id', id, ...(holder === null ? [] : ['--from', directoryOf(holder)])];
   const { stdout } = await admin.command(first, 'backup', 'verify', ...source);
   const entry = (await admin.ask('ListBackups', {}))?.backups.find((each) => each.id === id);
-  if (!stdout.includes('can be restored') || entry?.keepsShards !== true) return;
+  if (!stdout.includes('can be restored')) return;
+  const present = disksOf(region).map((disk) => disk.id);
+  const gone = backup.disks.filter((disk) => !present.includes(disk.id));
+  const zoneCount = (disks: Backup['disks']) =>
+    new Set(disks.map(({ server }) => server.zone)).size;
+  if (zoneCount(gone) >= Math.min(2, zoneCount(backup.disks))) run.cover(RESTORE_ON_NEW_DISKS);
   await loseMetadata(admin, first, random, async () => {
     first.wipe([first.dataDirectory]);
     const { exitCode } = await admin.command(first, 'backup', 'restore', ...source, '--yes');
     if (exitCode !== 0) run.violate('safety', 'a restorable backup restores', admin.lastError);
-    run.shared(Model).rollBack(region, { fromMs, toMs });
+    run
+      .shared(Model)
+      .rollBack(region, { fromMs, toMs, mayLackShards: entry?.keepsShards !== true });
   });
   run.cover('restored');
 }
@@ -83,9 +101,7 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
 async function intactHolders(admin: RegionAdmin, id: string): Promise<Server[]> {
   const { copies = [] } = (await admin.ask('VerifyBackup', { id })) ?? {};
   const intact = copies.flatMap(({ place, damagedObjects }) => (damagedObjects > 0 ? [] : place));
-  return admin.region.servers.filter((server) =>
-    server.diskPaths.some((path) => intact.includes(diskIdAt(server, path) ?? '')),
-  );
+  return disksOf(admin.region).flatMap((disk) => (intact.includes(disk.id) ? disk.server : []));
 }
 
 const RECOVER = procedure({

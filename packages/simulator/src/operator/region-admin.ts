@@ -26,8 +26,9 @@ export class RegionAdmin {
   readonly region: Region;
   /** True during a procedure. An operator carries out one at a time. */
   isBusy = false;
-  /** The fenced disks for which a new one has been added. */
-  readonly replacedDisks = new Set<string>();
+  /** The fenced disks and removed servers for which a new one has been added. */
+  readonly replaced = new Set<string>();
+  readonly removedServers: Server[] = [];
   /** The error of the last call or command that failed. */
   lastError = '';
   #requestCount = 0;

@@ -1,6 +1,7 @@
 /** Brings a cluster back to health, with nothing but the commands that `status` prints. */
 import type { Run } from '../action';
 import type { Region } from '../deployment';
+import { FENCED_AFTER_GROWTH } from '../expected-failures';
 import { parseAdvice } from './advice';
 import type { Advice } from './advice';
 import { readStatus } from './honesty';
@@ -42,17 +43,19 @@ export async function isRepaired(admin: RegionAdmin): Promise<boolean> {
 export async function followStatus(admin: RegionAdmin): Promise<boolean> {
   const status = await readStatus(admin);
   if (status === undefined) return false;
+  const removed = admin.removedServers.map(({ name }) => name);
   const verdict = admin.lastError;
   // The command line costs a process, so it runs only when it may have something to add.
   const isDue = ({ line }: Advice) =>
     status.slots.moving === 0 || !line.includes('wait for the rebuild');
   if (
-    parseAdvice(verdict).some(isDue) ||
+    parseAdvice(verdict, removed).some(isDue) ||
     status.isDeletionHeld ||
     (status.clock.jump !== null && admin.run.ending.aborted)
   ) {
     const { stdout } = await admin.command(admin.nextServer(), 'status');
-    for (const advice of parseAdvice(stdout).filter(isDue)) await follow(admin, status, advice);
+    for (const advice of parseAdvice(stdout, removed).filter(isDue))
+      await follow(admin, status, advice);
   }
   admin.lastError = verdict;
   return status.health.level === 'healthy';
@@ -70,6 +73,18 @@ async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice
   const { exitCode } = await target.command(target.nextServer(), ...unblocked);
   if (exitCode === 0) run.cover(`advice ${command}`);
   if (command === 'disk replace') await swapDisk(admin, status, args[2] ?? '');
+  if (command === 'node replace') addSuccessor(admin, args[2] ?? '');
+}
+
+function addSuccessor({ region, removedServers, replaced }: RegionAdmin, name: string): void {
+  const gone = removedServers.find((server) => server.name === name);
+  if (gone !== undefined && !replaced.has(name)) region.addServer(gone.zone).start();
+  replaced.add(name);
+}
+
+function hasGrown({ run, region }: RegionAdmin): boolean {
+  const initial = run.topology.regions.find(({ name }) => name === region.name);
+  return new Set(initial?.zones).size === 1 && region.servers.length > 1;
 }
 
 /** Takes the next manual step of the replacement of a fenced disk. */
@@ -81,8 +96,9 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     const path = server.diskPaths.find((each) => diskIdAt(server, each)?.startsWith(idPrefix));
     const mayStop = server.isStarted && (ending.aborted || disruptions.allows('down', [server]));
     if (path === undefined || !mayStop) continue;
-    if (!admin.replacedDisks.has(idPrefix)) {
-      admin.replacedDisks.add(idPrefix);
+    if (!admin.replaced.has(idPrefix)) {
+      admin.replaced.add(idPrefix);
+      if (hasGrown(admin)) admin.run.cover(FENCED_AFTER_GROWTH);
       await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], () => server.removeDisk(path));

@@ -86,6 +86,7 @@ async function removeServer(admin: RegionAdmin, server: Server): Promise<void> {
   if (remove.length === 0 || (await admin.change('ChangeMetadataNodes', { remove, wait: true }))) {
     await server.stop();
     await region.removeServer(server);
+    admin.removedServers.push(server);
     await admin.insist('RemoveFromTopology', { scope: 'node', name: server.name });
     run.cover('server removed');
   }

@@ -44,7 +44,9 @@ const WORKER_CRASH = actionOf({
   },
 });
 const FAULTS = { ...PROCESS_FAULTS, actions: [...PROCESS_FAULTS.actions, WORKER_CRASH] };
-const PARTICIPANTS: readonly Participant[] = [workload, operator, FAULTS];
+/** A real server handles a request far faster than a simulated one, so it gets more sessions. */
+const CLIENTS = { ...workload, meanGapMs: 500 };
+const PARTICIPANTS: readonly Participant[] = [CLIENTS, operator, FAULTS];
 
 export interface SoakOptions {
   readonly seed: number;
@@ -96,7 +98,7 @@ function planSoak({ seed, durationMs, regionCount, staysWithinPromise }: SoakOpt
   for (let fromMs = 0; fromMs < durationMs; fromMs += PERIOD_MS) {
     const isSteady = Math.floor(fromMs / FAULT_WINDOW_MS) % 2 === 1;
     const period = { fromMs, toMs: Math.min(durationMs, fromMs + PERIOD_MS) };
-    all.push(...scheduleOf(random, isSteady ? [workload] : PARTICIPANTS, topology, [period]));
+    all.push(...scheduleOf(random, isSteady ? [CLIENTS] : PARTICIPANTS, topology, [period]));
   }
   const steps = all.filter(
     ({ atMs, action }) => atMs < durationMs - LENGTHY_MS || !LENGTHY_ACTIONS.test(action),

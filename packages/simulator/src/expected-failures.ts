@@ -1,0 +1,49 @@
+import type { Violation } from './recorder';
+
+/** A known defect. It excuses only these rules, and only in a run that has provoked it. */
+interface ExpectedFailure {
+  readonly name: string;
+  /** The coverage counter that records its precondition. */
+  readonly after: string;
+  readonly rules: readonly string[];
+  readonly detail?: RegExp;
+}
+
+export const RESTORE_ON_NEW_DISKS = 'restore after more disks were replaced than the parity covers';
+export const FENCED_AFTER_GROWTH = 'fenced disk in a cluster that has grown from one zone or node';
+
+/** Each has a row in docs/simulation.md. */
+const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    name: 'restore-misses-moved-shards',
+    after: RESTORE_ON_NEW_DISKS,
+    rules: [
+      'a valid request does not get InvalidObjectState',
+      'a healthy cluster has all its shards',
+      'every acknowledged version is readable',
+    ],
+  },
+  {
+    name: 'replacement-waits-for-garbage',
+    after: FENCED_AFTER_GROWTH,
+    rules: [
+      'the advice of status leads to a healthy cluster',
+      'a cluster in three zones survives one',
+    ],
+    detail: /: degraded(\ndisk \w+ of \S+ is fenced;.*)+$/,
+  },
+];
+
+/** Returns the name of the known defect that explains a violation, if there is one. */
+export function expectedFailureOf(
+  violation: Violation | null,
+  coverage: ReadonlyMap<string, number>,
+): string | undefined {
+  if (violation === null) return undefined;
+  return EXPECTED_FAILURES.find(
+    ({ after, rules, detail }) =>
+      coverage.has(after) &&
+      rules.includes(violation.rule) &&
+      detail?.test(violation.detail) !== false,
+  )?.name;
+}
