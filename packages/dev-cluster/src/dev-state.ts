@@ -24,8 +24,6 @@ const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
  * one.
  */
 const STORAGE_NODES_OF_MANY_GROUPS = 9;
-/** With more storage nodes in a zone, one can be drained, so each must be a server. */
-const DISKS_OF_SERVER_MAX = 2;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {
@@ -70,8 +68,7 @@ export function openRegionState(
     rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
     shape,
     // Release 1.0 stored neither this nor a secret. Its storage nodes each have an identity.
-    hasStorageServers:
-      kept !== undefined || requested.separatesRoles || shape.storagePerZone > DISKS_OF_SERVER_MAX,
+    hasStorageServers: kept !== undefined || requested.separatesRoles || needsStorageServers(shape),
     isFormed: false,
     added: [],
     removed: [],
@@ -131,6 +128,11 @@ function defaultShape(requested: Partial<DevShape>): DevShape {
   const { zones, storagePerZone } = { ...SHAPE_DEFAULT, ...requested };
   const isMany = zones * storagePerZone >= STORAGE_NODES_OF_MANY_GROUPS;
   return { zones, storagePerZone, indexGroups: requested.indexGroups ?? (isMany ? zones : 1) };
+}
+
+/** In a single zone, the nodes are the failure domains. Of three in a zone, one can be drained. */
+function needsStorageServers({ zones, storagePerZone }: DevShape): boolean {
+  return storagePerZone > (zones === 1 ? 1 : 2);
 }
 
 function statePath(directory: string): string {

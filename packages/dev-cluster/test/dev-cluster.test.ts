@@ -156,7 +156,7 @@ describe('azimuth dev: the launcher', () => {
   });
 
   it('names all nodes that die with a disk of the zone server, and cannot separate that disk', async () => {
-    await make({ shape: { zones: 1 }, separatesRoles: false }).start();
+    await make({ shape: { zones: 2 }, separatesRoles: false }).start();
     await expect(act('separate', 'node', 'a-storage-2')).rejects.toThrow('INVALID_ARGUMENT');
     expect(await act('kill', 'node', 'a-curator-1')).toEqual(['a-curator-1']);
     expect(await act('kill', 'node', 'a-storage-2')).toEqual([

@@ -120,8 +120,7 @@ function addLayoutOptions(command: CliCommand): CliCommand {
     )
     .option(
       '--storage-per-zone <count>',
-      'storage nodes in each zone; up to two are disks of one server; fixed at the first start ' +
-        '(default: 2)',
+      'storage nodes in each zone; fixed at the first start ' + '(default: 2)',
       integer(1, STORAGE_PER_ZONE_MAX),
     )
     .option(
