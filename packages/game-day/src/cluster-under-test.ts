@@ -258,11 +258,10 @@ export class ClusterUnderTest implements TestedCluster {
     this.#faultsMs.push(this.#options.clock.monotonicMs());
   }
 
-  /** All disks of the server that has this storage node or this name. */
+  /** The disk of the storage node with this name, or all disks of the server with it. */
   #disksOf(name: string): string[] {
-    const server = this.#all.find(({ node }) => node === name)?.id ?? name;
     return this.#all
-      .filter(({ role, id }) => role === 'storage' && id === server)
+      .filter(({ role, node, id }) => role === 'storage' && [node, id].includes(name))
       .map(({ node }) => join(this.#options.directory, this.region().name, node, 'disk-1'));
   }
 }
