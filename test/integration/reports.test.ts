@@ -160,9 +160,10 @@ it('chains audit events, so that a missing file shows', async () => {
     expect(gunzipSync(Buffer.concat(files)).toString()).toMatch(
       /"kms.amazonaws.com","eventName":"CreateKey".*"PutObject".*"key":"audited"/,
     );
+    expect(gunzipSync(Buffer.concat(files)).toString()).toContain('SetAuditTrail');
     return found;
   });
-  expect(await server.azimuth('audit', 'trail', 'verify', copy)).toContain('2 events, 0 problems');
+  expect(await server.azimuth('audit', 'trail', 'verify', copy)).toContain('3 events, 0 problems');
   rmSync(join(copy, basename(keys.at(-1)!)));
   await expect(server.azimuth('audit', 'trail', 'verify', copy)).rejects.toThrow('is missing');
 });

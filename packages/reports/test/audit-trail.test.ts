@@ -129,3 +129,13 @@ it('delivers each call of the outbox through one gateway, and reports an overflo
     problems: [expect.stringContaining('dropped')],
   });
 });
+
+it('writes no file for the probe of a verification', async () => {
+  const { store, delivered, trail } = await open('all');
+  const operation = 'ProbeAuditTrail';
+  const call = { operation, parameters: {}, sourceIp: undefined, errorCode: undefined };
+  trail.record(served('PUT ?policy', { operation }));
+  await trailDocuments(store.context).outbox.add(call, 1);
+  await trail.flush(signal);
+  expect((await delivered()).size).toBe(0);
+});

@@ -16,7 +16,7 @@ import type { ChosenBucket, ReportContext } from '../report-context';
 import type { ServedRequest } from '../served-request';
 import { EMPTY_CHAIN, nextTrailFile } from './trail-chain';
 import type { ChainAnchor, ChainEnd, TrailFile } from './trail-chain';
-import { isDataEvent, isReadOnly, privilegedEvent, trailEvent } from './trail-event';
+import { isDataEvent, isReadOnly, isTrailProbe, privilegedEvent, trailEvent } from './trail-event';
 import { TrailOutbox } from './trail-outbox';
 
 /** Brokers refuse messages of more than 1 MiB by default. */
@@ -253,6 +253,7 @@ function isWanted(served: ServedRequest, { dataEvents }: TrailSettings): boolean
   // An open console asks for the status all day.
   const { service, errorCode } = served.notes;
   if (service === 'admin' && isReadOnly(served) && errorCode === undefined) return false;
+  if (isTrailProbe(served.operation, errorCode)) return false;
   return (
     !isDataEvent(served) || dataEvents === 'all' || (dataEvents === 'writes' && !isReadOnly(served))
   );

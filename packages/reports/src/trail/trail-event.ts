@@ -29,6 +29,11 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
+/** The probe of `audit trail verify` is no event, because it would outdate the verified copy. */
+export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
+  return operation === 'ProbeAuditTrail' && errorCode === undefined;
+}
+
 interface EventPlace {
   readonly eventId: string;
   readonly timeMs: number;

@@ -2,6 +2,7 @@ import { Documents } from '@azimuth/clients';
 import type { DocumentAccess } from '@azimuth/clients';
 import { formatUuid, secureBytes } from '@azimuth/common';
 
+import { isTrailProbe } from './trail-event';
 import type { PrivilegedCall } from './trail-event';
 
 const NAME = 'default';
@@ -33,6 +34,7 @@ export class TrailOutbox {
   }
 
   async add(call: PrivilegedCall, timeMs: number): Promise<void> {
+    if (isTrailProbe(call.operation, call.errorCode)) return;
     const event = { ...call, timeMs, eventId: formatUuid(secureBytes(16)) };
     await this.#documents.update(NAME, (before) => {
       const { calls, droppedEvents } = before ?? EMPTY;
