@@ -10,6 +10,8 @@ import { changeVersion, deleteObjects } from './writes';
 
 const LIVE_KEYS_MAX = 300;
 const TRIMMED_KEYS_MAX = 20;
+/** A write that is still under way could bring back a key that the model is about to forget. */
+const IDLE_MS_MIN = 180_000;
 const BATCH_KEYS_MAX = 50;
 
 /** Deletes all versions and uploads of a bucket. Returns false when some may be left. */
@@ -23,6 +25,8 @@ export async function trimBucket(client: Client, bucket: BucketModel): Promise<v
   for (let count = 0; count < TRIMMED_KEYS_MAX; count += 1) {
     if (liveKeys.size <= LIVE_KEYS_MAX || client.run.ending.aborted || client.lastFailure) return;
     const key = client.pick([...liveKeys].slice(0, LIVE_KEYS_MAX / 2));
+    const idleSinceMs = client.model.now() - IDLE_MS_MIN;
+    if ([...key.history.mutations].some(({ fromMs }) => fromMs > idleSinceMs)) continue;
     for (const each of [key, mirror?.keys.get(key.name) ?? key]) each.isRetired = true;
     if (!(await purge(client, bucket, key.name))) continue;
     bucket.markPurged(key);
