@@ -62,6 +62,9 @@ export class KeyModel {
   /** Records that a mutation is sent now. Returns the function that records its outcome. */
   begin(input: KeyInput): (outcome: Outcome) => void {
     const { model } = this.bucket.home;
+    // Without its marker, the object expires again, which takes more than `EXPIRY_STEPS`.
+    if (this.#mayExpire && input.kind === 'delete-version' && this.known.get(input.id)?.isMarker)
+      this.isPredictable = false;
     const operation = this.history.begin(input, model.now());
     return (outcome) => {
       if (outcome === 'unknown') return;

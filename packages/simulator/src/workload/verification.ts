@@ -14,7 +14,7 @@ import { purge } from './cleanup';
 import { Client } from './client';
 import { CONTENT_HEADER, parseLock } from './object-headers';
 import { isIntact, list, readObject } from './reads';
-import { asAdmin, putLifecycle, setReplicationTarget } from './setup';
+import { asAdmin, putLifecycle, QUOTA_BYTES, setReplicationTarget } from './setup';
 import { checkQuota } from './tasks';
 
 /** Describes what is wrong; null when nothing is. */
@@ -108,6 +108,7 @@ export async function verify(run: Run): Promise<void> {
   await ensure(['liveness', 'lifecycle expires what is due'], patienceMs, findUnexpired);
   for (const server of regions.flatMap(({ servers }) => servers)) checkNoPlaintext(run, server);
   await ensure(['liveness', 'everything can be deleted'], patienceMs, deleteAll);
+  await ensure(['liveness', 'quota reservations end'], patienceMs, useWholeQuota);
   // A bucket whose deletion had an unknown outcome may still exist.
   for (const bucket of model.regions.flatMap((home) => home.buckets))
     if (bucket.isSuspended) await purge(client, bucket, '');
@@ -197,6 +198,14 @@ async function findUnexpired(client: Client, bucket: BucketModel): Promise<Probl
   const entries = await list(client, bucket, { operation: 'ListObjectsV2', prefix: 'expiring/' });
   if (entries === null) return client.lastFailure;
   return entries[0] === undefined ? null : `${bucket.label}/${entries[0].key}`;
+}
+
+async function useWholeQuota(client: Client, bucket: BucketModel): Promise<Problem> {
+  if (bucket.name !== 'limited') return null;
+  const [key, body] = [`${PROBE_PREFIX}quota`, bytesOf(`0-${QUOTA_BYTES}`)];
+  // What a recovery window keeps still counts.
+  const put = await client.send({ method: 'PUT', bucket, key, body, expected: ['QuotaExceeded'] });
+  return put === null ? client.lastFailure : deleteAll(client, bucket);
 }
 
 async function deleteAll(client: Client, bucket: BucketModel): Promise<Problem> {

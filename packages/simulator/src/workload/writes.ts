@@ -36,7 +36,8 @@ const BYPASS = { 'x-amz-bypass-governance-retention': 'true' };
 /** The errors that a write may get because of its condition, its retention or a quota. */
 export function errorsOf({ bucket }: KeyModel, { ifEtag, lock }: Partial<Put>): Errors {
   return {
-    ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected' }),
+    // Other writes may have reserved the rest of the quota. The final checks require that to end.
+    ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected', SlowDown: 'unknown' }),
     // The date has passed on the server's clock (O-9).
     ...(lock?.retention && { InvalidArgument: 'rejected' }),
     ...(ifEtag !== undefined && {
