@@ -23,8 +23,8 @@ const arrows = order.map((name, position) => {
 
 /** Folders of a package, and the others that each may import. */
 const ROOMS = {
-  gateway: { s3: [], http: ['s3'] },
-  identity: { query: [], iam: ['query'], sts: ['query', 'iam'], kms: ['query'] },
+  gateway: { s3: [], http: ['s3', 'adapters'] },
+  identity: { query: [], iam: ['query'], sts: ['query', 'iam', 'adapters'], kms: ['query'] },
 };
 
 const rooms = Object.entries(ROOMS).flatMap(([name, folders]) =>
@@ -40,13 +40,22 @@ const rooms = Object.entries(ROOMS).flatMap(([name, folders]) =>
   })),
 );
 
+/** Region, bucket and key of the simulator's model: each names the type of its parent. */
+const MODEL_TREE = '^packages/simulator/src/model/(bucket-|key-)?model\\.ts$';
+
 module.exports = {
   forbidden: [
     {
       name: 'no-circular',
       severity: 'error',
-      from: {},
+      from: { pathNot: MODEL_TREE },
       to: { circular: true },
+    },
+    {
+      name: 'no-circular-values',
+      severity: 'error',
+      from: { path: MODEL_TREE },
+      to: { circular: true, viaOnly: { dependencyTypesNot: ['type-only'] } },
     },
     {
       name: 'no-undeclared-dependency',
