@@ -221,6 +221,7 @@ class History {
     const majority = new MajorityClock({
       nodeId: 'leader',
       voters: () => NODES,
+      book: { peers: [] },
       clock: {
         ...systemClock,
         wallMs: () => wallOf('leader'),

@@ -281,16 +281,18 @@ export class SessionMetadataClient implements MetadataClient {
    * Asks who leads the groups, and calls `listener` for each answer. It asks the voters of `root`,
    * and of each group on other hosts the leader, or all hosts while that is unknown or silent.
    * Returns the ids of the nodes that were asked: a joining node may be a leader before we know its
-   * address, and then it is not asked.
+   * address, and then it is not asked. With `only`, it asks exactly those nodes, joining or not.
    */
   askLeaders(
     listener: LeadersListener,
-    options?: CallOptions & { readonly isBusy?: boolean; readonly isRootOnly?: boolean },
+    options?: CallOptions & { readonly isBusy?: boolean; readonly only?: readonly NodeAddress[] },
   ): readonly string[] {
-    const isBusy = options?.isBusy ?? false;
+    const { isBusy = false, only } = options ?? {};
+    for (const node of only ?? [])
+      if (this.#sessions.get(node.nodeId) === undefined) this.#sessions.learn(node);
     const body = encodeRecord({ kind: 'leaders', isBusy } satisfies SessionRequest);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
-    const spread = options?.isRootOnly === true ? [] : this.#sessions.spreadGroups;
+    const spread = only === undefined ? this.#sessions.spreadGroups : [];
     const ask = async (nodeId: string, session: MetadataSession): Promise<void> => {
       let groups: GroupLeader[] | null = null;
       try {
@@ -306,7 +308,7 @@ export class SessionMetadataClient implements MetadataClient {
       }
     };
     const asked = this.#sessions.byNode([
-      ...this.#sessions.hostsOf('root'),
+      ...(only?.map(({ nodeId }) => nodeId) ?? this.#sessions.hostsOf('root')),
       ...spread.flatMap((group) => this.#leaders.get(group) ?? this.#sessions.hostsOf(group)),
     ]);
     void Promise.allSettled(asked.map((each) => ask(...each)));

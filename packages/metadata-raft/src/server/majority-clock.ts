@@ -2,6 +2,8 @@ import type { WatchingMetadataClient } from '@azimuth/clients';
 import { StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
+import type { PeerBook } from './membership/peer-book';
+
 const ASK_INTERVAL_MS = 2_000;
 const QUIET_ASK_INTERVAL_MS = 10_000;
 /** Until a majority has answered, this node can propose nothing, so it asks more often. */
@@ -11,6 +13,8 @@ export interface MajorityClockOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly client: Pick<WatchingMetadataClient, 'askLeaders'>;
+  /** The addresses of the metadata nodes. */
+  readonly book: Pick<PeerBook, 'peers'>;
   readonly driver?: { readonly isQuiet: boolean };
   /** The metadata nodes whose clocks count. */
   readonly voters: () => readonly string[];
@@ -66,7 +70,9 @@ export class MajorityClock {
   }
 
   #ask(): void {
-    const { clock, client } = this.#options;
+    const { clock, client, book, voters } = this.#options;
+    // Raft's voters count, not those recorded in `root`: updating that record needs the time.
+    const only = book.peers.filter(({ nodeId }) => voters().includes(nodeId));
     const sentMs = (this.#askedMs = clock.monotonicMs());
     client.askLeaders(
       (nodeId, groups) => {
@@ -77,7 +83,7 @@ export class MajorityClock {
         this.#offsets.set(nodeId, offset);
         this.#count();
       },
-      { isRootOnly: true },
+      { only },
     );
     this.#count();
   }

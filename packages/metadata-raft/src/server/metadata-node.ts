@@ -121,8 +121,8 @@ export class MetadataNode {
     this.#network = network;
     this.#starts = starts;
     this.#groupCount = readGroupCount(options.files, options.dataDirectory) || 0;
-    const { client } = network;
-    this.time = new ClusterClock({ ...options, client, driver, root: () => this.root });
+    const { client, book } = network;
+    this.time = new ClusterClock({ ...options, client, book, driver, root: () => this.root });
     this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
     this.#history = this.#openHistory();
     const parts = { ...options, root: this.root, indexes: this.indexes, driver, client };

@@ -53,6 +53,7 @@ async function begin(applyVersion = CLOCK_READINGS_SINCE, clockHoldMs = HOUR_MS)
     const time: ClusterClock = new ClusterClock({
       nodeId: 'm',
       clock: { ...systemClock, wallMs, monotonicMs, schedule: () => () => undefined },
+      book: { peers: [] },
       client: { askLeaders: () => [] },
       root: () => root,
       clockHoldMs,

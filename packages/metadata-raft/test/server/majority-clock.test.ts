@@ -14,6 +14,7 @@ function errorOfMajority(errors: readonly (number | null)[]): number {
     nodeId: 'm0',
     voters: () => voters,
     clock: { ...systemClock, wallMs: () => wallOf(0), monotonicMs: () => real.monotonicMs() },
+    book: { peers: [] },
     client: {
       askLeaders(listener) {
         voters.forEach((nodeId, node) => {
