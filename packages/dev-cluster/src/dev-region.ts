@@ -95,7 +95,7 @@ export class DevRegion {
   /** Chooses ports and opens the links. Does not start any process. */
   static async prepare(options: DevRegionOptions): Promise<DevRegion> {
     const { name: region, directory, shape, clusterSecret } = options.plan;
-    // Each start chooses the same addresses if they are free, so that no server seems to have moved.
+    // Each start chooses the same addresses if they are free, so that no server has to move.
     const random = seededRandom(parseInt(clusterSecret.slice(0, 8), 16));
     // A server keeps the address of its owner, also when that node was removed.
     const all = [...devNodes(shape), ...options.plan.nodes];
@@ -147,7 +147,7 @@ export class DevRegion {
       this.#frontDoors.push(await this.#openFrontDoor(port, name as keyof DoorPorts));
     }
     adoptNodes(this.#plan, this.#options.plan);
-    // On a busy machine, the retries of the other servers would keep the first election from ending.
+    // On a busy machine, the retries of the other servers would starve the first election.
     const first = serversOf(this.#plan, this.#nodesOf('metadata')).flatMap(({ nodes }) => nodes);
     for (const nodes of [first, this.#plan.nodes.filter((node) => !first.includes(node))]) {
       await this.#startServers(nodes);
@@ -257,7 +257,7 @@ export class DevRegion {
     return namesOf(alone);
   }
 
-  /** Changes the nodes of a server. A running server restarts, as `--roles` and `--disks` require. */
+  /** Changes the nodes of a server. A running server must restart for that. */
   async #reconfigure(
     server: DevServer,
     change: (plan: DevRegionPlan) => Partial<DevRegionPlan>,

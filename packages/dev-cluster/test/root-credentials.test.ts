@@ -2,21 +2,24 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { requireStrongCredentials, systemClock, systemRandom } from '@azimuth/common';
+import { requireStrongCredentials, systemRandom } from '@azimuth/common';
 
 import { openRegionState } from '../src/dev-state';
 import { generateCredentials } from '../src/root-credentials';
 
 describe('root credentials (no default secrets)', () => {
-  it('are refused when the gateways would refuse them', async () => {
+  it('are refused when the gateways would refuse them', () => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-credentials-'));
-    const sources = { clock: systemClock, random: systemRandom };
-    const open = (secretKey: string): Promise<unknown> =>
-      openRegionState(directory, { shape: {}, credentials: { secretKey } }, sources);
+    const open = (secretKey: string) =>
+      openRegionState(
+        directory,
+        { shape: {}, credentials: { secretKey }, separatesRoles: false },
+        systemRandom,
+      );
     try {
-      await expect(open('15 letters long')).rejects.toThrow('at least 16 characters');
-      await expect(open('minioadminminioadmin')).rejects.toThrow('well known');
-      await expect(open('16 letters long!')).resolves.toMatchObject({ isFormed: false });
+      expect(() => open('15 letters long')).toThrow('at least 16 characters');
+      expect(() => open('minioadminminioadmin')).toThrow('well known');
+      expect(open('16 letters long!')).toMatchObject({ isFormed: false });
     } finally {
       rmSync(directory, { recursive: true });
     }

@@ -54,7 +54,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
       if (step.kind === 'found') found(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
-    // A founder that misses this greeter must wait until the metadata node has opened the port again.
+    // A founder that misses this greeter must wait until the metadata node reopens the port.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
     if (isAwaited) await Promise.all([ensureCertificates(context), clock.sleep(LINGER_MS)]);
   } finally {
