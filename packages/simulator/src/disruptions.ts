@@ -25,6 +25,8 @@ const ZONES_MIN = 3;
 
 /** The ground truth of what was done to the servers. The product has no part in it. */
 export class Disruptions {
+  /** The files in which a bit was flipped. */
+  readonly corruptFiles = new Set<{ readonly server: Server; readonly path: string }>();
   readonly #clock: Clock;
   readonly #staysWithinPromise: boolean;
   readonly #all: Disruption[] = [];

@@ -194,9 +194,12 @@ const CORRUPTION: Action<SimulatedDeployment> = {
     run.disruptions.begin('corruption', 'damaged', victims);
     run.cover('fault: corruption');
     for (let count = 1 + random.below(4); count > 0; count -= 1) {
-      const { name, machine, directories } = simulated(pick(random, victims));
+      const server = simulated(pick(random, victims));
+      const { name, machine, directories } = server;
       const path = machine.files.corrupt(pick(random, directories), random);
-      if (path !== null) run.note('fault', `flips a bit of ${name}:${path}`);
+      if (path === null) continue;
+      run.disruptions.corruptFiles.add({ server, path });
+      run.note('fault', `flips a bit of ${name}:${path}`);
     }
     return Promise.resolve();
   },

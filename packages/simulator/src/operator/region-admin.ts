@@ -1,10 +1,11 @@
 import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
-import { assert, getOrAdd, required, StoreError } from '@azimuth/common';
+import { assert, getOrAdd, seededRandom, StoreError } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-client';
 import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
 
 import type { Run } from '../action';
+import { pick } from '../choice';
 import type { CommandResult, Region, Server } from '../deployment';
 import type { Disruption } from '../disruptions';
 
@@ -31,7 +32,7 @@ export class RegionAdmin {
   readonly removedServers: Server[] = [];
   /** The error of the last call or command that failed. */
   lastError = '';
-  #requestCount = 0;
+  readonly #random = seededRandom(0);
 
   constructor(run: Run, region: Region) {
     this.run = run;
@@ -50,7 +51,7 @@ export class RegionAdmin {
     this.run.note('operator', `${this.region.name}: ${text}`);
   }
 
-  /** The servers take turns. One that is not disrupted is preferred. */
+  /** Picks a server, if possible one that is not disrupted. */
   nextServer(): Server {
     const { servers } = this.region;
     const disrupted = this.run.disruptions
@@ -58,8 +59,7 @@ export class RegionAdmin {
       .flatMap((each) => (each.effect === 'damaged' ? [] : each.servers));
     const sound = servers.filter((server) => server.isStarted && !disrupted.includes(server));
     const choices = sound.length > 0 ? sound : servers;
-    this.#requestCount += 1;
-    return required(choices[this.#requestCount % choices.length], 'server');
+    return pick(this.#random, choices);
   }
 
   /** Calls an operation once. Returns its error, which may leave the outcome unknown. */

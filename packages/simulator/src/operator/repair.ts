@@ -7,7 +7,7 @@ import type { Advice } from './advice';
 import { readStatus } from './honesty';
 import { RegionAdmin } from './region-admin';
 import type { Status } from './region-admin';
-import { diskIdAt, whileStopped } from './restart';
+import { diskIdAt, replaceUnusable, whileStopped } from './restart';
 
 /** Resolves when all damage in a region is repaired, or when the schedule is over. */
 export async function untilRepaired(run: Run, region: Region): Promise<void> {
@@ -57,6 +57,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
     for (const advice of parseAdvice(stdout, removed).filter(isDue))
       await follow(admin, status, advice);
   }
+  await replaceUnusable(admin, status);
   admin.lastError = verdict;
   return status.health.level === 'healthy';
 }

@@ -1,5 +1,6 @@
 import type { Server } from '../deployment';
-import type { RegionAdmin } from './region-admin';
+import { RECOVERY_MS } from '../disruptions';
+import type { RegionAdmin, Status } from './region-admin';
 
 /** Stops servers, runs `work`, and starts them. It does not wait until they are ready. */
 export async function whileStopped(
@@ -18,7 +19,8 @@ export async function whileStopped(
 
 export async function untilReady(admin: RegionAdmin, servers: readonly Server[]): Promise<void> {
   for (const server of servers) {
-    await admin.eventually('a started server becomes ready', () => {
+    await admin.eventually('a started server becomes ready', async () => {
+      await replaceUnusable(admin);
       admin.lastError = `${server.name} is not ready`;
       return server.isReady();
     });
@@ -34,6 +36,28 @@ export async function replaceDirectories(
   server.wipe(paths);
   // This fails for a disk that the server has already given up. Its start shows any other failure.
   for (const path of paths) await admin.command(server, 'server', 'declare-lost', path);
+}
+
+/**
+ * Replaces a directory that a server refuses because its identity file is corrupt, as `status` and
+ * the server advise. The cluster must repair the corruption of any other file by itself.
+ */
+export async function replaceUnusable(admin: RegionAdmin, status?: Status): Promise<void> {
+  const { corruptFiles } = admin.run.disruptions;
+  for (const file of corruptFiles) {
+    const { server, path } = file;
+    const [, directory, kind] = /^(.*)\/(disk|server|owner)\.json$/.exec(path) ?? [];
+    if (directory === undefined || !admin.region.servers.includes(server)) continue;
+    const downPaths = status?.storage.find(({ nodeId }) => nodeId === server.name)?.downPaths ?? [];
+    const isRefused = downPaths.includes(directory) || !(await server.isReady());
+    if (!isRefused || !admin.isCalmSince(admin.nowMs - RECOVERY_MS)) continue;
+    corruptFiles.delete(file);
+    const lost = kind === 'disk' ? directory : server.dataDirectory;
+    await whileStopped(admin, `replace ${lost}`, [server], () =>
+      replaceDirectories(admin, server, [lost]),
+    );
+    admin.run.cover('replaced a directory with a corrupt identity');
+  }
 }
 
 /** The id of the disk in a directory, from its `disk.json`. */
