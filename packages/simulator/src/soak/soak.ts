@@ -71,9 +71,14 @@ export async function soak(options: SoakOptions) {
       recorder.violate('availability', 'no server exits by itself', `${status}: see ${logFile}`),
   });
   const servers = () => deployment.regions.flatMap((region) => region.servers);
-  const killAll = () => Promise.all(servers().map((server) => server.kill()));
+  const finish = () => {
+    const exited = Promise.all(servers().map((server) => server.kill()));
+    writeFileSync(join(options.directory, 'timeline.log'), recorder.timeline.join('\n'));
+    return exited;
+  };
   // A stalled server would not notice that its parent has exited.
-  process.once('exit', () => void killAll());
+  const onExit = () => void finish();
+  process.once('exit', onExit);
   const samples: Sample[] = [];
   const sampler = setInterval(() => {
     const running = servers().filter(({ pid }) => pid !== null);
@@ -81,8 +86,8 @@ export async function soak(options: SoakOptions) {
   }, SAMPLE_INTERVAL_MS);
   const violation = await execute(plan, deployment, PARTICIPANTS, recorder);
   clearInterval(sampler);
-  writeFileSync(join(options.directory, 'timeline.log'), recorder.timeline.join('\n'));
-  await killAll();
+  process.off('exit', onExit);
+  await finish();
   return { violation, coverage: recorder.coverage, trend: renderTrend(samples) };
 }
 
