@@ -39,7 +39,7 @@ export async function readAwsSettings(
 /** The AWS SDK does its own I/O, so it runs only on a host that has one of these files. */
 async function readProfiles({ env, files }: CliContext) {
   const pathOf = (variable: string, usual: string): string =>
-    (env[variable] || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());
+    (lookUp(env, variable) || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());
   const paths = {
     configFilepath: pathOf('AWS_CONFIG_FILE', '~/.aws/config'),
     filepath: pathOf('AWS_SHARED_CREDENTIALS_FILE', '~/.aws/credentials'),

@@ -63,7 +63,7 @@ export class CliCommand extends Command {
 
   /** Adds an option that a variable can set too. `Option.env` would read `process.env`. */
   optionOrVariable(option: Option, variable: string): this {
-    const value = this.context.env[variable];
+    const value = lookUp(this.context.env, variable);
     option.description += ` (env: ${variable})`;
     this.addOption(option);
     if (value !== undefined) this.setOptionValueWithSource(option.attributeName(), value, 'env');

@@ -1,7 +1,3 @@
-import { systemFiles } from './adapters/system-files';
-import type { FileSystem, OpenFile } from './files/file-system';
-import { isSystemError, nullIfMissing } from './files/file-system';
-
 export { clientNetworkOf, formatAddress, normalizedIp, parseAddress } from './address';
 export { startAdminServer } from './process/admin-server';
 export type { AdminEndpoints } from './process/admin-server';

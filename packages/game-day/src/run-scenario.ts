@@ -25,14 +25,10 @@ export async function runScenario<Cluster extends TestedCluster>(
   await cluster.separate?.(scenario.separates ?? []);
   const history = new History();
   const endpoint = cluster.endpoint();
+  const host = { network: systemNetwork, clock };
   const sessions = Array.from(
     { length: clients },
-    () =>
-      new S3Session(
-        endpoint,
-        { network: systemNetwork, clock },
-        { silentMsMax: REQUEST_TIMEOUT_MS },
-      ),
+    () => new S3Session(endpoint, host, { silentMsMax: REQUEST_TIMEOUT_MS }),
   );
   const workload = new Workload({ ...options, sessions, history });
   const startMs = clock.monotonicMs();

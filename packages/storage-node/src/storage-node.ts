@@ -31,7 +31,7 @@ export function startStorageNode<Group extends DiskGroup>(
   wiring: StorageNodeWiring,
   openDisks: OpenDisks<Group>,
 ) {
-  const { nodeHost, clock, random, logger } = wiring;
+  const { nodeHost, random, logger } = wiring;
   const newIncarnation = (): string => random.bytes(8).toString('hex');
   let membership: NodeMembership | null = null;
   return startService(async (onClose) => {

@@ -115,7 +115,6 @@ export class MetadataNode {
     root: Machine<RootCommandSet>,
     starts: CrashLoopDetector,
   ) {
-    const { clock } = options;
     this.#options = options;
     this.#driver = driver;
     this.#network = network;

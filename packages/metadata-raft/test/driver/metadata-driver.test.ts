@@ -230,11 +230,7 @@ describe('metadata driver', () => {
     let leader: Node;
     let late: string;
 
-    function start(
-      id: string,
-      more: Partial<MetadataDriverOptions> = {},
-      machine = new RegisterMachine(),
-    ): Promise<Node> {
+    function start(id: string, more: Partial<MetadataDriverOptions> = {}): Promise<Node> {
       const transport = cluster.hub.transport(id);
       const sendSnapshot: RaftTransport['sendSnapshot'] = async (to, request) => {
         await onStep(request);

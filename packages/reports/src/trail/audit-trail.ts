@@ -117,13 +117,12 @@ export class AuditTrail {
 
   /** Delivers the events when they are due, or when the gateway stops. Answers a probe. */
   async flush(signal: AbortSignal, isLast = false): Promise<void> {
-    const { context, count, logger } = this.#reports;
+    const { count, logger } = this.#reports;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
     if (settings === null) return;
     this.#settings = settings;
     if (!isLast && !this.#documents.outbox.isEmpty) await this.#drainOutbox();
-    const isDue =
-      this.#waiting.length > 0 && (isLast || context.clock.monotonicMs() >= this.#dueMs);
+    const isDue = this.#isDue(isLast);
     const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
     if (!isDue && !isProbed && !(isLast && this.#chain !== null)) return;
     try {
@@ -140,6 +139,11 @@ export class AuditTrail {
         'cannot deliver audit events',
       );
     }
+  }
+
+  #isDue(isLast: boolean): boolean {
+    const { clock } = this.#reports.context;
+    return this.#waiting.length > 0 && (isLast || clock.monotonicMs() >= this.#dueMs);
   }
 
   async #drainOutbox(): Promise<void> {

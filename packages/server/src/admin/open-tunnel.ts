@@ -61,7 +61,7 @@ export async function openTunnel(
       const [callId, call]: [number, PendingCall] = [(callCount += 1), { options }];
       pending.set(callId, call);
       try {
-        return (await channel.call('call', callId, name, input)) as never;
+        return await channel.call('call', callId, name, input);
       } catch (error) {
         throw call.failure ?? error;
       } finally {

@@ -1,11 +1,5 @@
 import type { NodeHost } from '@azimuth/clients';
-import {
-  environmentName,
-  parseConfig,
-  readSettings,
-  startService,
-  throwUncaught,
-} from '@azimuth/common';
+import { environmentName, readSettings, startService, throwUncaught } from '@azimuth/common';
 import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
 
 import type { NodeIdentity } from '../node-identity';

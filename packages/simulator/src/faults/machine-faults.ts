@@ -42,7 +42,7 @@ function linksOf(victims: readonly Server[], { deployment }: SimulatedRun): [str
   return victims.flatMap((victim) =>
     others.map((other): [string, string] => [
       simulated(victim).machine.address,
-      other.machine.address,
+      simulated(other).machine.address,
     ]),
   );
 }

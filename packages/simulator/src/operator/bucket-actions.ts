@@ -28,7 +28,10 @@ async function rewind(admin: RegionAdmin, target: BucketModel, toMs: number, can
   const begun = await admin.attempt('RewindBucket', { bucket, to });
   const hasFailed = begun instanceof StoreError;
   admin.note(`rewinds ${bucket} to ${to}: ${hasFailed ? begun.message : 'begun'}`);
-  if (hasFailed && begun.code === 'INVALID_ARGUMENT') return end('refused');
+  if (hasFailed && begun.code === 'INVALID_ARGUMENT') {
+    end('refused');
+    return;
+  }
   if (cancels) await admin.change('CancelRewind', { bucket });
   await admin.eventually('a rewind ends', async () => {
     const state = await admin.ask('GetRewind', { bucket });

@@ -13,7 +13,8 @@ import type { Plan } from '../plan';
 import { Recorder } from '../recorder';
 import type { Violation } from '../recorder';
 import { workload } from '../workload';
-import { SimulatedDeployment } from './simulated-deployment';
+import { deploy } from './simulated-deployment';
+import type { SimulatedDeployment } from './simulated-deployment';
 
 export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [
   workload,
@@ -41,7 +42,7 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   const random = seededRandom(~plan.seed);
   const recorder = new Recorder({ monotonicMs: () => scheduler.nowMs });
   const world = { scheduler, random, recorder, fabric: new Fabric(seededRandom(nextSeed(random))) };
-  const deployment = new SimulatedDeployment(world, plan.topology);
+  const deployment = deploy(world, plan.topology);
   const onUncaught = (error: unknown): void => {
     // What is left of a killed process unwinds with errors from its system calls.
     if (scheduler.current?.isAlive !== false) recorder.crash('an event', error);

@@ -1,5 +1,4 @@
 import { assert } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 
 import type { Deployment, Region, Server, Settings, Topology } from '../deployment';
 import { Machine } from '../host/machine';
@@ -16,18 +15,19 @@ const SMALL_ARENAS = {
 };
 
 /** The regions of a topology and their clients, on simulated machines. */
-export class SimulatedDeployment implements Deployment {
+export interface SimulatedDeployment extends Deployment {
   readonly world: World;
-  readonly client: Host;
-  readonly regions: readonly SimulatedRegion[];
+}
 
-  constructor(world: World, topology: Topology) {
-    this.world = world;
-    this.client = new Machine(world, CLIENT_ADDRESS).spawn('client').host;
-    this.regions = topology.regions.map(
+/** Provisions the machines of a topology. No server is started yet. */
+export function deploy(world: World, topology: Topology): SimulatedDeployment {
+  return {
+    world,
+    client: new Machine(world, CLIENT_ADDRESS).spawn('client').host,
+    regions: topology.regions.map(
       (region, index) => new SimulatedRegion(world, topology, region, index + 1),
-    );
-  }
+    ),
+  };
 }
 
 /** Narrows a server of a {@link SimulatedDeployment}. */

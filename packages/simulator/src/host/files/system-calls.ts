@@ -28,7 +28,10 @@ export function submit<Result>(
   return new Promise((resolve, reject: (error: Error) => void) => {
     const start = (): void => void process.post(volume.latencyMs(isSync), complete);
     const complete = (): void => {
-      if (volume.isHung) return volume.afterHang(start);
+      if (volume.isHung) {
+        volume.afterHang(start);
+        return;
+      }
       try {
         resolve(work());
       } catch (error) {
