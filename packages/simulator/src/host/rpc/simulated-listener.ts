@@ -62,8 +62,10 @@ export class SimulatedListener implements RpcServer {
     this.#sessions.set(session, false);
     let certificate: Certificate | null = null;
     return {
-      onMessage: (frame) => {
-        if (frame.kind === 'clientHello') {
+      onMessage: (frame: Frame | null) => {
+        // Null is the FIN of a plain socket, such as a probe of the port.
+        if (frame === null) session.destroy('connection dropped');
+        else if (frame.kind === 'clientHello') {
           certificate = verifyCertificate(frame.certPem, caPem, this.#clock.wallMs());
           session.send({ kind: 'serverHello', certPem, isAccepted: certificate !== null });
           if (certificate === null) session.destroy('certificate rejected');
