@@ -8,6 +8,7 @@ const MIB = 1024 * 1024;
 const HOUR_MS = 3_600_000;
 /** Heaps, pools and caches grow after every start. That is no trend. */
 const WARM_UP_MS = 60_000;
+const TREND_SAMPLES_MIN = 12;
 const RESOURCES = ['memory MiB', 'descriptors', 'metadata MiB', 'disks MiB'] as const;
 const HEADER = ['SERVER', 'RESOURCE', 'Q1', 'Q2', 'Q3', 'Q4', 'PEAK', 'PER HOUR'];
 
@@ -62,7 +63,7 @@ export function renderTrend(samples: readonly Sample[]): string[] {
 
 /**
  * The least-squares slope within the lifetimes of processes, so that restarts do not hide a leak.
- * NaN when no process has outlived its warm-up.
+ * NaN when there are too few samples after the warm-ups.
  */
 function growthPerHour(samples: readonly Sample[], resource: Resource): number {
   const points = [...groupBy(samples, ({ processes }) => processes).values()].flatMap((life) => {
@@ -70,6 +71,7 @@ function growthPerHour(samples: readonly Sample[], resource: Resource): number {
     const [meanMs, mean] = [meanOf(warm, 'atMs'), meanOf(warm, resource)];
     return warm.map((each) => ({ x: (each.atMs - meanMs) / HOUR_MS, y: each[resource] - mean }));
   });
+  if (points.length < TREND_SAMPLES_MIN) return NaN;
   return sumOf(points.map(({ x, y }) => x * y)) / sumOf(points.map(({ x }) => x * x));
 }
 
