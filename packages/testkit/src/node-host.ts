@@ -1,6 +1,6 @@
 import { LocalNodes } from '@azimuth/clients';
 import type { NodeHost } from '@azimuth/clients';
-import { startAdminServer } from '@azimuth/common';
+import { listenHostOf, startAdminServer } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 
 /** A stand-in for the server, for tests of one role. */
@@ -8,7 +8,11 @@ export function testNodeHost(): NodeHost {
   return {
     host: systemHost,
     local: new LocalNodes(),
-    serveAdmin: (endpoints, { host, adminPort: port }) =>
-      startAdminServer(endpoints, { host, port }, systemHost),
+    serveAdmin: (endpoints, config) =>
+      startAdminServer(
+        endpoints,
+        { host: listenHostOf(config), port: config.adminPort },
+        systemHost,
+      ),
   };
 }

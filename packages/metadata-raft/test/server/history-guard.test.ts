@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { NO_HISTORY, SeenHistory } from '@azimuth/clients';
-import { silentLogger } from '@azimuth/common';
+import { silentLogger, systemFiles } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
@@ -39,6 +39,7 @@ it('H6: marks the history of root once after an index group has committed, here 
     greeter: { hangUp: () => undefined },
     seen,
     clock,
+    files: systemFiles,
     logger: silentLogger,
   } as unknown as HistoryGuardOptions);
   guard.start();
@@ -69,6 +70,7 @@ it('tells that the only voter is older than what its disks have seen', async () 
     greeter: { hangUp: () => undefined },
     seen,
     clock,
+    files: systemFiles,
     logger: silentLogger,
   } as unknown as HistoryGuardOptions);
   guard.start();
@@ -109,6 +111,7 @@ describe('one of three voters', () => {
       greeter: { greet, hangUp: () => undefined },
       seen,
       clock,
+      files: systemFiles,
       logger: silentLogger,
     } as unknown as HistoryGuardOptions);
     guard.start();
