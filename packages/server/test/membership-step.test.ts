@@ -1,4 +1,4 @@
-import { serverNameOf } from '@azimuth/records';
+import { serverNameOf, surplusVoter } from '@azimuth/records';
 import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { isDisplaced, membershipStep, wantedMember } from '../src/joining/membership-step';
@@ -29,6 +29,17 @@ it.each([
     nodeOf(self, 'ffffff'),
   );
   expect(wanted?.remove.map(serverNameOf) ?? null).toEqual(replaced);
+});
+
+it.each([
+  ['a1 b1 c1 a2', 'a2'],
+  ['a1 a2 a3 b1 c1', 'a3'],
+  ['a1 a2 b1 b2 c1', undefined],
+  ['a1 b1 c1 d1', undefined],
+  ['a1 a2 b1', undefined],
+  ['a1 a2 b1 c1 b2?', undefined],
+])('among the voters %s, the one that resigns is %s', (members, surplus) => {
+  expect(surplusVoter(members.split(' ').map((name) => nodeOf(name)))?.host).toBe(surplus);
 });
 
 describe('a server whose directory differs from the record of the cluster', () => {

@@ -5,7 +5,7 @@ import { execute } from '../src/execute';
 import { Fabric } from '../src/host/fabric';
 import { Scheduler } from '../src/host/scheduler';
 import { Recorder } from '../src/recorder';
-import { SimulatedDeployment } from '../src/simulation/simulated-deployment';
+import { deploy } from '../src/simulation/simulated-deployment';
 import { probe, workload } from '../src/workload';
 
 const topology = {
@@ -30,7 +30,7 @@ test('a leader that restarts asks the time of a voter that is still recorded as 
     await run.clock.sleep(10_000);
     expect(await probe(run, region)).toBeNull();
   };
-  const deployment = new SimulatedDeployment(world, topology);
+  const deployment = deploy(world, topology);
   const running = execute({ ...PLAN, steps: [] }, deployment, [{ ...workload, verify }], recorder);
   expect(await scheduler.run(running, (error) => recorder.crash('a server', error))).toBeNull();
 }, 120_000);
