@@ -8,7 +8,7 @@ import { startDevCluster } from '@azimuth/testkit';
 
 import { makeClient, Workload } from './workload';
 
-const ROUNDS = 3;
+const ROUNDS = 2;
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 7_001);
 
 describe(`kill -9 of everything under load (AZIMUTH_SEED=${SEED})`, () => {

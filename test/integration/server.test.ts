@@ -13,7 +13,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { freePort, ServerProcess } from '@azimuth/testkit';
 
-import { pause, soon } from '../chaos/eventually';
+import { soon } from '../chaos/eventually';
 
 const SIZES = [100, 20_000, 300_000, 5_000_000];
 const ROOT = { AZIMUTH_ACCESS_KEY: 'servertest', AZIMUTH_SECRET_KEY: 'a secret for these tests' };
@@ -65,8 +65,6 @@ async function expectAllObjects(server: ServerProcess): Promise<void> {
 
 function waitUntilZoneSafe(server: ServerProcess): Promise<void> {
   return soon(90_000, async () => {
-    // Each look starts a program, which takes the processor from the servers.
-    await pause(750);
     expect(await server.status()).toMatchObject({
       durability: { survives: 'any one zone' },
       metadata: [{ state: 'voter' }, { state: 'voter' }, { state: 'voter' }],

@@ -7,18 +7,18 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 
 /** Parts of the paths of files that take half a minute or more, the longest first. */
 const LONG = [
-  'exhaustive/crash-schedules',
   'integration/server',
-  'conformance/clients',
   'test/chaos/',
-  'test/simulation/raft',
   'dev-cluster.test',
+  'conformance/clients',
+  'test/simulation/raft',
+  'exhaustive/crash-schedules',
   'integration/keys',
+  'integration/backup',
   'integration/encryption',
-  'integration/old-copy',
   'integration/reports',
-  'integration/halted-group',
-  'test/repo/imports',
+  'import/import.test',
+  'reports/test/shared-notifications',
 ];
 
 function rank({ path }) {

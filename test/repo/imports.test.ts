@@ -48,14 +48,9 @@ describe('imports', () => {
 
   afterAll(() => rmSync(copy, { recursive: true, force: true }));
 
-  it('loads each package first, whatever the order of its imports', () => {
-    // The libraries stay loaded, because they take most of the time.
-    const script = `for (const name of ${JSON.stringify(PACKAGES)}) {
-      for (const path of Object.keys(require.cache)) {
-        if (path.startsWith(process.cwd())) delete require.cache[path];
-      }
-      require('@azimuth/' + name);
-    }`;
+  // The order does not matter, because .dependency-cruiser.cjs forbids cycles.
+  it('loads each package without the bundle', () => {
+    const script = `for (const name of ${JSON.stringify(PACKAGES)}) require('@azimuth/' + name)`;
     const env = { NODE_PATH: join(ROOT, 'node_modules') };
     const options = { cwd: copy, env, stdio: 'pipe' } as const;
     expect(() => execFileSync(process.execPath, ['-e', script], options)).not.toThrow();

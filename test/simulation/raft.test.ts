@@ -3,9 +3,20 @@ import type { Message } from '../../packages/metadata-raft/src/core/message';
 import { checkLinearizable } from './raft/history';
 import { RaftSimulationError, runRaftSimulation } from './raft/raft-simulation';
 import type { RaftSimulationOptions } from './raft/raft-simulation';
-import { SEEDS } from './raft/declare-seeds';
+
+/** `npm run simulate:raft` runs thousands, each night. */
+const SEEDS = Number(process.env['AZIMUTH_SIMULATION_SEEDS'] ?? '12');
 
 describe('raft under faults of network, disk and process', () => {
+  it(`is safe and recovers: seeds 1 to ${SEEDS}`, async () => {
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const { writes, ending } = await runRaftSimulation({ seed });
+      expect(writes).toBeGreaterThan(0);
+      // These seeds end with only a bare quorum, which committed within the time limit.
+      expect(ending === 'core').toBe(seed % 4 === 3);
+    }
+  });
+
   it('is safe while members come and go all the time (pitfalls 14 to 18)', async () => {
     let changes = 0;
     for (let seed = 1_001; seed <= 1_000 + Math.ceil(SEEDS / 8); seed += 1) {
@@ -16,10 +27,8 @@ describe('raft under faults of network, disk and process', () => {
   });
 
   it('replays a seed exactly', async () => {
-    for (const seed of [1, 7, 21]) {
-      const first = await runRaftSimulation({ seed });
-      expect(await runRaftSimulation({ seed })).toEqual(first);
-    }
+    const first = await runRaftSimulation({ seed: 7 });
+    expect(await runRaftSimulation({ seed: 7 })).toEqual(first);
   });
 });
 

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
+import { runCommand } from '@azimuth/cli';
 import { required, systemClock } from '@azimuth/common';
 import {
   liveNodes,
@@ -14,6 +15,7 @@ import {
   sendControl,
 } from '@azimuth/dev-cluster';
 import type { ControlAction, RegionDocument } from '@azimuth/dev-cluster';
+import { systemHost } from '@azimuth/host';
 
 import { freePort } from './free-port';
 
@@ -22,7 +24,7 @@ export const PROGRAM = join(__dirname, '..', '..', 'cli', 'bin', 'azimuth.js');
 const START_TIMEOUT_MS = 150_000;
 const STOP_TIMEOUT_MS = 25_000;
 const POLL_MS = 100;
-const STATUS_POLL_MS = 1_000;
+const STATUS_POLL_MS = 250;
 const OUTPUT_CHARACTERS_MAX = 20_000;
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -186,19 +188,25 @@ export async function runProgram(
   }
 }
 
-/** Runs `azimuth status`. Rejects if it fails, unless only because some data cannot be read. */
+/**
+ * Runs `azimuth status` in this process: tests poll it, and a process for each poll would take a
+ * core from the servers. Rejects if it fails, unless only because some data cannot be read.
+ */
 export async function readStatus(
   data: string,
-  env?: Readonly<Record<string, string>>,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<DevStatus> {
-  try {
-    return JSON.parse(await runProgram(['status', '--json', '--data', data], env)) as DevStatus;
-  } catch (error) {
-    const { code, stdout } = (error as Error).cause as { code: unknown; stdout: string };
-    const status = code === 2 ? (JSON.parse(stdout) as DevStatus) : null;
-    if (status?.shardsMissing == null || status.durability?.losses.length !== 0) throw error;
-    return status;
-  }
+  const output = { stdout: '', stderr: '' };
+  const exitCode = await runCommand(['status', '--json', '--data', data], {
+    host: systemHost,
+    env,
+    stdout: (text) => (output.stdout += text),
+    stderr: (text) => (output.stderr += text),
+  });
+  const status = output.stdout === '' ? null : (JSON.parse(output.stdout) as DevStatus);
+  const hasUnreadableData = status?.shardsMissing != null && status.durability?.losses.length === 0;
+  if (status !== null && (exitCode === 0 || hasUnreadableData)) return status;
+  throw new Error(`azimuth status: ${output.stderr}${output.stdout}`);
 }
 
 async function waitUntil(isDone: () => boolean, timeoutMs: number, what: string): Promise<void> {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import type { MetadataAdministration } from '@azimuth/clients';
 
-import { soon } from '../chaos/eventually';
-import { MetadataCluster } from './metadata-nodes';
+import { soon } from '../eventually';
+import { MetadataCluster } from '../../integration/metadata-nodes';
 
 const [A, B, C] = ['a-metadata-1', 'b-metadata-1', 'c-metadata-1'];
 const SETTINGS = { reserveBytes: 0 };

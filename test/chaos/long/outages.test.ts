@@ -8,8 +8,8 @@ import type { S3Client } from '@aws-sdk/client-s3';
 import type { DevCluster } from '@azimuth/testkit';
 import { startDevCluster } from '@azimuth/testkit';
 
-import { pause, soon } from './eventually';
-import { makeClient, Workload } from './workload';
+import { pause, soon } from '../eventually';
+import { makeClient, Workload } from '../workload';
 
 const BUCKET = 'outages';
 const CLIENTS = 5;

@@ -23,7 +23,7 @@ describe(`flipped bytes in every kind of file (AZIMUTH_SEED=${SEED})`, () => {
   async function rotInChild(seed: number): Promise<unknown> {
     const directory = mkdtempSync(join(parent, 'run-'));
     const options = JSON.stringify({ directory, flips: FLIPS, seed, timeLimitMs: 20_000 });
-    const script = `require('../rot/rot-all.ts').rotAll(${options})
+    const script = `require('../../rot/rot-all.ts').rotAll(${options})
       .then(({ failures }) => console.log(JSON.stringify(failures)))`;
     const args = ['--conditions=source', '--require', 'tsx/cjs', '--eval', script];
     const child = spawn(process.execPath, args, { cwd: __dirname });

@@ -1,7 +1,7 @@
 /** The index groups of one real server split. The game day `group-split` has three, and faults. */
 import { randomBytes } from 'node:crypto';
 
-import { SingleServer } from './single-server';
+import { SingleServer } from '../../integration/single-server';
 
 const Bucket = 'things';
 
