@@ -25,14 +25,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { DATA_PATH_MUTANTS } from './mutants/data-path-mutants';
+import { MUTANTS } from './mutants/all-mutants';
 import type { Mutant, Suite } from './mutants/mutant';
-import { RAFT_MUTANTS } from './mutants/raft-mutants';
-import { STORAGE_MUTANTS } from './mutants/storage-mutants';
 import { containsName, namedChoices } from './named-choices';
 import { wholeNumberOption } from './number-option';
-
-const MUTANTS: readonly Mutant[] = [...RAFT_MUTANTS, ...STORAGE_MUTANTS, ...DATA_PATH_MUTANTS];
 
 const ROOT = process.cwd();
 const COPIED = ['proto', 'test', 'scripts', 'jest.config.js', 'jest.preset.js', 'package.json'];
@@ -68,12 +64,12 @@ function makeCopy(directory: string): void {
 
 function run(
   directory: string,
-  { args }: Suite,
+  { args, timeoutMs = TIMEOUT_MS }: Suite,
 ): { readonly isFailed: boolean; readonly isEnded: boolean; readonly text: string } {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: directory,
     encoding: 'utf8',
-    timeout: TIMEOUT_MS,
+    timeout: timeoutMs,
     maxBuffer: 256 * 1024 * 1024,
   });
   const isEnded = status !== null;
@@ -83,6 +79,8 @@ function run(
 
 /** Finds the name of the failed test, seed or schedule in the output. */
 function firstFailure(text: string): string {
+  const [, cluster, rule] = /^(seed \d+) .*\) FAILED (.*)/m.exec(text) ?? [];
+  if (cluster !== undefined) return `${cluster}, ${rule ?? ''}`;
   const test = /^ +✕ (.*?)( \(\d+ m?s\))?$/m.exec(text)?.[1] ?? /● (.*)/.exec(text)?.[1];
   const seed = /^(seed=\d+)/m.exec(text)?.[1];
   const schedule = /^([a-z-]+ \{"[^}]*\}.*?) · replay/m.exec(text)?.[1];
@@ -171,7 +169,8 @@ function main(): void {
       const takeOut = plant(directory, mutant);
       const result = judge(directory, mutant, commit);
       takeOut();
-      const witness = mutant.by.find(({ name }) => name === result.caughtBy);
+      const suite = mutant.by.find(({ name }) => name === result.caughtBy);
+      const witness = suite?.narrowTo?.(result.firstFailure) ?? suite;
       if (values.check && witness !== undefined && !passing.has(witness.name)) {
         requirePassing(directory, witness);
         passing.add(witness.name);

@@ -2,6 +2,9 @@
 export interface Suite {
   readonly name: string;
   readonly args: readonly string[];
+  readonly timeoutMs?: number;
+  /** Returns the part of the suite that has the given failure. */
+  narrowTo?(failure: string): Suite;
 }
 
 /** A fault to insert at one place in the sources, and the suites that should notice it. */
@@ -39,3 +42,22 @@ export const SIMULATION: Suite = {
   name: 'simulate',
   args: [...TSX, 'scripts/simulate-raft.ts', '--seed', '1', '--seeds', '200'],
 };
+
+/**
+ * Simulates whole clusters, with random seeds that prefer the actions of a pattern.
+ *
+ * @param span `long` takes the seeds that span hours
+ */
+export function clusters(focus: string, span: 'short' | 'long' = 'short'): Suite {
+  const suiteOf = (label: string, seeds: string): Suite => ({
+    name: `${label}, ${span}: ${focus.replaceAll('|', ', ')}`,
+    args: [...TSX, 'scripts/simulate.ts', '--focus', focus, `--${span}`].concat(
+      `${seeds} --jobs 1 --shrink-seconds 0`.split(' '),
+    ),
+    timeoutMs: 3_600_000,
+  });
+  return {
+    ...suiteOf('clusters', `--seed 1 --cpu-minutes ${process.env['AZIMUTH_CPU_MINUTES'] ?? '10'}`),
+    narrowTo: (failure) => suiteOf(failure, `--seed ${/\d+/.exec(failure)?.[0] ?? ''}`),
+  };
+}

@@ -12,6 +12,11 @@ export interface Topology {
   readonly settings: Settings;
 }
 
+/** True when a region starts with three zones, and so must survive the loss of one. */
+export function hasThreeZones({ regions }: Topology): boolean {
+  return regions.some(({ zones }) => new Set(zones).size >= 3);
+}
+
 /** The system under test, simulated or real. Generator and checker use nothing else. */
 export interface Deployment {
   readonly regions: readonly Region[];

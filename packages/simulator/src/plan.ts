@@ -49,13 +49,15 @@ const SMALL_SIZES = {
 /** The expected number of a participant's actions in a seed is at least this. */
 const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.2;
-const LONG_SEEDS_SHARE = 0.015;
+/** An idle hour of a single server costs a twentieth of that of three. */
+const LONG_SEEDS_SHARE = { singleServer: 0.2, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */
 export function planOf(seed: number, participants: readonly Participant<never>[]): Plan {
   const random = seededRandom(seed);
   const topology = topologyOf(random);
-  const canWaitHours = chance(random, LONG_SEEDS_SHARE);
+  const isSingle = topology.regions.flatMap(({ zones }) => zones).length === 1;
+  const canWaitHours = chance(random, LONG_SEEDS_SHARE[isSingle ? 'singleServer' : 'others']);
   const periods: Period[] = [];
   let durationMs = 0;
   for (let left = canWaitHours ? 2 : pick(random, [1, 1, 1, 2]); left > 0; left -= 1) {

@@ -1,6 +1,10 @@
-import type { Participant } from '../action';
+import type { Action, Participant } from '../action';
+import { logUniform, pick } from '../choice';
+import { hasThreeZones } from '../deployment';
 import type { Deployment, Server } from '../deployment';
-import { actionOf } from './fault';
+import { RECOVERY_MS } from '../disruptions';
+import { checkAvailability } from '../workload';
+import { actionOf, pickVictims } from './fault';
 import type { Fault, Heal } from './fault';
 
 /** Ends the processes of `victims`. Healing starts those that are still part of their region. */
@@ -35,5 +39,43 @@ const FAULTS: readonly Fault<Deployment>[] = [
   },
 ];
 
+/**
+ * Servers fail again and again, and another zone fails as soon as they count as recovered. The
+ * cluster may still distrust the first ones then. This outlasts most schedules.
+ */
+const FLAPPING: Action = {
+  name: 'flapping',
+  weight: 1,
+  fits: hasThreeZones,
+  async run(run, random) {
+    const { clock, disruptions } = run;
+    const flapping = pickVictims(run, random);
+    const region = flapping[0]?.region;
+    if (region === undefined) return;
+    const fail = async (servers: readonly Server[], meanwhile: () => Promise<void>) => {
+      const victims = servers.filter(({ isStarted }) => isStarted);
+      if (!disruptions.allows('down', victims)) return;
+      const fault = pick(random, FAULTS);
+      run.note('fault', `flapping: ${fault.name} of ${victims.map(({ name }) => name).join(', ')}`);
+      const end = disruptions.begin(fault.name, fault.effect, victims);
+      const heals = await fault.inject(victims, run, random);
+      await meanwhile();
+      for (const heal of heals) heal();
+      end();
+    };
+    run.cover('fault: flapping');
+    for (let left = 2 + random.below(6); left > 0; left -= 1) {
+      await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));
+      await clock.sleep(left > 1 ? logUniform(random, 1_000, 8_000) : RECOVERY_MS + 1);
+    }
+    const { zone } = pick(random, region.servers);
+    const next = region.servers.filter((server) => server.zone === zone);
+    await fail(next, () => checkAvailability(run, region, random));
+  },
+};
+
 /** The faults that signals cause, which real processes can suffer too. */
-export const PROCESS_FAULTS: Participant = { actions: FAULTS.map(actionOf), meanGapMs: 6_000 };
+export const PROCESS_FAULTS: Participant = {
+  actions: [...FAULTS.map(actionOf), FLAPPING],
+  meanGapMs: 6_000,
+};

@@ -1,7 +1,8 @@
 /** Checks on the disks that deleted objects give their space back. */
 import { pick } from '../choice';
+import { hasThreeZones } from '../deployment';
 import type { Server } from '../deployment';
-import { hasThreeZones, procedure, whenHealthy } from './procedure';
+import { procedure, whenHealthy } from './procedure';
 import { LIVENESS_MS } from './region-admin';
 import type { RegionAdmin } from './region-admin';
 import { untilHealthy } from './repair';

@@ -16,6 +16,7 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
   if (status === undefined) return undefined;
   const { level, problems } = status.health;
   run.cover(`status ${level}`);
+  admin.hasSeenHold ||= status.isDeletionHeld;
   admin.lastError = [level, ...problems.map((each) => `${each.reason}; ${each.advice}`)].join('\n');
   // A single server that is isolated is as good as before.
   if (level !== 'healthy' || status.storage.length === 1) return status;

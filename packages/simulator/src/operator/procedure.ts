@@ -4,7 +4,7 @@ import type { Random } from '@azimuth/common';
 
 import type { Action } from '../action';
 import { pick } from '../choice';
-import type { Server, Topology } from '../deployment';
+import type { Server } from '../deployment';
 import type { Effect } from '../disruptions';
 import { readStatus } from './honesty';
 import { MINUTE_MS, RegionAdmin } from './region-admin';
@@ -38,10 +38,6 @@ export function procedure(declared: Task): Action {
       await declared.run(admin, random).finally(() => (admin.isBusy = false));
     },
   });
-}
-
-export function hasThreeZones({ regions }: Topology): boolean {
-  return regions.some(({ zones }) => new Set(zones).size >= 3);
 }
 
 /**

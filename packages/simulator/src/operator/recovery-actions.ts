@@ -2,10 +2,11 @@
 import type { Random } from '@azimuth/common';
 
 import { pick } from '../choice';
+import { hasThreeZones } from '../deployment';
 import type { Region, Server } from '../deployment';
 import { RESTORE_ON_NEW_DISKS } from '../expected-failures';
 import { Model } from '../model/model';
-import { hasThreeZones, procedure, task, whenHealthy } from './procedure';
+import { procedure, task, whenHealthy } from './procedure';
 import { MINUTE_MS } from './region-admin';
 import type { RegionAdmin } from './region-admin';
 import { untilHealthy, untilRepaired, untilSpread } from './repair';
@@ -147,6 +148,7 @@ async function loseMetadata(
   const end = admin.run.disruptions.begin('metadata loss', 'damaged', servers);
   await Promise.all(servers.map((server) => server.kill()));
   await rescue();
+  admin.hasSeenHold = false;
   first.start();
   await untilReady(admin, [first]);
   for (const server of servers.filter((each) => each !== first)) {
@@ -158,7 +160,12 @@ async function loseMetadata(
   await untilReady(admin, servers);
   await untilHealthy(admin);
   await untilSpread(admin);
+  checkHold(admin);
   end();
+}
+
+function checkHold({ run, region, hasSeenHold }: RegionAdmin): void {
+  if (!hasSeenHold) run.violate('safety', 'deletion waits for the end of a recovery', region.name);
 }
 
 const ROLL_BACK = procedure({

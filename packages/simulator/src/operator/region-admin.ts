@@ -27,6 +27,8 @@ export class RegionAdmin {
   readonly region: Region;
   /** True during a procedure. An operator carries out one at a time. */
   isBusy = false;
+  /** Set when `status` says that deletion is on hold. */
+  hasSeenHold = false;
   /** The fenced disks and removed servers for which a new one has been added. */
   readonly replaced = new Set<string>();
   readonly removedServers: Server[] = [];

@@ -1,9 +1,10 @@
 /** See docs/operations/topology.md, metadata-nodes.md and server.md. */
 import { RECOVERY_MS } from '../disruptions';
 import { pick } from '../choice';
+import { hasThreeZones } from '../deployment';
 import type { Server } from '../deployment';
 import { readStatus } from './honesty';
-import { hasThreeZones, procedure, task, whenHealthy } from './procedure';
+import { procedure, task, whenHealthy } from './procedure';
 import { LIVENESS_MS, MINUTE_MS } from './region-admin';
 import type { RegionAdmin } from './region-admin';
 import { untilHealthy, untilRepaired, untilSpread } from './repair';

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 import { systemRandom } from '@azimuth/common';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { planOf } from '../plan';
 import type { Plan } from '../plan';
@@ -25,6 +25,7 @@ interface Options {
   readonly shrinkSeconds: number;
   readonly out: string;
   readonly short?: true;
+  readonly long?: true;
   readonly twice?: true;
   readonly keepGoing?: true;
   readonly trace?: true;
@@ -40,6 +41,13 @@ function wholeNumber(min: number): (text: string) => number {
   };
 }
 
+function actionPattern(text: string): RegExp {
+  const names = PARTICIPANTS.flatMap(({ actions }) => actions.map(({ name }) => name));
+  const pattern = new RegExp(text);
+  if (names.some((name) => pattern.test(name))) return pattern;
+  throw new InvalidArgumentError(`It matches none of: ${names.join(', ')}.`);
+}
+
 function parseOptions(): Options {
   return new Command('npm run simulate --')
     .description('Simulates whole clusters in virtual time. See docs/simulation.md.')
@@ -51,9 +59,10 @@ function parseOptions(): Options {
     )
     .option('--cpu-minutes <count>', 'begin seeds until this much CPU time is used', wholeNumber(1))
     .option('--plan <file>', 'replay the plan that a failure has saved')
-    .option('--without <pattern>', 'leave out the actions that match', (text) => new RegExp(text))
-    .option('--focus <pattern>', 'prefer the actions that match', (text) => new RegExp(text))
+    .option('--without <pattern>', 'leave out the actions that match', actionPattern)
+    .option('--focus <pattern>', 'prefer the actions that match', actionPattern)
     .option('--short', 'skip the seeds that span hours')
+    .addOption(new Option('--long', 'only the seeds that span hours').conflicts('short'))
     .option('--jobs <count>', 'processes', wholeNumber(1), availableParallelism())
     .option('--twice', 'replay each seed, and fail when the traces differ')
     .option('--keep-going', 'list all failures, instead of shrinking the first')
@@ -79,11 +88,17 @@ function* plansOf(options: Options): Generator<Plan, undefined> {
     const actions = each.actions.filter(({ name }) => options.focus?.test(name));
     return actions.length === 0 ? each : { ...each, actions };
   });
+  const focused = participants.filter((each) => !PARTICIPANTS.includes(each));
+  const isWanted = ({ canWaitHours, steps }: Plan): boolean =>
+    (canWaitHours ? options.short : options.long) === undefined &&
+    focused.every(({ actions }) =>
+      actions.some(({ name }) => steps.some(({ action }) => action === name)),
+    );
   const usual = options.seed === undefined ? DEFAULT_SEEDS : 1;
   let left = options.seeds ?? (cpuMinutes === undefined ? usual : Infinity);
   for (let seed = first; left > 0; seed += 1) {
     const plan = planOf(seed, participants);
-    if (options.short && plan.canWaitHours) continue;
+    if (!isWanted(plan)) continue;
     left -= 1;
     yield filtered(plan);
   }

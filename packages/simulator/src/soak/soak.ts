@@ -28,7 +28,8 @@ const PERIOD_MS = 10_000;
 /** Faults pause in every other window, so that processes live long enough to show a trend. */
 const FAULT_WINDOW_MS = 5 * 60_000;
 /** These take minutes. They do not begin shortly before the end, which they would delay. */
-const LENGTHY_ACTIONS = /^(add|drain)-server$|^rotate-(root|cluster)|^replace-|^roll-back/;
+const LENGTHY_ACTIONS =
+  /^(add|drain)-server$|^rotate-(root|cluster)|^replace-|^roll-back|^flapping/;
 const LENGTHY_MS = 3 * 60_000;
 
 const WORKER_CRASH = actionOf({

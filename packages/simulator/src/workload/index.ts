@@ -5,7 +5,7 @@ import { setUp } from './setup';
 import { verify } from './verification';
 
 export { emptyBucket } from './cleanup';
-export { checkRecoveryPoint, probe } from './verification';
+export { checkAvailability, checkRecoveryPoint, probe } from './verification';
 
 /** The S3 clients of a run. */
 export const workload: Participant = {

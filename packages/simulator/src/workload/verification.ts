@@ -1,5 +1,6 @@
 /** Checks of a whole region: at any time for the operator, and of everything at the end of a run. */
 import { mapLimited, required, seededRandom } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
 
 import type { Property, Run } from '../action';
 import type { Region } from '../deployment';
@@ -48,6 +49,13 @@ export async function probe(run: Run, region: Region): Promise<Problem> {
   }
   model.check();
   return null;
+}
+
+/** Writes and reads each kind of body as an ordinary client, which insists on promise P3. */
+export async function checkAvailability(run: Run, region: Region, random: Random): Promise<void> {
+  const client = new Client(run, random);
+  const plain = client.model.bucketsOf(region).find(({ name }) => name === 'plain');
+  if (plain !== undefined) await probeWrites(client, plain);
 }
 
 async function probeWrites(client: Client, bucket: BucketModel): Promise<boolean> {
