@@ -70,7 +70,12 @@ export interface Catalog {
   /** True when the next backup must read back all that it reuses. */
   readonly isSuspect: boolean;
   /** Why the last backup on the storage disks has failed, lacks a copy, or is damaged. */
-  readonly failure: { readonly timeMs: number; readonly reason: string } | null;
+  readonly failure: {
+    readonly timeMs: number;
+    readonly reason: string;
+    /** How many attempts have failed in a row before this one. */
+    readonly retries?: number;
+  } | null;
   /** The size of the deleted shards that are kept for backups. */
   readonly keptBytes: number;
 }

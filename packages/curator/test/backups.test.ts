@@ -45,7 +45,13 @@ async function begin() {
       disks: [entry],
     });
   }
-  const world = { logIndex: 1, isFull: false, lent: [] as string[], onLend: (): unknown => null };
+  const world = {
+    logIndex: 1,
+    isFull: false,
+    failingDisk: '',
+    lent: [] as string[],
+    onLend: (): unknown => null,
+  };
   const askNode = async (_: string, { step }: SnapshotRequest) => {
     if (step.action !== 'lend') return Buffer.from('123456789');
     world.lent.push(step.group);
@@ -63,7 +69,7 @@ async function begin() {
       list: () => Promise.resolve([...objects.keys()]),
       read: (name) => Promise.resolve(objects.get(name) ?? null),
       write: (name, bytes) =>
-        world.isFull
+        world.isFull || world.failingDisk === diskId
           ? Promise.reject(new StoreError('DISK_FULL'))
           : Promise.resolve(void objects.set(name, bytes)),
       remove: (name) => Promise.resolve(void objects.delete(name)),
@@ -286,6 +292,21 @@ describe('the schedule', () => {
     await after(5);
     expect(catalog.current.failure).toBeNull();
     expect(newestOnDisks(catalog.current)?.result.places).toEqual(['n0d0', 'n2d0', 'n5d0']);
+  });
+
+  it('retries a backup that lacks a copy after five minutes, and then with backoff', async () => {
+    const { world, catalog, after } = await begin();
+    world.failingDisk = 'n2d0';
+    const rounds = [];
+    for (let minutes = 5; minutes <= 35; minutes += 5) {
+      await after(5);
+      rounds.push(catalog.current.rounds);
+    }
+    expect(rounds).toEqual([1, 2, 2, 3, 3, 3, 3]);
+    world.failingDisk = '';
+    await after(5);
+    expect(catalog.current.failure).toBeNull();
+    expect(newestOnDisks(catalog.current)?.result.places).toContain('n2d0');
   });
 
   it('leaves a zone its last copy until it has a newer one', async () => {

@@ -32,7 +32,11 @@ export function isBackupDue(
   if (newest.isDateSuspect === true) return true;
   // After a rotation, the operator is about to discard the key of the newest backup.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
-  const lacking = catalog.failure === null ? zonesWithoutCopy(map, newest) : [];
+  const { failure } = catalog;
+  // A disk that stays full must not cause a whole backup every few minutes.
+  if (failure !== null && nowMs >= failure.timeMs + soonMs * 2 ** (failure.retries ?? 0))
+    return true;
+  const lacking = failure === null ? zonesWithoutCopy(map, newest) : [];
   const hasZoneReturned = lacking.some((zone) =>
     [...map.disks.values()].some((disk) => disk.zone === zone && isDiskWritable(map, disk.diskId)),
   );

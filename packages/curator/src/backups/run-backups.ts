@@ -55,7 +55,9 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
     // This backup may have reused a chunk whose damage was found meanwhile.
     const isSuspect = now.isSuspect && (error !== undefined || now.requested > before.requested);
     const earlier = isSuspect ? now.failure : null;
-    const failure = error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason };
+    const retries = now.failure === null ? 0 : (now.failure.retries ?? 0) + 1;
+    const failure =
+      error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason, retries };
     return { served: before.requested, rounds: now.rounds + 1, isSuspect, failure };
   });
   // What another failure has left behind lets the next attempt resume.

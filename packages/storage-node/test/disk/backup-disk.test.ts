@@ -32,3 +32,11 @@ it('backups leave the last 5% to the shards', async () => {
   expect(await open(60).space()).toMatchObject({ roomBytes: 10, isNearlyFull: false });
   expect(await open(49).space()).toMatchObject({ roomBytes: 0, isNearlyFull: true });
 });
+
+it('names the disk and the cause when it cannot measure the space', async () => {
+  const disk = new BackupDisk(systemFiles, 'd', path, () => Promise.reject(new Error('EIO')));
+  await expect(write(disk, 1, 1)).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    detail: { reason: 'cannot measure the disk d: EIO' },
+  });
+});
