@@ -69,7 +69,7 @@ export async function startRpcServer(
         const identity = identityOfCertificate(call.certificate);
         const isMember = identity?.clusterId === clusterId;
         if (isMember && roles.includes(identity.role))
-          return serve(call, identity, method, handler);
+          return serve(call, identity, { method, handler, logger });
         const refusal = isMember
           ? new StoreError('PERMISSION_DENIED', { method: method.path, role: identity.role })
           : new StoreError('UNAUTHENTICATED', { method: method.path });
@@ -89,8 +89,7 @@ export async function startRpcServer(
 function serve(
   call: TransportCall,
   peer: PeerIdentity,
-  method: Method,
-  handler: Handler<never, unknown>,
+  { method, handler, logger }: { method: Method; handler: Handler<never, unknown>; logger: Logger },
 ): RequestListener {
   let isOpen = true;
   const end = (status: CallStatus): void => {
@@ -106,7 +105,12 @@ function serve(
     pause: () => call.pause(),
     resume: () => call.resume(),
     end: () => end({ code: STATUS.OK, details: 'OK' }),
-    fail: (error) => end(statusOfError(error)),
+    fail: (error) => {
+      // The caller learns nothing of such an error, so this is its only trace.
+      if (!(error instanceof StoreError))
+        logger.error({ error, method: method.path, peer: peer.nodeId }, 'RPC handler failed');
+      end(statusOfError(error));
+    },
   });
   return {
     onMessage: (bytes) => {

@@ -81,8 +81,8 @@ function makeWorld({ client, server, host, clock }: Machines) {
   return {
     opened,
     tlsOf,
-    serve: async (Run: Handler<Buffer, Buffer>, port = 0) => {
-      const options = { rpc: server, tls: await tlsOf('storage'), clusterId, logger: silentLogger };
+    serve: async (Run: Handler<Buffer, Buffer>, port = 0, logger = silentLogger) => {
+      const options = { rpc: server, tls: await tlsOf('storage'), clusterId, logger };
       const started = await startRpcServer({ ...options, host, port }, [
         { service: { Run: service.Run }, implementation: { Run }, allow: { Run: ['admin'] } },
       ]);
@@ -157,6 +157,17 @@ describe.each([
         code: 'NOT_LEADER',
         detail: { role: 'admin' },
       });
+    }),
+  );
+
+  it(
+    'logs an unexpected error of a handler, and tells the caller nothing of it',
+    story(async ({ serve, connect }) => {
+      const [error, logged] = [new Error('a secret path'), jest.fn()];
+      const failing = unaryHandler<Buffer, Buffer>(() => Promise.reject(error));
+      const stub = await connect(await serve(failing, 0, { ...silentLogger, error: logged }));
+      await expect(stub.call('Run', HELLO, IN_TIME)).rejects.toThrow(/^INTERNAL {}$/);
+      expect(logged).toHaveBeenCalledWith(expect.objectContaining({ error }), 'RPC handler failed');
     }),
   );
 
