@@ -192,6 +192,20 @@ describe('strays', () => {
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
   });
 
+  it('that a visit had to leave are visited again within `orphanIntervalMs`', async () => {
+    const blob = cluster.putBlob(BYTES, 1);
+    cluster.setGroup(1, MOVE);
+    await backfillGroup(cluster.context(), group());
+    const [search, context] = [new StraySearch(), cluster.context()];
+    const eager = { ...context, settings: { ...context.settings, orphanIntervalMs: 60_000 } };
+    cluster.shard('n0d1', blob, 0)!.isCorrupt = true;
+    await search.run(eager);
+    cluster.shard('n0d1', blob, 0)!.isCorrupt = false;
+    cluster.nowMs += 60_000;
+    await search.run(eager);
+    expect(cluster.shard('n0d0', blob, 0)).toBeUndefined();
+  });
+
   it('stay after a recovery, but are copied to the disk of their slot', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, MOVE);

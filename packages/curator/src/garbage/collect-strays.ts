@@ -28,7 +28,7 @@ interface Visit {
 
 /**
  * Asks each disk which groups it has shards of: once an hour, and when it has returned. Only groups
- * that have no slot on it are listed.
+ * that have no slot on it are listed. A shorter `orphanIntervalMs` shortens both intervals.
  */
 export class StraySearch {
   readonly #disks = new Map<DiskId, Visit & { readonly groups: ReadonlyMap<number, Visit> }>();
@@ -49,6 +49,8 @@ export class StraySearch {
   async #search(context: CuratorContext, diskId: DiskId): Promise<void> {
     const { view, control, clock, signal } = context;
     const nowMs = clock.monotonicMs();
+    const after = (delayMs: number): number =>
+      nowMs + Math.min(delayMs, context.settings.orphanIntervalMs);
     const isDue = (last: Visit | undefined, state: string): boolean =>
       last?.state !== state || nowMs >= last.nextMs;
     const node = readableNodeOf(view.map(), diskId);
@@ -68,11 +70,11 @@ export class StraySearch {
       if (visit === undefined || isDue(visit, state)) {
         if (group !== undefined) await collectStrays(context, group, diskId);
         else if (!isHeld) await collectLeftovers(context, pgId, diskId);
-        visit = { state, nextMs: isHeld ? Infinity : nowMs + REVISIT_MS };
+        visit = { state, nextMs: isHeld ? Infinity : after(REVISIT_MS) };
       }
       groups.set(pgId, visit);
     }
-    this.#disks.set(diskId, { state: node.incarnation, nextMs: nowMs + ASK_INTERVAL_MS, groups });
+    this.#disks.set(diskId, { state: node.incarnation, nextMs: after(ASK_INTERVAL_MS), groups });
   }
 }
 
