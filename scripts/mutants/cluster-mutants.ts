@@ -185,9 +185,9 @@ const REPLICATION: readonly Mutant[] = [
   },
   {
     name: 'a changed lock is not replicated',
-    file: 'packages/replication-worker/src/copy-version.ts',
-    find: '  if (head.changed === undefined && !isRepaired) return false;',
-    replace: '  if (!isRepaired) return false;',
+    file: `${METADATA}/state-machine/index/commands/update-version.ts`,
+    find: '...pendingAgain(copies), changed: { timeMs, region: change } };',
+    replace: 'changed: { timeMs, region: change } };',
     by: [clusters('replicate')],
   },
   {

@@ -75,7 +75,18 @@ export class Disruptions {
    */
   allows(effect: Effect, servers: readonly Server[]): boolean {
     const region = servers[0]?.region;
-    if (region === undefined || this.#reserved.has(region)) return false;
+    return (
+      region !== undefined && !this.#reserved.has(region) && this.fits(region, effect, servers)
+    );
+  }
+
+  /** False when this disruption exceeds the fault budget even without any other. */
+  canEverAllow(region: Region, servers: readonly Server[]): boolean {
+    return !this.#staysWithinPromise || tolerates(region, servers);
+  }
+
+  /** As `allows`, for the caller that has reserved the region. */
+  fits(region: Region, effect: Effect, servers: readonly Server[]): boolean {
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));
     if (now('down').some((server) => servers.includes(server))) return false;

@@ -20,6 +20,7 @@ export interface Fault<Target extends Deployment> {
 const SCOPES = [
   { weight: 6, includes: (one: Server, other: Server) => other === one },
   { weight: 3, includes: (one: Server, other: Server) => other.zone === one.zone },
+  { weight: 1, includes: (one: Server, other: Server) => other.zone !== one.zone },
   { weight: 1, includes: () => true },
 ];
 
@@ -51,7 +52,7 @@ export function actionOf<Target extends Deployment>(fault: Fault<Target>): Actio
   };
 }
 
-/** Picks a server, a zone or a whole region, without the servers that are stopped. */
+/** Picks a server, a zone, all other zones or a whole region, without the servers that are stopped. */
 export function pickVictims({ deployment }: Run, random: Random): readonly Server[] {
   const { servers } = pick(random, deployment.regions);
   if (servers.length === 0) return [];

@@ -14,6 +14,12 @@ type SimulatedFault = Fault<SimulatedDeployment>;
 type SimulatedRun = Run<SimulatedDeployment>;
 
 const DAY_MS = 86_400_000;
+/** Steps that the cluster follows, jumps under which signatures are still valid, and larger ones. */
+const CLOCK_STEPS_MS = [
+  [500, 60_000],
+  [300_000, 900_000],
+  [900_000, 4_000 * DAY_MS],
+] as const;
 
 /** A fault of one volume on each victim: the one with the metadata, or a disk. */
 function diskFault(
@@ -174,7 +180,8 @@ const FAULTS: readonly SimulatedFault[] = [
     weight: 2,
     effect: 'impaired',
     inject(victims, run, random) {
-      const stepMs = pick(random, [-1, 1]) * Math.round(logUniform(random, 500, 4_000 * DAY_MS));
+      const [minMs, maxMs] = pick(random, CLOCK_STEPS_MS);
+      const stepMs = pick(random, [-1, 1]) * Math.round(logUniform(random, minMs, maxMs));
       run.note('fault', `steps the wall clock by ${stepMs} ms`);
       return victims.map(simulated).map(({ machine }) => {
         machine.wallOffsetMs += stepMs;

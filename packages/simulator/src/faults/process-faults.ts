@@ -1,5 +1,5 @@
 import type { Action, Participant } from '../action';
-import { logUniform, pick } from '../choice';
+import { logUniform, pickWeighted } from '../choice';
 import { hasThreeZones } from '../deployment';
 import type { Deployment, Server } from '../deployment';
 import { RECOVERY_MS } from '../disruptions';
@@ -52,10 +52,10 @@ const FLAPPING: Action = {
     const flapping = pickVictims(run, random);
     const region = flapping[0]?.region;
     if (region === undefined) return;
+    const fault = pickWeighted(random, FAULTS);
     const fail = async (servers: readonly Server[], meanwhile: () => Promise<void>) => {
       const victims = servers.filter(({ isStarted }) => isStarted);
       if (!disruptions.allows('down', victims)) return;
-      const fault = pick(random, FAULTS);
       run.note('fault', `flapping: ${fault.name} of ${victims.map(({ name }) => name).join(', ')}`);
       const end = disruptions.begin(fault.name, fault.effect, victims);
       const heals = await fault.inject(victims, run, random);
@@ -64,12 +64,13 @@ const FLAPPING: Action = {
       end();
     };
     run.cover('fault: flapping');
-    for (let left = 2 + random.below(6); left > 0; left -= 1) {
+    for (let left = 3 + random.below(8); left > 0; left -= 1) {
       await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));
       await clock.sleep(left > 1 ? logUniform(random, 1_000, 8_000) : RECOVERY_MS + 1);
     }
-    const { zone } = pick(random, region.servers);
-    const next = region.servers.filter((server) => server.zone === zone);
+    const others = region.servers.filter((server) => !flapping.includes(server));
+    const zone = others[random.below(others.length)]?.zone;
+    const next = others.filter((server) => server.zone === zone);
     await fail(next, () => checkAvailability(run, region, random));
   },
 };

@@ -41,19 +41,24 @@ export function procedure(declared: Task): Action {
 }
 
 /**
- * Runs `work` while no fault affects the region, once it is healthy. Does nothing when the fault
- * budget does not allow this disruption, or when the faults under way do not end soon.
+ * Runs `work` while no fault affects the region, once it is healthy. That may be after the end of
+ * the schedule. Does nothing when the fault budget does not allow this disruption, or when the
+ * faults under way do not end soon.
  */
 export async function whenHealthy(
   admin: RegionAdmin,
   [effect, servers]: readonly [Effect, readonly Server[]],
   work: () => Promise<unknown>,
 ): Promise<void> {
-  const { disruptions } = admin.run;
-  if (admin.mayBeCorrupt || !disruptions.allows(effect, servers)) return;
+  const { run, region } = admin;
+  const { disruptions } = run;
+  if (admin.mayBeCorrupt || !disruptions.canEverAllow(region, servers)) return;
   const isHealthy = async (): Promise<boolean> =>
-    admin.isCalmSince(admin.nowMs) && (await readStatus(admin))?.health.level === 'healthy';
-  await disruptions.reserve(admin.region, async () => {
-    if (await admin.within(2 * MINUTE_MS, isHealthy)) await work();
+    admin.isCalmSince(admin.nowMs) &&
+    disruptions.fits(region, effect, servers) &&
+    (await readStatus(admin))?.health.level === 'healthy';
+  const endMs = admin.nowMs + 2 * MINUTE_MS;
+  await disruptions.reserve(region, async () => {
+    if (await admin.poll(isHealthy, () => admin.nowMs > endMs)) await work();
   });
 }

@@ -62,7 +62,8 @@ const RESTORE = procedure({
     const { last } = run.shared(Backups);
     if (!last.has(region)) {
       await backUp(admin, random);
-      await admin.pause(random.below(20_000));
+      // Garbage collection then gets its turn between the two.
+      await admin.pause(random.below(run.canWaitHours ? 30 * MINUTE_MS : 20_000));
     }
     await whenHealthy(admin, ['down', region.servers], async () => {
       const backup = last.get(region);

@@ -54,8 +54,8 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 export function chooseRetention(client: Client): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  const longSeconds = { GOVERNANCE: 86_400, COMPLIANCE: canWaitHours ? 600 : 15 }[mode];
-  const seconds = 2 + client.random.below(client.pick([10, longSeconds]));
+  const longSeconds = { GOVERNANCE: [300, 86_400], COMPLIANCE: [canWaitHours ? 600 : 15] }[mode];
+  const seconds = 2 + client.random.below(client.pick([10, ...longSeconds]));
   return { mode, untilWallMs: (Math.ceil(clock.wallMs() / 1_000) + seconds) * 1_000 };
 }
 
