@@ -51,7 +51,7 @@ const BACKUPS: readonly Mutant[] = [
     file: 'packages/backup/src/borrow-snapshots.ts',
     find: '        const indexMin = await committedIndex(context, name);',
     replace: "        const indexMin = name === 'root' ? await committedIndex(context, name) : 1;",
-    by: [clusters('back-up|restore')],
+    by: [clusters('restore|slow disk|write-once')],
   },
   {
     name: 'a backup lacks the groups that splits have made',
@@ -157,21 +157,21 @@ const OBJECT_LOCK: readonly Mutant[] = [
     file: LOCKS,
     find: '  return isHeld(version) || isBinding(',
     replace: '  return (isHeld(version) && !bypassesGovernance) || isBinding(',
-    by: [clusters('locks')],
+    by: [clusters('^locks')],
   },
   {
     name: 'a retention can be shortened in the same mode',
     file: LOCKS,
     find: '  return wanted?.mode === old.mode && coversRetention(wanted, old, nowMs);',
     replace: '  return wanted?.mode === old.mode;',
-    by: [clusters('locks')],
+    by: [clusters('^locks')],
   },
   {
     name: 'locks end by a clock that has jumped ahead',
     file: `${METADATA}/state-machine/index/index-state.ts`,
     find: '!isLocked(before, context.trustedMs,',
     replace: '!isLocked(before, context.nowMs,',
-    by: [clusters('locks|clock step')],
+    by: [clusters('^locks|clock step')],
   },
 ];
 
@@ -188,14 +188,14 @@ const REPLICATION: readonly Mutant[] = [
     file: `${METADATA}/state-machine/index/commands/update-version.ts`,
     find: '...pendingAgain(copies), changed: { timeMs, region: change } };',
     replace: 'changed: { timeMs, region: change } };',
-    by: [clusters('replicate')],
+    by: [clusters('replicate-locks')],
   },
   {
     name: 'the recovery point ignores pending copies',
     file: 'packages/clients/src/buckets/replication-backlog.ts',
     find: '  return isScanned ? null : Math.min(sinceMs, readMs);',
     replace: '  return isScanned ? null : readMs;',
-    by: [clusters('replicate|fail-over')],
+    by: [clusters('replicate$|check-recovery-point|delay|reset')],
   },
 ];
 

@@ -48,10 +48,11 @@ export class Disruptions {
     };
   }
 
-  /** Allows no new disruption during `work`, a procedure that is safe only while all else works. */
-  async reserve<Result>(region: Region, work: () => Promise<Result>): Promise<Result> {
+  /** Allows nobody else a new disruption during `work`. Skips `work` if the region is reserved. */
+  async reserve(region: Region, work: () => Promise<void>): Promise<void> {
+    if (this.#reserved.has(region)) return;
     this.#reserved.add(region);
-    return work().finally(() => this.#reserved.delete(region));
+    await work().finally(() => this.#reserved.delete(region));
   }
 
   /** The disruptions of a region that overlap a period. Default: those that last now. */

@@ -55,7 +55,7 @@ const FLAPPING: Action = {
     const fault = pickWeighted(random, FAULTS);
     const fail = async (servers: readonly Server[], meanwhile: () => Promise<void>) => {
       const victims = servers.filter(({ isStarted }) => isStarted);
-      if (!disruptions.allows('down', victims)) return;
+      if (victims.length === 0 || !disruptions.fits(region, 'down', victims)) return;
       run.note('fault', `flapping: ${fault.name} of ${victims.map(({ name }) => name).join(', ')}`);
       const end = disruptions.begin(fault.name, fault.effect, victims);
       const heals = await fault.inject(victims, run, random);
@@ -63,15 +63,17 @@ const FLAPPING: Action = {
       for (const heal of heals) heal();
       end();
     };
-    run.cover('fault: flapping');
-    for (let left = 3 + random.below(8); left > 0; left -= 1) {
-      await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));
-      await clock.sleep(left > 1 ? logUniform(random, 1_000, 8_000) : RECOVERY_MS + 1);
-    }
-    const others = region.servers.filter((server) => !flapping.includes(server));
-    const zone = others[random.below(others.length)]?.zone;
-    const next = others.filter((server) => server.zone === zone);
-    await fail(next, () => checkAvailability(run, region, random));
+    await disruptions.reserve(region, async () => {
+      run.cover('fault: flapping');
+      for (let left = 4 + random.below(7); left > 0; left -= 1) {
+        await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));
+        await clock.sleep(left > 1 ? logUniform(random, 1_000, 8_000) : RECOVERY_MS + 1);
+      }
+      const others = region.servers.filter((server) => !flapping.includes(server));
+      const zone = others[random.below(others.length)]?.zone;
+      const next = others.filter((server) => server.zone === zone);
+      await fail(next, () => checkAvailability(run, region, random));
+    });
   },
 };
 

@@ -1,7 +1,7 @@
 /** See docs/operations/backup.md, recovery.md and data-loss.md. */
 import type { Random } from '@azimuth/common';
 
-import { pick } from '../choice';
+import { chance, pick } from '../choice';
 import { hasThreeZones } from '../deployment';
 import type { Region, Server } from '../deployment';
 import { RESTORE_ON_NEW_DISKS } from '../expected-failures';
@@ -50,6 +50,7 @@ async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   admin.run
     .shared(Backups)
     .last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder, disks });
+  if (stdout.startsWith('nothing')) admin.run.cover('backup reused');
   admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
 }
 
@@ -60,7 +61,7 @@ const RESTORE = procedure({
   async run(admin, random) {
     const { run, region } = admin;
     const { last } = run.shared(Backups);
-    if (!last.has(region)) {
+    if (!last.has(region) || chance(random, 0.3)) {
       await backUp(admin, random);
       // Garbage collection then gets its turn between the two.
       await admin.pause(random.below(run.canWaitHours ? 30 * MINUTE_MS : 20_000));

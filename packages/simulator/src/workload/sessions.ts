@@ -68,6 +68,12 @@ const SESSIONS: readonly Session[] = [
     tasks: [task.writeInBothRegions, task.deleteCurrent, task.changeLock, ...TRANSFERS],
     buckets: ['mirrored'],
   },
+  {
+    name: 'replicate-locks',
+    weight: 3,
+    tasks: [task.overwrite, task.changeLock],
+    buckets: ['mirrored'],
+  },
   { name: 'trespass', weight: 1, tasks: [task.trespass] },
   { name: 'slow-client', weight: 2, tasks: TRANSFERS, manner: 'slow', turnsMax: 4 },
   {
