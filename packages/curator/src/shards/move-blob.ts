@@ -48,7 +48,9 @@ function kindOfBlob({ settings }: ClusterMap, { sizeBytes }: BlobRef): GroupKind
  * that commit turns the old blob into garbage. If the outcome of the commit is unknown, nothing is
  * deleted here: the copy is either referenced, or an orphan that the collector deletes.
  *
+ * @param group null while no group can take the blob
  * @returns whether this call replaced the blob.
+ * @throws StoreError UNAVAILABLE without a group
  */
 export async function moveBlob(
   context: CuratorContext,
@@ -57,7 +59,8 @@ export async function moveBlob(
   group: PlacementGroup | null,
 ): Promise<boolean> {
   const oldGroup = context.view.map().groups.get(old.pgId);
-  if (oldGroup === undefined || group === null) throw new RangeError('no group to copy between');
+  if (oldGroup === undefined || group === null)
+    throw new StoreError('UNAVAILABLE', { reason: 'no group to copy between' });
   // The copy has the same bytes, so all other fields stay true, also those that we do not know.
   const blob: BlobRef = {
     ...old,
