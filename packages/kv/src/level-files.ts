@@ -4,6 +4,7 @@ import { existing, hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 
 import { readChunks, withFile, writeChunks } from './file-io';
+import { BLOCK_BYTES, isIntactLog } from './level-log';
 import { LevelManifest } from './level-manifest';
 
 const TABLE = /^\d+\.ldb$/;
@@ -17,6 +18,11 @@ export interface KvFile {
   readonly name: string;
   readonly sizeBytes: number;
   readonly path: string;
+  /**
+   * Checks the bytes from `fromBytes` on against the checksums in the file, through a link to it.
+   * Only a log has this, because LevelDB would skip its corrupt records in silence.
+   */
+  readonly isIntact?: (linkPath: string, fromBytes: number) => Promise<boolean>;
 }
 
 /** A preserved file of a checkpoint. `read` yields its first `sizeBytes`, and verifies them. */
@@ -61,14 +67,25 @@ export class LevelFiles {
     const { sizeBytes, tables, logNumber } = this.#manifest;
     const files = [fileOf(manifestName, sizeBytes)];
     for (const name of logs.filter((each) => Number.parseInt(each, 10) >= logNumber)) {
-      files.push(
-        fileOf(name, (await existing(this.#files.stat(join(this.#store, name)))).sizeBytes),
-      );
+      const { sizeBytes: endBytes } = await existing(this.#files.stat(join(this.#store, name)));
+      files.push({
+        ...fileOf(name, endBytes),
+        isIntact: (linkPath, fromBytes) => this.#isLogIntact(linkPath, fromBytes, endBytes),
+      });
     }
     for (const [number, size] of tables) {
       files.push(fileOf(`${String(number).padStart(6, '0')}.ldb`, size));
     }
     return files;
+  }
+
+  #isLogIntact(path: string, fromBytes: number, endBytes: number): Promise<boolean> {
+    return withFile(this.#files.open(path, 'read'), async (file) => {
+      // A chunk consists of whole blocks.
+      for await (const chunk of readChunks(file, fromBytes - (fromBytes % BLOCK_BYTES), endBytes))
+        if (!isIntactLog(chunk)) return false;
+      return true;
+    });
   }
 
   /** Reads the manifest anew, and compares it with what was read before. */

@@ -1,9 +1,7 @@
 import { StoreError } from '@azimuth/common';
-import { crc32c } from '@node-rs/crc32';
 
-const BLOCK_BYTES = 32_768;
-const HEADER_BYTES = 7;
-const CHECKSUM_MASK = 0xa282ead8;
+import { BLOCK_BYTES, HEADER_BYTES, isIntactFragment } from './level-log';
+
 const FRAGMENT = { full: 1, last: 4 };
 /** The fields of a `VersionEdit` by tag. `n` is a varint, and `s` a string with its length. */
 const FIELDS: Readonly<Record<number, string>> = {
@@ -47,9 +45,7 @@ export class LevelManifest {
       if (at + HEADER_BYTES > bytes.length) return;
       const end = at + HEADER_BYTES + bytes.readUInt16LE(at + 4);
       if (end > bytes.length) return;
-      const checksum = crc32c(bytes.subarray(at + 6, end));
-      const masked = (((checksum >>> 15) | (checksum << 17)) + CHECKSUM_MASK) >>> 0;
-      if (masked !== bytes.readUInt32LE(at)) throw corrupt();
+      if (!isIntactFragment(bytes, at, end)) throw corrupt();
       fragments.push(bytes.subarray(at + HEADER_BYTES, end));
       if (bytes[at + 6] === FRAGMENT.full || bytes[at + 6] === FRAGMENT.last) {
         this.#apply(Buffer.concat(fragments));

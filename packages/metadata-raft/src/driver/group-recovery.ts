@@ -13,6 +13,7 @@ import type { Wal, WalOptions } from '../log/wal';
 import type { SnapshotStore } from '../snapshot/snapshot-store';
 
 import { removeRebuildMark } from './rebuild-marks';
+import { restoreSnapshot } from './restore-snapshot';
 import type { Finding, StateMachine } from './state-machine';
 
 export interface GroupRecoveryOptions {
@@ -144,8 +145,7 @@ export class GroupRecovery {
         this.#options.logger.warn({ group: name }, 'reading the whole state; the start waits');
         await this.#requireSoundFiles(group, snapshot);
       }
-      await stateMachine.restore(store.filesOf(snapshot));
-      assert(stateMachine.lastApplied() === snapshot.index, 'the snapshot was not taken over');
+      await restoreSnapshot(stateMachine, store, snapshot);
       // A compaction may have copied the damage into a file whose checksum is right.
       if (isSuspected) await stateMachine.verify?.();
     }

@@ -8,6 +8,7 @@ import type { SnapshotMark } from '../core/ready';
 import type { GroupLog } from '../log/log-storage';
 import type { SnapshotStore } from '../snapshot/snapshot-store';
 import type { GroupHost } from './group-host';
+import { restoreSnapshot } from './restore-snapshot';
 import { RoomMaker } from './room-maker';
 import type { SnapshotCounts, SnapshotLoan, StateMachine } from './state-machine';
 
@@ -173,6 +174,14 @@ export class GroupSnapshots {
       this.#compaction = NO_COMPACTION;
       if (!this.#group.isClosed) this.#cutLog(manifest.index, cut);
     } catch (error) {
+      if (hasCode(error, 'CHECKSUM_MISMATCH')) {
+        this.#report(String(error.detail['file']));
+        // The write buffer still has the records of the corrupt log.
+        await this.#group.stateMachine.flush?.();
+        this.#compaction = NO_COMPACTION;
+        this.#renew(cut);
+        return;
+      }
       if (!hasCode(error, 'DISK_FULL')) throw error;
       this.#host.logger.warn({ group, error }, 'no room for a snapshot');
       this.#compaction = NO_COMPACTION;
@@ -217,8 +226,7 @@ export class GroupSnapshots {
     await this.#saved();
     const manifest = this.#store.at(index);
     assert(manifest !== null, 'an adopted snapshot has no manifest');
-    await stateMachine.restore(this.#store.filesOf(manifest));
-    assert(stateMachine.lastApplied() === index, 'the snapshot was not taken over');
+    await restoreSnapshot(stateMachine, this.#store, manifest);
     this.#store.forgetLinks();
     this.#node.applied(index);
     await this.#adopt(manifest);

@@ -128,7 +128,8 @@ export class SnapshotStore {
    * completes the snapshot, while the state goes on. One snapshot at a time.
    *
    * @param onRot is awaited for a rotten file that the state has dropped (D4), and may reject
-   * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file
+   * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file; CHECKSUM_MISMATCH when a
+   *   log of the state is corrupt: flush the state, and try again
    */
   async freeze(
     mark: SnapshotMark,
@@ -161,7 +162,7 @@ export class SnapshotStore {
     this.#damagedIds.add(id);
   }
 
-  async #linkAll(files: readonly StateFile[]): Promise<readonly (readonly [Link, number])[]> {
+  async #linkAll(files: readonly StateFile[]): Promise<readonly (readonly [Link, StateFile])[]> {
     const kept = new Map(this.newest?.files.map((file) => [file.name, file]));
     const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
@@ -171,7 +172,7 @@ export class SnapshotStore {
       if (link === undefined || link.sizeBytes > file.sizeBytes || this.#damagedIds.has(link.id)) {
         link = await this.#link(file);
       }
-      return [link, file.sizeBytes] as const;
+      return [link, file] as const;
     });
     this.#links = new Map(frozen.map(([link]) => [link.name, link]));
     return frozen;
@@ -198,11 +199,14 @@ export class SnapshotStore {
   }
 
   /** Checksums and syncs what is new in the files (D3). */
-  async #secure(frozen: readonly (readonly [Link, number])[]): Promise<void> {
-    const grown = frozen.filter(([link, sizeBytes]) => link.sizeBytes < sizeBytes);
-    await mapLimited(grown, FILES_IN_PARALLEL, async ([link, sizeBytes]) => {
+  async #secure(frozen: readonly (readonly [Link, StateFile])[]): Promise<void> {
+    const grown = frozen.filter(([link, { sizeBytes }]) => link.sizeBytes < sizeBytes);
+    await mapLimited(grown, FILES_IN_PARALLEL, async ([link, { sizeBytes, isIntact }]) => {
       const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
       if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
+      // Our checksum would otherwise vouch for bytes that have been corrupt since they were written.
+      if ((await isIntact?.(this.#disk.addressOf(link.id), link.sizeBytes)) === false)
+        throw new StoreError('CHECKSUM_MISMATCH', { file: link.name });
       Object.assign(link, { sizeBytes, checksum });
     });
   }

@@ -3,6 +3,8 @@ export interface StateFile {
   readonly name: string;
   readonly sizeBytes: number;
   readonly address: string;
+  /** Checks the bytes from `fromBytes` on against checksums that the file itself has, if any. */
+  readonly isIntact?: (linkAddress: string, fromBytes: number) => Promise<boolean>;
 }
 
 /** A file of a snapshot. A state may link to it, but must never write to it. */

@@ -133,6 +133,24 @@ describe('a snapshot of LevelDB and the value files', () => {
     expect(await bodyOf('in the log')).toBe(BODY);
   });
 
+  it('takes no snapshot of a log whose new records are corrupt, until the state is flushed', async () => {
+    for (let count = 0; count < 100; count += 1) await put(`key ${count}`);
+    await machine.listFiles();
+    const bytes = readFileSync(pathOf(/\.log$/));
+    // In the middle, so that LevelDB would skip one block and still find the applied index.
+    expect(bytes.length).toBeGreaterThan(40_000);
+    bytes[20_000]! ^= 1;
+    writeFileSync(pathOf(/\.log$/), bytes);
+    for (let attempt = 0; attempt < 2; attempt += 1) {
+      const saving = saveSnapshot(store, machine);
+      await expect(saving).rejects.toMatchObject({ code: 'CHECKSUM_MISMATCH' });
+    }
+    await machine.flush();
+    [snapshot, hash] = [await saveSnapshot(store, machine), await machine.stateHash()];
+    await restart();
+    expect(await machine.stateHash()).toBe(hash);
+  });
+
   it('finds a rotten manifest of LevelDB that the open store no longer reads', async () => {
     flipByte(pathOf(/^MANIFEST/));
     await expect(machine.verify()).rejects.toMatchObject(CORRUPT);

@@ -1,0 +1,68 @@
+/** Bugs that seeds have found, as stories of whole servers. See docs/simulation.md. */
+import { required, seededRandom } from '@azimuth/common';
+
+import type { Run } from '../src/action';
+import type { Region } from '../src/deployment';
+import { execute } from '../src/execute';
+import { Fabric } from '../src/host/fabric';
+import { Scheduler } from '../src/host/scheduler';
+import { Recorder } from '../src/recorder';
+import { deploy, simulated } from '../src/simulation/simulated-deployment';
+import { probe, workload } from '../src/workload';
+
+const topology = {
+  regions: [{ name: 'us-east-1', zones: ['a'] }],
+  disksPerServer: 1,
+  settings: { indexGroups: 1 },
+};
+const PLAN = { seed: 1, topology, staysWithinPromise: false, canWaitHours: false, durationMs: 0 };
+
+/** Runs a story on a single server. It then crashes all servers, which must serve all data again. */
+function story(tell: (run: Run, region: Region, timeline: readonly string[]) => Promise<void>) {
+  return async (): Promise<void> => {
+    const [scheduler, random] = [new Scheduler(), seededRandom(PLAN.seed)];
+    const recorder = new Recorder({ monotonicMs: () => scheduler.nowMs });
+    const world = { scheduler, random, recorder, fabric: new Fabric(random) };
+    const verify = async (run: Run): Promise<void> => {
+      const region = required(run.deployment.regions[0], 'region');
+      await tell(run, region, recorder.timeline);
+      await Promise.all(region.servers.map((server) => server.kill()));
+      for (const server of region.servers) server.start();
+      await run.clock.sleep(10_000);
+      expect(await probe(run, region)).toBeNull();
+    };
+    const participants = [{ ...workload, verify }];
+    const running = execute(
+      { ...PLAN, steps: [] },
+      deploy(world, topology),
+      participants,
+      recorder,
+    );
+    expect(await scheduler.run(running, (error) => recorder.crash('a server', error))).toBeNull();
+  };
+}
+
+test(
+  'a leader that restarts asks the time of a voter that is still recorded as joining',
+  story(async ({ clock }, region, timeline) => {
+    const promotion = /"group":"root".*all new voters have the log/;
+    region.addServer('b').start();
+    while (!timeline.some((line) => promotion.test(line))) await clock.sleep(100);
+    await clock.sleep(100);
+  }),
+);
+
+test(
+  'a snapshot does not take over a corrupt log of the state',
+  story(async (run, region) => {
+    const server = simulated(required(region.servers[0], 'server'));
+    expect(await probe(run, region)).toBeNull();
+    await run.clock.sleep(1_000);
+    const { files } = server.machine;
+    const store = files.paths(`${server.dataDirectory}/metadata/state/index-0/store`);
+    const log = files.file(store.find((path) => path.endsWith('.log'))!);
+    log.flip(log.content.sizeBytes - 1, 1);
+    const backup = await server.command(['backup', 'create', '--data', server.dataDirectory]);
+    expect(backup.stdout).toContain('took and verified');
+  }),
+);
