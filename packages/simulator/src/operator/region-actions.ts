@@ -8,7 +8,7 @@ import type { Topology } from '../deployment';
 import { Model } from '../model/model';
 import { checkRecoveryPoint } from '../workload';
 import { oneOf } from './bucket-actions';
-import { procedure } from './procedure';
+import { procedure, task } from './procedure';
 import { RegionAdmin } from './region-admin';
 
 const MIRRORED = 'mirrored';
@@ -73,8 +73,29 @@ async function switchRegions(verb: string, from: RegionAdmin, to: RegionAdmin): 
   if (point !== undefined) await checkRecoveryPoint(run, from.region, to.region, point.completeMs);
 }
 
+/** A failover after the loss of a region would report what this finds. */
+const CHECK_RECOVERY_POINT = task({
+  name: 'check-recovery-point',
+  weight: 8,
+  fits: hasTwoRegions,
+  async run(admin, random) {
+    const { run, region } = admin;
+    const from = required(
+      run.deployment.regions.find((each) => each !== region),
+      'second region',
+    );
+    for (let left = 5; left > 0; left -= 1) {
+      await admin.pause(random.below(2_000));
+      const points = await admin.ask('ListRecoveryPoints', { from: from.name });
+      const point = points?.find(({ bucket }) => bucket === MIRRORED);
+      if (point !== undefined) await checkRecoveryPoint(run, from, region, point.completeMs);
+    }
+  },
+});
+
 export const REGION_ACTIONS = [
   FAIL_OVER,
+  CHECK_RECOVERY_POINT,
   {
     ...oneOf('send-copies-again', 4, {
       BackfillCopies: () => ({ bucket: MIRRORED, timeLimitSeconds: 30 }),
