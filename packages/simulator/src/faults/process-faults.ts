@@ -51,7 +51,7 @@ const FLAPPING: Action = {
     const { clock, disruptions } = run;
     const flapping = pickVictims(run, random);
     const region = flapping[0]?.region;
-    if (region === undefined) return;
+    if (region === undefined || !disruptions.allows('down', flapping)) return;
     const fault = pickWeighted(random, FAULTS);
     const fail = async (servers: readonly Server[], meanwhile: () => Promise<void>) => {
       const victims = servers.filter(({ isStarted }) => isStarted);
@@ -65,7 +65,7 @@ const FLAPPING: Action = {
     };
     await disruptions.reserve(region, async () => {
       run.cover('fault: flapping');
-      for (let left = 4 + random.below(7); left > 0; left -= 1) {
+      for (let left = 6 + random.below(5); left > 0; left -= 1) {
         await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));
         await clock.sleep(left > 1 ? logUniform(random, 1_000, 8_000) : RECOVERY_MS + 1);
       }
