@@ -388,6 +388,15 @@ describe('deleted shards', () => {
     expect(cluster.shards.size).toBe(0);
   });
 
+  it('are given up at a bound of 0 also when they are only strays', async () => {
+    const { deleting, catalog, after } = await begin();
+    await catalog.change(({ settings }) => ({ settings: { ...settings, deletedPercentMax: 0 } }));
+    await after(5);
+    expect(deleting.holds.keepsStrays(deleting.leaderNowMs())).toBe(true);
+    await after(0);
+    expect(catalog.current.backups).toMatchObject([{ keepsShards: false }]);
+  });
+
   it('are given up again and again, and such backups go early only when the catalog is nearly full', async () => {
     const { deleting, catalog, after } = await begin();
     await catalog.change(({ settings }) => ({ settings: { ...settings, keepMinutes: 6_000 } }));

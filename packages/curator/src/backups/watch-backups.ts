@@ -49,8 +49,10 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
-  if (isTight || keptBytes > bytesMax) {
-    const backups = holds.backups.slice(0, isTight || bytesMax === 0 ? undefined : 1);
+  // `keptBytes` counts only garbage, but a bound of 0 also applies to strays and orphans.
+  const keepsNothing = isTight || (bytesMax === 0 && holds.hasKept);
+  if (keepsNothing || keptBytes > bytesMax) {
+    const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);
     const fields = { backups: backups.map(({ id }) => id), keptBytes, bytesMax, isTight };
     logger.warn(fields, 'backups give up their deleted shards, to make room');
     await holds.release(backups);
