@@ -41,7 +41,7 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
   const content = `${client.model.nextSerial()}-${sizeBytes}`;
   if (!key.bucket.hasObjectLock || key.role === 'shared')
     return { kind: 'put', content, etag: null, lock: UNLOCKED };
-  const retention = client.chance(0.7) ? chooseRetention(client) : null;
+  const retention = client.chance(0.7) ? chooseRetention(client, key) : null;
   return {
     kind: 'put',
     content,
@@ -51,10 +51,12 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 }
 
 /** COMPLIANCE is short, because the run has to outlast it before it can delete everything. */
-export function chooseRetention(client: Client): Retention {
+export function chooseRetention(client: Client, { bucket }: KeyModel): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  const longSeconds = { GOVERNANCE: [300, 86_400], COMPLIANCE: [canWaitHours ? 600 : 15] }[mode];
+  // A replica combines the later date with the stricter mode (O-25).
+  const canBeBypassed = mode === 'GOVERNANCE' && bucket.mirror === undefined;
+  const longSeconds = canBeBypassed ? [300, 86_400] : [canWaitHours ? 600 : 15];
   const seconds = 2 + client.random.below(client.pick([10, ...longSeconds]));
   return { mode, untilWallMs: (Math.ceil(clock.wallMs() / 1_000) + seconds) * 1_000 };
 }

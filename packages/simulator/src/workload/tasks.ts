@@ -82,7 +82,11 @@ export const changeLock: Task = async (client, bucket) => {
   if (id === undefined || isMarker) return;
   const change = client.chance(0.3)
     ? { kind: 'hold' as const, isOn: client.chance(0.5) }
-    : { kind: 'retain' as const, retention: chooseRetention(client), bypass: client.chance(0.3) };
+    : {
+        kind: 'retain' as const,
+        retention: chooseRetention(client, key),
+        bypass: client.chance(0.3),
+      };
   await changeVersion(client, key, { ...change, id });
 };
 
