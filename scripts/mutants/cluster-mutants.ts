@@ -66,7 +66,7 @@ const BACKUPS: readonly Mutant[] = [
     file: 'packages/backup/src/borrow-snapshots.ts',
     find: '  for (const group of indexGroupsOf(view.map())) state.push(await committedIndex(context, group));',
     replace: '',
-    by: [clusters('back-up|restore')],
+    by: [clusters('back-up|write-once')],
   },
 ];
 

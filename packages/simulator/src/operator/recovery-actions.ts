@@ -5,6 +5,7 @@ import { chance, pick } from '../choice';
 import { hasThreeZones } from '../deployment';
 import type { Region, Server } from '../deployment';
 import { RESTORE_ON_NEW_DISKS } from '../expected-failures';
+import type { Period } from '../model/key-history';
 import { Model } from '../model/model';
 import { procedure, task, whenHealthy } from './procedure';
 import { MINUTE_MS } from './region-admin';
@@ -47,11 +48,22 @@ async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   const { stdout } = await admin.command(server, 'backup', 'create', ...place);
   const id = /^(?:took and verified|nothing has changed since) the backup (\S+)/.exec(stdout)?.[1];
   if (id === undefined) return;
-  admin.run
-    .shared(Backups)
-    .last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder, disks });
-  if (stdout.startsWith('nothing')) admin.run.cover('backup reused');
+  const { last } = admin.run.shared(Backups);
+  const previous = last.get(admin.region);
+  if (previous?.id === id) checkUnchanged(admin, { fromMs: previous.toMs, toMs: fromMs });
+  last.set(admin.region, { id, fromMs, toMs: admin.nowMs, holder, disks });
   admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
+}
+
+/** Checks that no PUT began and was acknowledged in a period in which "nothing has changed". */
+function checkUnchanged({ run, region }: RegionAdmin, { fromMs, toMs }: Period): void {
+  run.cover('backup reused');
+  for (const key of run.shared(Model).of(region).keys) {
+    for (const { input, output, ...put } of key.history.mutations) {
+      if (input.kind === 'put' && output?.result === 'ok' && put.fromMs > fromMs && put.toMs < toMs)
+        run.violate('honesty', 'a backup is reused only when nothing has changed', key.label);
+    }
+  }
 }
 
 const RESTORE = procedure({
