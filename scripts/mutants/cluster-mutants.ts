@@ -1,4 +1,4 @@
-import { clusters } from './mutant';
+import { clusters, unit } from './mutant';
 import type { Mutant } from './mutant';
 
 const METADATA = 'packages/metadata-raft/src';
@@ -51,7 +51,7 @@ const BACKUPS: readonly Mutant[] = [
     file: 'packages/backup/src/borrow-snapshots.ts',
     find: '        const indexMin = await committedIndex(context, name);',
     replace: "        const indexMin = name === 'root' ? await committedIndex(context, name) : 1;",
-    by: [clusters('restore|slow disk|write-once')],
+    by: [clusters('restore|slow disk|write-once'), unit('curator/test/backups')],
   },
   {
     name: 'a backup lacks the groups that splits have made',
@@ -171,7 +171,7 @@ const OBJECT_LOCK: readonly Mutant[] = [
     file: `${METADATA}/state-machine/index/index-state.ts`,
     find: '!isLocked(before, context.trustedMs,',
     replace: '!isLocked(before, context.nowMs,',
-    by: [clusters('^locks|clock step')],
+    by: [clusters('^locks|clock step'), unit('metadata-raft/test/server/clock-jumps')],
   },
 ];
 
@@ -199,7 +199,7 @@ const REPLICATION: readonly Mutant[] = [
   },
 ];
 
-/** Faults where features meet. Only the simulation of whole clusters is asked to notice them. */
+/** Faults where features meet. The simulation of whole clusters is asked first to notice them. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   ...REVERTED_FIXES,
   ...BACKUPS,

@@ -1,4 +1,4 @@
-import { clusters, crashes, unit } from './mutant';
+import { crashes, unit } from './mutant';
 import type { Mutant } from './mutant';
 
 const CURATOR = 'packages/curator/src';
@@ -12,7 +12,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
     file: 'packages/objects/src/write/store-content.ts',
     find: "      'BUCKET_FENCED',",
     replace: "      'BUCKET_FENCED',\n      'OUTCOME_UNKNOWN',",
-    by: [clusters('write-once|stall|partition|crash')],
+    by: [crashes('put-replicated')],
   },
   {
     name: 'a retry in another group reuses the id (seaweedfs 6445)',
@@ -122,7 +122,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
     replace:
       '  await deleteEverywhere(context, oldGroup, old.blobId);\n' +
       '  const args = { oldBlobId: old.blobId, blob, missing: [], mapVersion };',
-    by: [clusters('write-once|read|stall|partition|crash')],
+    by: [crashes('restripe')],
   },
   {
     name: 'a re-striped copy is deleted when the outcome is unknown',
@@ -132,7 +132,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
       "  const { isReplaced } = await context.metadata\n    .index(indexGroup, 'ReplaceBlob', args, options)\n" +
       '    .catch(async (error: unknown) => {\n' +
       '      await deleteEverywhere(context, group, blob.blobId);\n      throw error;\n    });',
-    by: [clusters('write-once|read|stall|partition|crash')],
+    by: [crashes('restripe')],
   },
   {
     name: 'a repair is acknowledged when some shards are proven (rustfs 5869)',

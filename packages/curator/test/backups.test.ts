@@ -54,6 +54,8 @@ async function begin() {
   };
   const askNode = async (_: string, { step }: SnapshotRequest) => {
     if (step.action !== 'lend') return Buffer.from('123456789');
+    // S1: a replica that lags must not lend.
+    expect(step.indexMin).toBe(step.group === 'root' ? 1 : world.logIndex);
     world.lent.push(step.group);
     await world.onLend();
     const snapshot = { index: 1, term: 1, configuration, files: [FILE] };
