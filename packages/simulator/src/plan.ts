@@ -49,7 +49,7 @@ const SMALL_SIZES = {
 /** The expected number of a participant's actions in a seed is at least this. */
 const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.2;
-/** An idle hour of a single server costs a twentieth of that of three. */
+/** An idle hour is cheap for a single server, which exchanges no heartbeats with peers. */
 const LONG_SEEDS_SHARE = { singleServer: 0.2, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */
