@@ -12,6 +12,8 @@ const LONG = [
   'dev-cluster.test',
   'conformance/clients',
   'test/simulation/raft',
+  'test/simulation/cluster',
+  'test/simulation/rewind',
   'exhaustive/crash-schedules',
   'integration/keys',
   'integration/backup',
