@@ -7,6 +7,7 @@ import { collectGarbage } from '../src/garbage/collect-garbage';
 import { collectOrphans, OrphanCandidates } from '../src/garbage/collect-orphans';
 import { backfillGroup } from '../src/moves/backfill';
 import { restripeOutbox } from '../src/moves/restripe-outbox';
+import { moveBlob } from '../src/shards/move-blob';
 import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
 import { Backfills } from '../src/moves/run-backfills';
 import { findMissingShards } from '../src/repair/find-missing-shards';
@@ -413,6 +414,11 @@ describe('restripe', () => {
     await restripeOutbox(cluster.context(), retries());
     expect(cluster.outbox).toMatchObject([{ kind: 'restripe' }]);
     expect(currentBlob()).toBe(old);
+  });
+
+  it('reports a missing target group as an outage, and not as a bug', async () => {
+    const moving = moveBlob(cluster.context(), 'index-0', cluster.putBlob(LARGE_BYTES, 3), null);
+    await expect(moving).rejects.toMatchObject({ code: 'UNAVAILABLE' });
   });
 
   it('deletes nothing when the outcome of the exchange is unknown (R2)', async () => {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { existing, hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import { existing, hasCode, isOutOfSpace, nullIfMissing, StoreError } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 
 import { readChunks, withFile, writeChunks } from './file-io';
@@ -99,10 +99,11 @@ export class LevelFiles {
 
   /** Returns its name. */
   async #readManifest(): Promise<string> {
-    const name = (await this.#files.readFile(join(this.#store, CURRENT_NAME)))
-      .toString('latin1')
-      .trim();
-    if (!MANIFEST.test(name))
+    const current = await this.#files
+      .readFile(join(this.#store, CURRENT_NAME))
+      .catch(nullIfMissing);
+    const name = current?.toString('latin1').trim() ?? '';
+    if (!MANIFEST.test(name) || !(await this.#files.readdir(this.#store)).includes(name))
       throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'CURRENT' });
     const manifest = this.#manifest;
     let rest = Buffer.alloc(0);

@@ -182,6 +182,17 @@ describe.each([
     expect(await reopen()).toBe(outcome);
   });
 
+  it.each([
+    ['is lost', () => null],
+    ['names another manifest', () => bytes('MANIFEST-999999\n')],
+    ['names no manifest', flip(0)],
+  ])('reports a corrupt state when CURRENT of an open database %s', async (_, change) => {
+    const { directory } = await open();
+    corrupt(/^CURRENT$/, change);
+    expect(await directory.checkpoint().catch(codeOf)).toBe('STATE_CORRUPT');
+    expect(await directory.verify().catch(codeOf)).toBe('STATE_CORRUPT');
+  });
+
   it.each([true, false])(
     'detects a corrupt durable log (with its checksums: %s)',
     async (hasChecksums) => {

@@ -194,7 +194,7 @@ export async function runProgram(
  */
 export async function readStatus(
   data: string,
-  env: Readonly<Record<string, string>> = {},
+  env: NodeJS.ProcessEnv = process.env,
 ): Promise<DevStatus> {
   const output = { stdout: '', stderr: '' };
   const exitCode = await runCommand(['status', '--json', '--data', data], {
@@ -204,7 +204,8 @@ export async function readStatus(
     stderr: (text) => (output.stderr += text),
   });
   const status = output.stdout === '' ? null : (JSON.parse(output.stdout) as DevStatus);
-  const hasUnreadableData = status?.shardsMissing != null && status.durability?.losses.length === 0;
+  const hasUnreadableData =
+    exitCode === 2 && status?.shardsMissing != null && status.durability?.losses.length === 0;
   if (status !== null && (exitCode === 0 || hasUnreadableData)) return status;
   throw new Error(`azimuth status: ${output.stderr}${output.stdout}`);
 }

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import type { FileSystem } from '@azimuth/common';
 import {
   invalidArgument,
+  isBug,
   isOutOfSpace,
   nullIfMissing,
   secureBytes,
@@ -29,20 +30,20 @@ export class DirectoryStore implements BackupStore {
   }
 
   async list(): Promise<readonly string[]> {
-    const names = await this.#run(() => this.#files.readdir(this.name).catch(nullIfMissing));
+    const names = await this.access(() => this.#files.readdir(this.name).catch(nullIfMissing));
     return names?.filter(isObjectName) ?? [];
   }
 
   /** Returns 0 when the object is absent. */
   async sizeOf(name: string): Promise<number> {
     return (
-      (await this.#run(() => this.#files.stat(this.#path(name)).catch(nullIfMissing)))?.sizeBytes ??
-      0
+      (await this.access(() => this.#files.stat(this.#path(name)).catch(nullIfMissing)))
+        ?.sizeBytes ?? 0
     );
   }
 
   async read(name: string): Promise<Buffer | null> {
-    return this.#run(async () => {
+    return this.access(async () => {
       const path = this.#path(name);
       const found = await this.#files.stat(path).catch(nullIfMissing);
       // Only a regular file is sure to end.
@@ -54,7 +55,7 @@ export class DirectoryStore implements BackupStore {
   write(name: string, bytes: Buffer): Promise<void> {
     // A draft that a crash leaves behind is listed, and removed like any object that nothing names.
     const draft = this.#path(`${name}.${secureBytes(4).toString('hex')}`);
-    return this.#run(async () => {
+    return this.access(async () => {
       if ((await this.#files.stat(this.name).catch(nullIfMissing)) === null) {
         await this.#files.mkdir(this.name, { mode: 0o700 }).catch(unlessExists);
         await this.#files.syncDirectory(dirname(this.name));
@@ -70,7 +71,7 @@ export class DirectoryStore implements BackupStore {
   }
 
   remove(name: string): Promise<void> {
-    return this.#run(() => this.#files.rm(this.#path(name), { force: true }));
+    return this.access(() => this.#files.rm(this.#path(name), { force: true }));
   }
 
   #path(name: string): string {
@@ -78,11 +79,16 @@ export class DirectoryStore implements BackupStore {
     return join(this.name, name);
   }
 
-  async #run<T>(work: () => Promise<T>): Promise<T> {
+  /**
+   * Runs I/O on the file system of this directory.
+   *
+   * @throws StoreError DISK_FULL or UNAVAILABLE in place of an error of the system
+   */
+  async access<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
-      if (error instanceof StoreError) throw error;
+      if (error instanceof StoreError || isBug(error)) throw error;
       const reason = `cannot use ${this.name}: ${(error as Error).message}`;
       throw new StoreError(isOutOfSpace(error) ? 'DISK_FULL' : 'UNAVAILABLE', { reason }, error);
     }

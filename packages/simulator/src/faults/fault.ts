@@ -39,17 +39,29 @@ export function actionOf<Target extends Deployment>(fault: Fault<Target>): Actio
       const durationMs = isLong
         ? logUniform(random, 600_000, 7_200_000)
         : logUniform(random, 300, 60_000);
-      const label = `${name} of ${victims.map((server) => server.name).join(', ')}`;
-      run.note('fault', label);
-      run.cover(`fault: ${name}`);
-      const end = run.disruptions.begin(name, effect, victims);
-      const heals = await fault.inject(victims, run, random);
-      await run.clock.sleep(durationMs, run.ending).catch(() => undefined);
-      run.note('fault', `${label} ends`);
-      for (const heal of heals) heal();
-      end();
+      await withFault(run, random, { fault, victims }, () =>
+        run.clock.sleep(durationMs, run.ending).catch(() => undefined),
+      );
     },
   };
+}
+
+/** Injects a fault, and heals it after `meanwhile`. The caller has checked the fault budget. */
+export async function withFault<Target extends Deployment>(
+  run: Run<Target>,
+  random: Random,
+  { fault, victims }: { readonly fault: Fault<Target>; readonly victims: readonly Server[] },
+  meanwhile: () => Promise<void>,
+): Promise<void> {
+  const label = `${fault.name} of ${victims.map((server) => server.name).join(', ')}`;
+  run.note('fault', label);
+  run.cover(`fault: ${fault.name}`);
+  const end = run.disruptions.begin(fault.name, fault.effect, victims);
+  const heals = await fault.inject(victims, run, random);
+  await meanwhile();
+  run.note('fault', `${label} ends`);
+  for (const heal of heals) heal();
+  end();
 }
 
 /** Picks a server, a zone, all other zones or a whole region, without the servers that are stopped. */

@@ -4,7 +4,7 @@ import { hasThreeZones } from '../deployment';
 import type { Deployment, Server } from '../deployment';
 import { RECOVERY_MS } from '../disruptions';
 import { checkAvailability } from '../workload';
-import { actionOf, pickVictims } from './fault';
+import { actionOf, pickVictims, withFault } from './fault';
 import type { Fault, Heal } from './fault';
 
 /** Ends the processes of `victims`. Healing starts those that are still part of their region. */
@@ -55,15 +55,11 @@ const FLAPPING: Action = {
     const fault = pickWeighted(random, FAULTS);
     const fail = async (servers: readonly Server[], meanwhile: () => Promise<void>) => {
       const victims = servers.filter(({ isStarted }) => isStarted);
-      if (victims.length === 0 || !disruptions.fits(region, 'down', victims)) return;
-      run.note('fault', `flapping: ${fault.name} of ${victims.map(({ name }) => name).join(', ')}`);
-      const end = disruptions.begin(fault.name, fault.effect, victims);
-      const heals = await fault.inject(victims, run, random);
-      await meanwhile();
-      for (const heal of heals) heal();
-      end();
+      if (victims.length > 0 && disruptions.fits(region, 'down', victims))
+        await withFault(run, random, { fault, victims }, meanwhile);
     };
     await disruptions.reserve(region, async () => {
+      run.note('fault', 'flapping begins');
       run.cover('fault: flapping');
       for (let left = 6 + random.below(5); left > 0; left -= 1) {
         await fail(flapping, () => clock.sleep(logUniform(random, 2_000, 6_000)));

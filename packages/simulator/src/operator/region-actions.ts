@@ -1,6 +1,5 @@
 /** See docs/operations/region-failover.md and replication.md. */
 import type { SwitchReport } from '@azimuth/admin';
-import { required } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
 import { chance } from '../choice';
@@ -9,7 +8,7 @@ import { Model } from '../model/model';
 import { checkRecoveryPoint } from '../workload';
 import { oneOf } from './bucket-actions';
 import { procedure, task } from './procedure';
-import { RegionAdmin } from './region-admin';
+import type { RegionAdmin } from './region-admin';
 
 const MIRRORED = 'mirrored';
 const PHASE_MS_MAX = 30_000;
@@ -22,9 +21,7 @@ const FAIL_OVER = procedure({
   fits: hasTwoRegions,
   operations: ['SetRegionMode'],
   async run(first, random) {
-    const { run } = first;
-    const other = run.deployment.regions.find((region) => region !== first.region);
-    const second = RegionAdmin.of(run, required(other, 'second region'));
+    const { run, peer: second } = first;
     if (second.isBusy) return;
     second.isBusy = true;
     const isLost = chance(random, 0.5) && run.disruptions.allows('down', first.region.servers);
@@ -80,10 +77,7 @@ const CHECK_RECOVERY_POINT = task({
   fits: hasTwoRegions,
   async run(admin, random) {
     const { run, region } = admin;
-    const from = required(
-      run.deployment.regions.find((each) => each !== region),
-      'second region',
-    );
+    const from = admin.peer.region;
     for (let left = 5; left > 0; left -= 1) {
       await admin.pause(random.below(2_000));
       const points = await admin.ask('ListRecoveryPoints', { from: from.name });

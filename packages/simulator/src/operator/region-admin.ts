@@ -45,6 +45,12 @@ export class RegionAdmin {
     return getOrAdd(run.shared(Admins).byRegion, region, () => new RegionAdmin(run, region));
   }
 
+  /** The operator of the other region. A single region is its own peer. */
+  get peer(): RegionAdmin {
+    const other = this.run.deployment.regions.find((each) => each !== this.region);
+    return RegionAdmin.of(this.run, other ?? this.region);
+  }
+
   get nowMs(): number {
     return this.run.clock.monotonicMs();
   }

@@ -63,12 +63,11 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
 }
 
 async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
-  const { run, region } = admin;
+  const { run } = admin;
   const command = args.slice(0, 2).join(' ');
   // Until the schedule is over, a clock may be wrong by the time that the command arrives.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
-  const other = run.deployment.regions.find((each) => each !== region) ?? region;
-  const target = line.endsWith('in that region') ? RegionAdmin.of(run, other) : admin;
+  const target = line.endsWith('in that region') ? admin.peer : admin;
   // The operator watches `status` instead, which may have more advice meanwhile.
   const unblocked = args.filter((each) => each !== '--wait');
   const { exitCode } = await target.command(target.nextServer(), ...unblocked);

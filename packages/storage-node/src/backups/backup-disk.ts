@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/backup';
 import type { BackupSpace } from '@azimuth/backup';
 import type { FileSystem, FreeSpace } from '@azimuth/common';
-import { invalidArgument, isBug, StoreError } from '@azimuth/common';
+import { invalidArgument, StoreError } from '@azimuth/common';
 
 import { KeyedMutex } from '../store/keyed-mutex';
 
@@ -40,11 +40,7 @@ export class BackupDisk {
 
   async space(): Promise<BackupSpace> {
     if (this.#usedBytes === null) await this.#change(() => Promise.resolve(0));
-    const { capacityBytes, freeBytes } = await this.#measure().catch((error: unknown) => {
-      if (error instanceof StoreError || isBug(error)) throw error;
-      const reason = `cannot measure the disk ${this.#diskId}: ${(error as Error).message}`;
-      throw new StoreError('UNAVAILABLE', { reason }, error);
-    });
+    const { capacityBytes, freeBytes } = await this.files.access(this.#measure);
     const { usedBytes } = this;
     const spareBytes = freeBytes - FREE_SHARE_MIN * capacityBytes;
     const roomBytes = Math.min(spareBytes, BACKUP_SHARE_MAX * capacityBytes - usedBytes);
