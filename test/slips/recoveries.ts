@@ -145,15 +145,16 @@ async function lostNodesReturn({ site, note }: Drill, first: 'survivor' | 'lost'
   const lostKey = await goOnWithout(site, survivor);
   await site.stop(...lost);
   await site.run(survivor, 'metadata', 'recover', '--yes');
-  const startLost = () => Promise.all(lost.map((zone) => site.start(zone, [], EAGER)));
+  const startLost = (env = {}) => Promise.all(lost.map((zone) => site.start(zone, [], env)));
   if (first === 'lost') {
+    // Until they learn of the recovery, only the grace period protects the shards on their disks.
     await startLost();
     await site.start(survivor);
   } else {
     await site.start(survivor);
     // What they answer or acknowledge from their first moment on must be of the new history.
     const asked = lost.flatMap((zone) => [site.requireMissing(zone, lostKey), site.write(zone)]);
-    await Promise.all([startLost(), ...asked]);
+    await Promise.all([startLost(EAGER), ...asked]);
   }
   for (const zone of lost) {
     await site.waitForLog(zone, SET_ASIDE);
