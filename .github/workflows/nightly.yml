@@ -23,6 +23,7 @@ jobs:
           - run: npm run simulate -- --cpu-minutes 240 --keep-going
           - run: npm run simulate -- --seeds 100 --twice
           - run: npm run simulate:raft -- --seeds 2000
+          - run: npm run simulate:raft -- --splits --seeds 2000
           - run: npm run soak -- --minutes 60
           - run: npm run simulate:lifecycle
           - run: npm run explore -- --pairs

@@ -27,13 +27,13 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 /** The zone of each server. Small clusters are cheaper to simulate. */
 const LAYOUTS = [
-  { zones: 'a', weight: 5 },
-  { zones: 'ab', weight: 1 },
-  { zones: 'aaa', weight: 1 },
-  { zones: 'abc', weight: 14 },
-  { zones: 'abca', weight: 2 },
-  { zones: 'abcab', weight: 1 },
-  { zones: 'abcabc', weight: 1 },
+  { zones: 'a', weight: 30 },
+  { zones: 'ab', weight: 3 },
+  { zones: 'aaa', weight: 2 },
+  { zones: 'abc', weight: 55 },
+  { zones: 'abca', weight: 5 },
+  { zones: 'abcab', weight: 2 },
+  { zones: 'abcabc', weight: 3 },
 ];
 /**
  * Sizes that a seed may lower, so that its few megabytes reach what takes gigabytes by default:
@@ -48,9 +48,11 @@ const SMALL_SIZES = {
 };
 /** The expected number of a participant's actions in a seed is at least this. */
 const SWARM_SIZE_MIN = 3;
-const TWO_REGIONS_SHARE = 0.2;
+const TWO_REGIONS_SHARE = 0.15;
+/** Most schedules are short, so that a CPU hour tries many swarms. */
+const TWO_PERIODS_SHARE = 0.15;
 /** An idle hour is cheap for a single server, which exchanges no heartbeats with peers. */
-const LONG_SEEDS_SHARE = { singleServer: 0.2, others: 0.01 };
+const LONG_SEEDS_SHARE = { singleServer: 0.1, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */
 export function planOf(seed: number, participants: readonly Participant<never>[]): Plan {
@@ -60,12 +62,12 @@ export function planOf(seed: number, participants: readonly Participant<never>[]
   const canWaitHours = chance(random, LONG_SEEDS_SHARE[isSingle ? 'singleServer' : 'others']);
   const periods: Period[] = [];
   let durationMs = 0;
-  for (let left = canWaitHours ? 2 : pick(random, [1, 1, 1, 2]); left > 0; left -= 1) {
-    const toMs = durationMs + logUniform(random, 10_000, MINUTE_MS);
+  for (let left = canWaitHours || chance(random, TWO_PERIODS_SHARE) ? 2 : 1; left > 0; left -= 1) {
+    const toMs = durationMs + logUniform(random, 5_000, MINUTE_MS);
     periods.push({ fromMs: durationMs, toMs });
     const idleMs = canWaitHours
       ? logUniform(random, 15 * MINUTE_MS, 1.5 * HOUR_MS)
-      : logUniform(random, 1_000, MINUTE_MS);
+      : logUniform(random, 500, MINUTE_MS);
     durationMs = Math.round(toMs + idleMs);
   }
   const staysWithinPromise =
