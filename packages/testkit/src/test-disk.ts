@@ -12,7 +12,7 @@ const ROOT = '/disk/';
 export interface DiskFault {
   readonly atOperation: number;
   /** After a `crash`, all later operations fail too, until `powerLoss` or `kill`. */
-  readonly kind: 'crash' | 'EIO' | 'ENOSPC' | 'EMFILE' | 'ENOMEM';
+  readonly kind: 'crash' | 'EIO' | 'EROFS' | 'ENOSPC' | 'EMFILE' | 'ENOMEM';
   /** Counts only operations of this kind. Default: all. */
   readonly of?: FileOperation;
 }

@@ -2,7 +2,7 @@ import type { OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
 import type { ShardAttributes } from '@azimuth/clients';
-import { DIRECT_ALIGNMENT_BYTES, hasCode, isSystemError, StoreError } from '@azimuth/common';
+import { DIRECT_ALIGNMENT_BYTES, hasCode } from '@azimuth/common';
 
 import type { GroupSync } from '../disk/group-sync';
 import type { RecordEntry, RecordHead, SegmentBinding } from './segment-format';
@@ -15,7 +15,13 @@ import {
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
 import type { Appended, SegmentContext } from './segment-log';
-import { discardSegment, newBinding, syncOrFence, writeOrFence } from './segment-log';
+import {
+  creationFailure,
+  discardSegment,
+  newBinding,
+  syncOrFence,
+  writeOrFence,
+} from './segment-log';
 import type { SegmentName } from './segment-table';
 import { segmentPath } from './segment-table';
 
@@ -92,8 +98,7 @@ export class OwnSegmentWriter {
       return new OwnSegmentWriter(context, segment, directorySync, head, file);
     } catch (error) {
       await discardSegment(context, segment, undefined);
-      if (!isSystemError(error, 'ENOSPC')) throw error;
-      throw new StoreError('DISK_FULL', { diskId: context.diskId }, error);
+      throw creationFailure(context, error);
     }
   }
 

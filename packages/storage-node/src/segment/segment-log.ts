@@ -1,4 +1,4 @@
-import { hasCode, isOutOfSpace, StoreError } from '@azimuth/common';
+import { hasCode, isOutOfSpace, isSystemError, StoreError } from '@azimuth/common';
 import type { Clock, OpenFile, Random } from '@azimuth/common';
 
 import type { AlignedBuffers } from '../disk/aligned-buffers';
@@ -200,7 +200,7 @@ export class SegmentLog {
       await context.directorySync.run();
     } catch (error) {
       await discardSegment(context, segment, file);
-      throw error;
+      throw creationFailure(context, error);
     }
     segment.sizeBytes = SEGMENT_HEADER_BYTES;
     context.table.add(segment);
@@ -243,6 +243,16 @@ export async function discardSegment(
     () => table.settle(segment.number),
     () => undefined,
   );
+}
+
+/**
+ * Returns the error for a segment that could not be created. An I/O error fences the disk, and so
+ * does a file system that has remounted itself read-only after one.
+ */
+export function creationFailure({ diskId, health }: SegmentContext, error: unknown): unknown {
+  if (isOutOfSpace(error)) return new StoreError('DISK_FULL', { diskId }, error);
+  const isBroken = isSystemError(error, 'EIO') || isSystemError(error, 'EROFS');
+  return isBroken ? health.fence('cannot create a segment', error) : error;
 }
 
 export function newBinding(context: SegmentContext, segment: number): SegmentBinding {

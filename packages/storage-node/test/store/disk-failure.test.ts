@@ -70,6 +70,21 @@ describe('failed fsync', () => {
   });
 });
 
+describe.each([5_000, MIB + 5_000])('a segment that cannot be created (%i bytes)', (sizeBytes) => {
+  it.each([
+    ['EIO', 'DISK_FENCED', 'fenced'],
+    ['EROFS', 'DISK_FENCED', 'fenced'],
+    ['ENOSPC', 'DISK_FULL', 'online'],
+  ] as const)('%s is %s, and leaves the disk %s', async (kind, expected, state) => {
+    const machine = simMachine(3);
+    const store = await openStore(machine);
+    machine.disk.inject({ atOperation: 1, kind, of: 'create' });
+    expect(await code(putShard(store, makeShard(random, { sizeBytes })))).toBe(expected);
+    expect(store.statistics().state).toBe(state);
+    await store.close();
+  });
+});
+
 describe.each([5_000, MIB + 5_000])('resource exhaustion (%i bytes)', (sizeBytes) => {
   it.each([
     ['EMFILE', 'create'],
