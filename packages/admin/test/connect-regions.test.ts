@@ -26,7 +26,26 @@ it.each([
 
 it.each([
   ['a refused key for an outage', [failing('UNAUTHENTICATED'), up('w')], 'UNAUTHENTICATED'],
+  ['a wrong endpoint for a dead end', [failing('NOT_FOUND'), up('w')], 'leave it out'],
   ['one region for two', [up('w'), up('w')], 'named twice'],
 ])('does not mistake %s', async (_, endpoints, error) => {
   await expect(connectRegions(endpoints, new VirtualClock())).rejects.toThrow(error);
+});
+
+it.each([
+  ['waits for a busy region', 'GetRegion', 'OVERLOADED'],
+  ['repeats a change of the mode', 'SetRegionMode', 'UNAVAILABLE'],
+] as const)('%s', async (_, operation, code) => {
+  let failuresLeft = 3;
+  const flaky: RegionEndpoint = {
+    label: 'url',
+    call: (name, input) =>
+      (name === operation && failuresLeft-- > 0 ? failing(code) : up('w')).call(name, input),
+  };
+  const clock = new VirtualClock();
+  const fenced = connectRegions([flaky], clock).then(({ regions }) =>
+    regions[0]!.setMode('passive'),
+  );
+  await Promise.all([fenced, clock.runUntil(10_000)]);
+  expect(failuresLeft).toBe(-1);
 });

@@ -106,6 +106,15 @@ describe('azimuth region failover', () => {
     expect(lines).toContain('new     east  unknown');
   });
 
+  it('warns when it knows no region to fence', async () => {
+    expect(renderSwitch(await failOver([west], 'west'))[1]).toContain('no other region');
+  });
+
+  it('says so when the new region fails after the old one was fenced', async () => {
+    west.setMode = () => Promise.reject(new StoreError('UNAVAILABLE'));
+    await expect(failOver([east, west], 'west')).rejects.toThrow('no region takes writes');
+  });
+
   it('changes nothing when the new region is out or unknown', async () => {
     west.isOut = true;
     await expect(failOver([east, west], 'west')).rejects.toMatchObject({ code: 'UNAVAILABLE' });
@@ -137,6 +146,19 @@ describe('azimuth region failback, and failover --drain', () => {
     const change = switchOver([east, west], { to: 'west', timeLimitMs: 3_000 }, tools());
     await expect(change).rejects.toMatchObject({ code: 'TIMEOUT' });
     expect([east.mode, west.mode]).toEqual(['active', 'passive']);
+  });
+
+  it.each([
+    ['before the last copies arrive', late(1, 1_000), 'active', 'TIMEOUT'],
+    ['when it is to take writes', NOTHING, 'passive', 'no region takes writes'],
+  ])('loses the new region %s', async (_, backlog, eastMode, error) => {
+    east.backlog = () => {
+      west.isOut = true;
+      return Promise.resolve(backlog);
+    };
+    const change = switchOver([east, west], { to: 'west', timeLimitMs: 3_000 }, tools());
+    await expect(change).rejects.toThrow(error);
+    expect(east.mode).toBe(eastMode);
   });
 
   it('needs all regions: nothing may be missing', async () => {

@@ -12,8 +12,8 @@ import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
 import type { AnswerLine } from './protocol';
 
 const LINE_LENGTH_MAX = 256 * 1024 * 1024;
-/** The statuses of a load balancer without a healthy backend. */
-const PROXY_FAILURES = [502, 503, 504];
+/** Another S3 server responds with this. Any other 5xx is a load balancer without a backend. */
+const NOT_IMPLEMENTED = 501;
 
 /** Calls the operations of a cluster through one of its gateways. It never repeats a call. */
 export class AdminClient implements AdminCaller {
@@ -67,7 +67,7 @@ export class AdminClient implements AdminCaller {
     try {
       return { ...(JSON.parse(text) as AnswerLine) };
     } catch {
-      if (!PROXY_FAILURES.includes(status)) throw this.#foreign();
+      if (status < 500 || status === NOT_IMPLEMENTED) throw this.#foreign();
       throw new StoreError('UNAVAILABLE', {
         reason: `no gateway behind ${this.#url} takes requests`,
       });

@@ -1,4 +1,4 @@
-import { hasCode, invalidArgument, StoreError, withTimeout } from '@azimuth/common';
+import { invalidArgument, StoreError, withTimeout } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { AdminCaller } from '../api/admin-caller';
@@ -7,7 +7,7 @@ import type { RegionAccess } from './region-switch';
 
 /** Enough to connect, and for a region without a quorum to say so. */
 const CONTACT_TIMEOUT_MS = 3 * ANSWER_TIMEOUT_MS;
-const MODE_ATTEMPTS_MAX = 10;
+const RETRY_MS_MAX = 2 * ANSWER_TIMEOUT_MS;
 
 /** The admin API of a region whose name is not known yet. */
 export interface RegionEndpoint extends Pick<AdminCaller, 'call'> {
@@ -39,9 +39,12 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
       name: found.name,
       // A switch reads the state only before its first change.
       state: () => Promise.resolve(found.state),
-      setMode: (mode) => setMode(endpoint, mode, clock),
-      backlog: (to) => endpoint.call('GetRegionBacklog', { to }),
-      recoveryPoints: (from) => endpoint.call('ListRecoveryPoints', { from }),
+      async setMode(mode) {
+        await retrying(() => endpoint.call('SetRegionMode', { mode }), clock);
+      },
+      backlog: (to) => retrying(() => endpoint.call('GetRegionBacklog', { to }), clock),
+      recoveryPoints: (from) =>
+        retrying(() => endpoint.call('ListRecoveryPoints', { from }), clock),
     };
   });
   return {
@@ -57,25 +60,37 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
 
 async function contact(endpoint: RegionEndpoint, clock: Clock) {
   try {
-    const found = await withTimeout(endpoint.call('GetRegion', {}), CONTACT_TIMEOUT_MS, clock);
-    return { endpoint, found, note: null };
+    // A busy region is not lost, and must be fenced.
+    const isBusy = (error: StoreError): boolean => error.code === 'OVERLOADED';
+    const asked = retrying(() => endpoint.call('GetRegion', {}), clock, isBusy);
+    return { endpoint, found: await withTimeout(asked, CONTACT_TIMEOUT_MS, clock), note: null };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    if (!error.isRetryable)
-      throw new StoreError(error.code, { ...error.detail, region: endpoint.label }, error);
+    if (!error.isRetryable) {
+      const hints = [error.detail['hint'] ?? [], 'if that region is lost, leave it out'].flat();
+      const detail = { ...error.detail, region: endpoint.label, hint: hints.join('; ') };
+      throw new StoreError(error.code, detail, error);
+    }
     const reason = String(error.detail['reason'] ?? error.code);
     return { endpoint, found: null, note: `cannot reach ${endpoint.label}: ${reason}` };
   }
 }
 
-async function setMode(endpoint: RegionEndpoint, mode: 'active' | 'passive', clock: Clock) {
-  for (let attempt = 1; ; attempt += 1) {
+/** Repeats an idempotent call, so that a gateway that restarts does not interrupt a switch. */
+async function retrying<Result>(
+  call: () => Promise<Result>,
+  clock: Clock,
+  // With PRECONDITION_FAILED, the server of this call has not seen our previous change yet.
+  isTransient = ({ isRetryable, code }: StoreError) =>
+    isRetryable || code === 'PRECONDITION_FAILED',
+): Promise<Result> {
+  const deadlineMs = clock.monotonicMs() + RETRY_MS_MAX;
+  for (;;) {
     try {
-      await endpoint.call('SetRegionMode', { mode });
-      return;
+      return await call();
     } catch (error) {
-      // The server of this call may not have seen our previous change yet.
-      if (!hasCode(error, 'PRECONDITION_FAILED') || attempt === MODE_ATTEMPTS_MAX) throw error;
+      const isLate = clock.monotonicMs() >= deadlineMs;
+      if (isLate || !(error instanceof StoreError && isTransient(error))) throw error;
       await clock.sleep(VIEW_POLL_MS);
     }
   }

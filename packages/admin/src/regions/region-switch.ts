@@ -66,19 +66,24 @@ const POLL_MS = 1_000;
  * answer, so that two regions never take writes, and reports what has not arrived.
  *
  * @throws StoreError NOT_FOUND; UNAVAILABLE when `to` does not answer. Nothing has changed then.
+ *   Any later error says that it may have left no region active.
  */
 export async function failOver(
   regions: readonly RegionAccess[],
   to: string,
 ): Promise<SwitchReport> {
   const { target, others } = await chooseTarget(regions, to);
-  const former = await Promise.all(others.map((region) => fence(region, to)));
-  const recoveryPoints: RecoveryPoint[] = [];
-  for (const { name, backlog } of former) {
-    if (backlog === null) recoveryPoints.push(...(await target.recoveryPoints(name)));
+  try {
+    const former = await Promise.all(others.map((region) => fence(region, to)));
+    const recoveryPoints: RecoveryPoint[] = [];
+    for (const { name, backlog } of former) {
+      if (backlog === null) recoveryPoints.push(...(await target.recoveryPoints(name)));
+    }
+    await target.setMode('active');
+    return { active: to, former, recoveryPoints };
+  } catch (error) {
+    throw interrupted(error);
   }
-  await target.setMode('active');
-  return { active: to, former, recoveryPoints };
 }
 
 /**
@@ -87,6 +92,7 @@ export async function failOver(
  *
  * @throws StoreError NOT_FOUND; UNAVAILABLE when a region does not answer; TIMEOUT when the copies
  *   do not arrive in time. The regions that took writes before then do so again, except `to`.
+ *   If that rollback fails, the error says so.
  */
 export async function switchOver(
   regions: readonly RegionAccess[],
@@ -108,16 +114,39 @@ export async function switchOver(
     versions === 0 || (sinceMs !== null && clock.wallMs() - sinceMs < CAUGHT_UP_MS);
   const isEmpty = ({ versions }: Backlog): boolean => versions === 0;
   await waitForCopies(others, { to, deadlineMs, isEnough: isCaughtUp }, tools);
+  // The target may be what has failed, so the rollback needs it only if it may have become active.
+  const toFence: RegionAccess[] = [];
   try {
     for (const region of others) await region.setMode('passive');
     const former = await waitForCopies(others, { to, deadlineMs, isEnough: isEmpty }, tools);
+    if (active.length > 0) toFence.push(target);
     await target.setMode('active');
     return { active: to, former, recoveryPoints: [] };
   } catch (error) {
-    await target.setMode('passive');
-    for (const region of active) await region.setMode('active');
+    await rollBack(toFence, active);
     throw error;
   }
+}
+
+async function rollBack(toFence: readonly RegionAccess[], toActivate: readonly RegionAccess[]) {
+  try {
+    for (const region of toFence) await region.setMode('passive');
+    for (const region of toActivate) await region.setMode('active');
+  } catch (error) {
+    throw interrupted(error);
+  }
+}
+
+/** The error of a switch that has fenced some regions, and could not activate one. */
+function interrupted(error: unknown): unknown {
+  if (!(error instanceof StoreError)) return error;
+  const cause = String(error.detail['reason'] ?? error.code);
+  const detail = {
+    ...error.detail,
+    reason: `the switch was interrupted, and possibly no region takes writes: ${cause}`,
+    hint: 'run `azimuth region status`, and `azimuth region failover --to` a region that answers',
+  };
+  return new StoreError(error.code, detail, error);
 }
 
 /** One region, and what it has not copied. */

@@ -9,6 +9,10 @@ import { counted } from '@azimuth/common';
 
 import { renderBytes, renderTable, renderTime } from './table';
 
+const NO_OTHER_REGION =
+  'no other region was contacted: one that took writes still does; add its --endpoint, --profile ' +
+  'or --data';
+
 export function renderRegions(regions: readonly RegionStatus[]): string[] {
   const rows = regions.map(({ name, state }) => [
     name,
@@ -33,6 +37,7 @@ export function renderRegions(regions: readonly RegionStatus[]): string[] {
 export function renderSwitch({ active, former, recoveryPoints }: SwitchReport): string[] {
   return [
     `${active} takes the writes now`,
+    ...(former.length === 0 ? [NO_OTHER_REGION] : []),
     ...former.flatMap((region) => renderFormer(region, active)),
     ...renderRecoveryPoints(recoveryPoints),
   ];
