@@ -15,7 +15,7 @@ it('audits each change from the start of the trail to its end, without secrets',
   await admin.call('RemoveAuditTrail', {});
   await admin.call('AddZone', { zone: 'after' });
 
-  const { calls } = await trailDocuments(cluster).outbox.take();
+  const calls = (await trailDocuments(cluster).outbox.claim(0))?.calls;
   expect(calls).toMatchObject([
     { operation: 'SetAuditTrail', sourceIp: '192.0.2.1' },
     { operation: 'SetNotificationTarget', parameters: { name: 'hook' } },

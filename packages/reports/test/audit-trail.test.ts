@@ -45,7 +45,7 @@ it.each([
   ['all', 3],
 ] as const)('with data events "%s" has %i events', async (dataEvents, events) => {
   const { files, verify } = await record(dataEvents);
-  expect(verify([...files.toReversed(), ...files])).toEqual({ events, problems: [] });
+  expect(await verify([...files.toReversed(), ...files])).toEqual({ events, problems: [] });
   expect(JSON.parse(files[0]!)).toMatchObject({
     Records: [
       {
@@ -62,13 +62,13 @@ it.each([
 it.each([0, 1, 2])('shows that file %i is missing, changed or forged', async (index) => {
   const { files, verify } = await record('all');
   const file = files[index]!;
-  expect(verify(files.toSpliced(index, 1)).problems).toEqual([
+  expect((await verify(files.toSpliced(index, 1))).problems).toEqual([
     expect.stringMatching(`^file ${index + 1} .* is missing`),
   ]);
-  expect(verify(files.with(index, file.replace('192.0.2.3', '192.0.2.4'))).problems).toEqual([
-    `${index} was changed`,
-  ]);
-  expect(verify([...files, file.replace('gateway-', 'other-')]).problems).toContain(
+  expect(
+    (await verify(files.with(index, file.replace('192.0.2.3', '192.0.2.4')))).problems,
+  ).toEqual([`${index} was changed`]);
+  expect((await verify([...files, file.replace('gateway-', 'other-')])).problems).toContain(
     'the cluster has no record of 3',
   );
 });
@@ -124,10 +124,29 @@ it('delivers each call of the outbox through one gateway, and reports an overflo
   await Promise.all([trail, new AuditTrail(reports, 0)].map((each) => each.flush(signal)));
 
   const files = [...(await delivered()).values()].map((bytes) => gunzipSync(bytes).toString());
-  expect(verifyTrail(Object.entries(files), anchors.all())).toEqual({
+  expect(await verifyTrail(Object.entries(files), anchors.all())).toEqual({
     events: 2,
     problems: [expect.stringContaining('dropped')],
   });
+});
+
+it('keeps a call in the outbox until a gateway has delivered it', async () => {
+  const { store, reports, delivered, trail } = await open('none');
+  const { outbox } = trailDocuments(store.context);
+  const call = { operation: 'PurgeKey', parameters: {}, sourceIp: undefined, errorCode: undefined };
+  await outbox.add(call, 1);
+  const crashedAtMs = store.context.clock.wallMs() - 60_000;
+  await outbox.claim(crashedAtMs);
+
+  store.viewAgeMs = 60_000;
+  await trail.flush(AbortSignal.abort());
+  store.viewAgeMs = 0;
+  await new AuditTrail(reports, 0).flush(signal);
+  expect((await delivered()).size).toBe(0);
+
+  await trail.flush(signal);
+  expect((await delivered()).size).toBe(1);
+  expect(await outbox.claim(Infinity)).toBeNull();
 });
 
 it('writes no file for the probe of a verification', async () => {

@@ -27,7 +27,7 @@ export async function verifyTrailCopy(
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
   // Before the probe, because the copy cannot have the files that are written meanwhile.
   const chains = await admin.call('ListAuditTrailChains', {});
-  const { events, problems } = verifyTrail(
+  const { events, problems } = await verifyTrail(
     readFiles(files, directory),
     new Map(chains),
     isExpected,
@@ -40,17 +40,18 @@ export async function verifyTrailCopy(
   };
 }
 
-function* readFiles(
+/** Asynchronous, because the connection to the admin API needs its heartbeats meanwhile. */
+async function* readFiles(
   files: FileSystem,
   directory: string,
   folder = '',
-): Generator<readonly [string, string]> {
-  for (const entry of files.readdirSync(join(directory, folder))) {
+): AsyncGenerator<readonly [string, string]> {
+  for (const entry of await files.readdir(join(directory, folder))) {
     const name = join(folder, entry);
-    const { kind } = files.statSync(join(directory, name));
+    const { kind } = await files.stat(join(directory, name));
     if (kind === 'directory') yield* readFiles(files, directory, name);
     if (kind !== 'file' || !/\.json(?:\.gz)?$/.test(name)) continue;
-    let content: Buffer = files.readFileSync(join(directory, name));
+    let content: Buffer = await files.readFile(join(directory, name));
     try {
       if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
     } catch {

@@ -18,6 +18,7 @@ import { EMPTY_CHAIN, nextTrailFile } from './trail-chain';
 import type { ChainAnchor, ChainEnd, TrailFile } from './trail-chain';
 import { isDataEvent, isReadOnly, isTrailProbe, privilegedEvent, trailEvent } from './trail-event';
 import { TrailOutbox } from './trail-outbox';
+import type { Pending } from './trail-outbox';
 
 /** Brokers refuse messages of more than 1 MiB by default. */
 const FILE_LENGTH = 256 * 1024;
@@ -69,6 +70,8 @@ export class AuditTrail {
   /** The last ones that were seen, so that turning the trail off loses none. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
+  /** The events of the outbox that are among the waiting ones. */
+  #claimed: Pending | null = null;
 
   constructor(reports: ReportContext, intervalMs: number) {
     this.#reports = reports;
@@ -121,13 +124,15 @@ export class AuditTrail {
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
     if (settings === null) return;
     this.#settings = settings;
-    if (!isLast && !this.#documents.outbox.isEmpty) await this.#drainOutbox();
+    if (!isLast) await this.#claimOutbox();
     const isDue = this.#isDue(isLast);
     const isProbed = this.#probe() > (this.#chain?.probe ?? 0);
     if (!isDue && !isProbed && !(isLast && this.#chain !== null)) return;
     try {
       const chain = await this.#chainOf(settings);
       if (isDue) await this.#deliver(chain, settings, signal);
+      if (this.#claimed !== null) await this.#documents.outbox.remove(this.#claimed);
+      this.#claimed = null;
       const probe = this.#probe();
       await this.#anchor({ ...chain, probe }, chain.end, isLast);
       chain.probe = probe;
@@ -143,14 +148,17 @@ export class AuditTrail {
 
   #isDue(isLast: boolean): boolean {
     const { clock } = this.#reports.context;
+    if (this.#claimed !== null) return true;
     return this.#waiting.length > 0 && (isLast || clock.monotonicMs() >= this.#dueMs);
   }
 
-  async #drainOutbox(): Promise<void> {
+  async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // While deliveries fail here, the events are safer in the outbox.
-    if (this.#chain?.unsent != null) return;
-    const { calls, droppedEvents } = await this.#documents.outbox.take();
+    // While deliveries fail here, another gateway may do better.
+    if (this.#claimed !== null || this.#chain?.unsent != null) return;
+    this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
+    if (this.#claimed === null) return;
+    const { calls, droppedEvents } = this.#claimed;
     this.#droppedEvents += droppedEvents;
     if (droppedEvents > 0) count('audit-trail', 'dropped', droppedEvents);
     for (const call of calls) {

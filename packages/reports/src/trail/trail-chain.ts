@@ -38,22 +38,24 @@ export function nextTrailFile(
   return { text, end: { length: chain.previous.length + 1, hash: hashOf(text), timeMs } };
 }
 
+type NamedText = readonly [name: string, text: string];
+
 /**
  * Finds the files that are missing or changed. Files may come in any order, and more than once.
  *
  * @param isExpected false for a file that may be missing, for example because it has expired.
  */
-export function verifyTrail(
-  files: Iterable<readonly [name: string, text: string]>,
+export async function verifyTrail(
+  files: AsyncIterable<NamedText> | Iterable<NamedText>,
   anchors: ReadonlyMap<string, ChainEnd>,
   isExpected: (timeMs: number) => boolean = () => true,
-): { readonly events: number; readonly problems: readonly string[] } {
+): Promise<{ readonly events: number; readonly problems: readonly string[] }> {
   const problems: string[] = [];
   const found = new Map<string, { readonly name: string; readonly hash: string }>();
   const claims = [...anchors];
   const placeOf = (id: string, length: number): string => `file ${length} of chain ${id}`;
   let events = 0;
-  for (const [name, text] of files) {
+  for await (const [name, text] of files) {
     const { data } = jsonOf(fileSchema).safeParse(text);
     if (data === undefined) {
       problems.push(`${name} is not a file of the audit trail`);
