@@ -55,7 +55,7 @@ export interface DevClusterOptions
   extends
     Pick<
       DevRegionPlan,
-      'bulkMode' | 'logLevel' | 'directory' | 'overrides' | 'withFaults' | 'gateway'
+      'bulkMode' | 'logLevel' | 'workersOf' | 'directory' | 'overrides' | 'withFaults' | 'gateway'
     >,
     Pick<DevRegionOptions, 'runTool' | 'separatesRoles' | 'main' | 'env' | 'clock' | 'random'> {
   /** Ports of the first region. Each further region adds `REGION_PORT_STEP`. */

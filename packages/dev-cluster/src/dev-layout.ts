@@ -155,6 +155,8 @@ export interface DevRegionPlan {
   readonly rootKey: string;
   readonly bulkMode: 'crc' | 'secure';
   readonly logLevel: string;
+  /** The `workers` of each server, when this many share the machine. */
+  readonly workersOf: (serverCount: number) => number;
   readonly gateway: DevGatewaySettings;
   readonly doorPorts: DoorPorts;
   /**
@@ -244,6 +246,7 @@ export function serverConfig(plan: DevRegionPlan, server: DevServer) {
     rootKey: plan.rootKey,
     accessKey: plan.accessKey,
     secretKey: plan.secretKey,
+    workers: plan.workersOf(serversOf(plan).length * (1 + plan.otherRegions.length)),
     bulkMode: plan.bulkMode,
     logLevel: plan.logLevel,
     addressMap: plan.addressMapOf(owner),

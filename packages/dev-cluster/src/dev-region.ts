@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -39,7 +39,7 @@ import type {
 } from './dev-layout';
 import { DevProcess } from './dev-process';
 import type { DevProcessOptions } from './dev-process';
-import { addRegionNode, markRegionFormed, removeRegionNode } from './dev-state';
+import { addRegionNode, legacyAdminFile, markRegionFormed, removeRegionNode } from './dev-state';
 import type { RegionState } from './dev-state';
 import type { Door } from './door';
 import { openFrontDoor } from './front-door';
@@ -344,6 +344,9 @@ export class DevRegion {
       const config = serverConfig(this.#plan, server);
       mkdirSync(config.data, { recursive: true, mode: 0o700 });
       rewriteJson(child.configFile, config, 0o600);
+      const adminFile = legacyAdminFile(this.#plan.directory);
+      if (config.roles.includes('metadata') && existsSync(adminFile))
+        rewriteJson(adminFile, config, 0o600);
       for (const lost of lostDirectories(config)) {
         const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
         // After a refusal, the server itself reports what it lacks.

@@ -159,6 +159,11 @@ function refuseOtherShape(kept: DevShape, requested: Partial<DevShape>): void {
   }
 }
 
+/** The file that release 1.0 wrote for `--config` in the directory of a region. */
+export function legacyAdminFile(directory: string): string {
+  return join(directory, 'admin', 'config.json');
+}
+
 /**
  * The settings of each server of a region, for the command line. Running servers come first.
  * Without a region name, it is the first region.
@@ -179,5 +184,7 @@ export function serverSourcesOf(directory: string, region?: string): ConfigSourc
     (data) => readServerState(data)?.cluster != null,
   );
   if (joined.length > 0) return joined.map((data) => ({ file: join(data, 'config.json') }));
+  // Release 1.0 may still run here.
+  if (existsSync(legacyAdminFile(home))) return [{ file: legacyAdminFile(home) }];
   throw new StoreError('NOT_FOUND', { reason: `no server of ${name} has joined a cluster yet` });
 }

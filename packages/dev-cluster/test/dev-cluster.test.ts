@@ -47,6 +47,7 @@ describe('azimuth dev: the launcher', () => {
       credentials: {},
       bulkMode: 'crc',
       logLevel: 'info',
+      workersOf: () => 1,
       runTool: () => Promise.reject(new Error('no tool is needed')),
       withFaults: false,
       separatesRoles: true,

@@ -14,6 +14,7 @@ const plan: DevRegionPlan = {
   rootKey: 'a-root-key',
   bulkMode: 'secure',
   logLevel: 'warn',
+  workersOf: (serverCount) => 24 / serverCount,
   gateway: {
     identitiesFile: '/data/identities.json',
     allowSignatureV2: true,
@@ -37,6 +38,11 @@ function configsOfZone(change: Partial<DevRegionPlan> = {}) {
 }
 
 describe('the servers of a development cluster', () => {
+  it('share the cores of the machine, also with those of another region', () => {
+    expect(configsOfZone()).toMatchObject([{ workers: 8 }]);
+    expect(configsOfZone({ otherRegions: ['us-west-2'] })).toMatchObject([{ workers: 4 }]);
+  });
+
   it.each<[Partial<DevRegionPlan>, string[]]>([
     [{}, ['a-server: metadata,storage,gateway,curator on 2']],
     [
@@ -58,7 +64,6 @@ describe('the servers of a development cluster', () => {
     ).toEqual(servers);
     for (const config of configs) {
       expect(config.join).toEqual(['127.0.0.1:10000', '127.0.0.1:10050', '127.0.0.1:10100']);
-      expect(config).not.toHaveProperty('workers');
     }
   });
 

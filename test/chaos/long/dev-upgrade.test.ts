@@ -1,12 +1,12 @@
 /** `dev-1.0.tar.gz` was written by `azimuth dev` of release 1.0. Its certificates are left out. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import type { DevCluster } from '@azimuth/testkit';
-import { startDevCluster } from '@azimuth/testkit';
+import { runProgram, startDevCluster } from '@azimuth/testkit';
 
 import { makeClient } from '../workload';
 
@@ -32,8 +32,12 @@ async function expectObjects(): Promise<void> {
 
 it('opens a development cluster of 1.0 with its nodes and objects, and again after a crash', async () => {
   execFileSync('tar', ['-xzf', join(__dirname, '../../formats/dev-1.0.tar.gz'), '-C', directory]);
+  const adminFile = join(directory, 'us-east-1', 'admin', 'config.json');
+  mkdirSync(dirname(adminFile), { recursive: true });
+  writeFileSync(adminFile, '{"tlsDirectory":"stale"}');
   cluster = await startDevCluster({ directory });
   await expectObjects();
+  expect(await runProgram(['metadata', 'list', '--config', adminFile])).toContain('a-metadata-1');
   await cluster.killEverything();
 
   cluster = await startDevCluster({ directory });

@@ -15,3 +15,12 @@ export function defaultWorkerCount({ cores, memoryBytes }: Machine): number {
   const count = Math.floor(Math.min(cores, fitting, WORKERS_MAX));
   return count < WORKERS_MIN ? 1 : count;
 }
+
+/**
+ * The workers of each of several servers on one machine. They keep workers wherever a single server
+ * would have them, so that a development cluster runs as production does. Pure.
+ */
+export function sharedWorkerCount(machine: Machine, serverCount: number): number {
+  const count = defaultWorkerCount(machine);
+  return count === 1 ? 1 : Math.max(2, Math.floor(count / serverCount));
+}

@@ -1,4 +1,4 @@
-import { defaultWorkerCount } from '../../src/workers/worker-count';
+import { defaultWorkerCount, sharedWorkerCount } from '../../src/workers/worker-count';
 
 const GIB = 2 ** 30;
 
@@ -13,4 +13,12 @@ it.each([
   [64, 1.5, 1],
 ])('%d cores and %d GiB get %d workers', (cores, gib, workers) => {
   expect(defaultWorkerCount({ cores, memoryBytes: gib * GIB })).toBe(workers);
+});
+
+it.each([
+  [2, 1],
+  [4, 2],
+  [16, 5],
+])('three servers that share %i cores get %i workers each', (cores, workers) => {
+  expect(sharedWorkerCount({ cores, memoryBytes: 64 * GIB }, 3)).toBe(workers);
 });

@@ -23,7 +23,7 @@ import type {
   DevRole,
   DevShape,
 } from '@azimuth/dev-cluster';
-import { requireBucketNames, ROLES } from '@azimuth/server';
+import { requireBucketNames, ROLES, sharedWorkerCount } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { AdminSession } from '../../admin-session';
@@ -35,6 +35,7 @@ import { PAIRED_BUCKET, pairRegions } from '../../region-pair';
 import { controlCommands } from './dev-control';
 
 const INDEX_GROUPS_MAX = 64;
+const WORKERS_MAX = 32;
 const BULK_MODES = ['crc', 'secure'];
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'];
 
@@ -58,6 +59,7 @@ interface DevFlags
   readonly minioCompatibility?: boolean;
   readonly faults: boolean;
   readonly separateRoles: boolean;
+  readonly workers?: number;
   readonly lifecycleDaySeconds?: string;
   readonly configOverride?: DevClusterOptions['overrides'];
 }
@@ -128,6 +130,11 @@ function addLayoutOptions(command: CliCommand): CliCommand {
       'Raft groups for object metadata; fixed at the first start (default: 1, or one per zone ' +
         'with nine or more storage nodes)',
       integer(1, INDEX_GROUPS_MAX),
+    )
+    .option(
+      '--workers <count>',
+      'workers of each server; 1 is a single process (default: for its share of the cores)',
+      integer(1, WORKERS_MAX),
     )
     .option(
       '--separate-roles',
@@ -204,6 +211,7 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
     flags: { buckets: flags.buckets },
     env: context.env,
   });
+  const machine = context.process.usableMachine();
   const cluster = new DevCluster({
     ...context,
     ...flags,
@@ -212,6 +220,7 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
     credentials: flags,
     gateway: { ...gatewaySettings(flags), buckets },
     overrides: overridesOf(flags),
+    workersOf: (count) => flags.workers ?? sharedWorkerCount(machine, count),
     runTool,
     withFaults: flags.faults,
     separatesRoles: flags.separateRoles,
