@@ -9,20 +9,10 @@ interface ExpectedFailure {
   readonly detail?: RegExp;
 }
 
-export const RESTORE_ON_NEW_DISKS = 'restore after more disks were replaced than the parity covers';
 export const FENCED_AFTER_GROWTH = 'fenced disk in a cluster that has grown from one zone or node';
 
 /** Each has a row in docs/simulation.md. */
 const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
-  {
-    name: 'restore-misses-moved-shards',
-    after: RESTORE_ON_NEW_DISKS,
-    rules: [
-      'a valid request does not get InvalidObjectState',
-      'a healthy cluster has all its shards',
-      'every acknowledged version is readable',
-    ],
-  },
   {
     name: 'replacement-waits-for-garbage',
     after: FENCED_AFTER_GROWTH,

@@ -2,6 +2,7 @@
 import { RECOVERY_MS } from '../disruptions';
 import { Model } from '../model/model';
 import { probe } from '../workload';
+import { isCorruption } from './region-admin';
 import type { RegionAdmin, Status } from './region-admin';
 import { takeCensus } from './shard-census';
 import { referencedBlobs } from './stored-objects';
@@ -29,16 +30,27 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
   return status;
 }
 
-/** Checks that requests succeed between two healthy statuses, unless a fault has intervened. */
+/**
+ * Checks that requests succeed between two healthy statuses. Faults may last all the while, but none
+ * may have begun or ended recently.
+ */
 export async function checkService(admin: RegionAdmin): Promise<void> {
-  const fromMs = admin.nowMs - RECOVERY_MS;
+  const { run, region, nowMs: startMs } = admin;
+  const faults = () =>
+    run.disruptions
+      .during(region, startMs - RECOVERY_MS, admin.nowMs)
+      .filter((each) => !isCorruption(each));
   const isHealthy = async (): Promise<boolean> =>
-    (await readStatus(admin))?.health.level === 'healthy' && admin.isCalmSince(fromMs);
+    (await readStatus(admin))?.health.level === 'healthy' &&
+    faults().every(
+      ({ fromMs, untilMs }) => fromMs < startMs - DETECTION_MS && untilMs === Infinity,
+    );
   if (!(await isHealthy())) return;
-  const failure = await probe(admin.run, admin.region);
-  admin.run.cover('healthy cluster probed');
+  const failure = await probe(run, region);
+  const causes = faults().map(({ cause }) => cause);
+  run.cover(`healthy cluster probed${causes.length > 0 ? ' during a fault' : ''}`);
   if (failure !== null && (await isHealthy()))
-    admin.run.violate('honesty', 'a healthy cluster serves all data', failure);
+    run.violate('honesty', 'a healthy cluster serves all data', [...causes, failure].join(': '));
 }
 
 /** Checks that the disks of a healthy cluster have every shard, in the zones that it claims. */

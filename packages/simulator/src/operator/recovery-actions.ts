@@ -4,7 +4,6 @@ import type { Random } from '@azimuth/common';
 import { chance, pick } from '../choice';
 import { hasThreeZones } from '../deployment';
 import type { Region, Server } from '../deployment';
-import { RESTORE_ON_NEW_DISKS } from '../expected-failures';
 import type { Period } from '../model/key-history';
 import { Model } from '../model/model';
 import { procedure, task, whenHealthy } from './procedure';
@@ -100,14 +99,18 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   const gone = backup.disks.filter((disk) => !present.includes(disk.id));
   const zoneCount = (disks: Backup['disks']) =>
     new Set(disks.map(({ server }) => server.zone)).size;
-  if (zoneCount(gone) >= Math.min(2, zoneCount(backup.disks))) run.cover(RESTORE_ON_NEW_DISKS);
+  // A known defect, which excuses only the keys that exist now: see docs/simulation.md.
+  const missesMovedShards = zoneCount(gone) >= Math.min(2, zoneCount(backup.disks));
+  if (missesMovedShards) run.cover('known defect: restore-misses-moved-shards');
   await loseMetadata(admin, first, random, async () => {
     first.wipe([first.dataDirectory]);
     const { exitCode } = await admin.command(first, 'backup', 'restore', ...source, '--yes');
     if (exitCode !== 0) run.violate('safety', 'a restorable backup restores', admin.lastError);
-    run
-      .shared(Model)
-      .rollBack(region, { fromMs, toMs, mayLackShards: entry?.keepsShards !== true });
+    run.shared(Model).rollBack(region, {
+      fromMs,
+      toMs,
+      mayLackShards: missesMovedShards || entry?.keepsShards !== true,
+    });
   });
   run.cover('restored');
 }

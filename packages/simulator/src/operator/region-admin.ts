@@ -198,7 +198,7 @@ export class RegionAdmin {
   }
 }
 
-function isCorruption({ cause }: Disruption): boolean {
+export function isCorruption({ cause }: Disruption): boolean {
   return cause === 'corruption';
 }
 
