@@ -11,6 +11,8 @@ export interface CliContext extends Host {
    * Writes text whose loss matters. Resolves when the output has taken it, rejects when it cannot.
    */
   readonly write: (text: string) => Promise<void>;
+  /** Prints a line to standard error. */
+  readonly warn: (line: string) => void;
   /** Writes to standard error, and escapes nothing. Absent when that is no terminal. */
   readonly terminal?: ((text: string) => void) | undefined;
   /** Sets the exit code of a command that ends without an error. Default: 0. */

@@ -33,16 +33,12 @@ async function* textOf(files: FileSystem, path: string): AsyncGenerator<string> 
   const refuse = (): never => {
     throw invalidArgument(`cannot read ${path}`);
   };
-  // A pipe, such as /dev/stdin, cannot be read by offset.
-  if ((await files.stat(path).catch(refuse)).kind !== 'file') {
-    yield (await files.readFile(path).catch(refuse)).toString();
-    return;
-  }
+  const isPipe = (await files.stat(path).catch(refuse)).kind !== 'file';
   const file = await files.open(path, 'read').catch(refuse);
   const [chunk, decoder] = [Buffer.alloc(CHUNK_BYTES), new StringDecoder()];
   try {
     for (let offset = 0, count = CHUNK_BYTES; count === CHUNK_BYTES; offset += count) {
-      count = await file.read(chunk, offset);
+      count = await file.read(chunk, isPipe ? null : offset).catch(refuse);
       yield decoder.write(chunk.subarray(0, count));
     }
     yield decoder.end();

@@ -45,6 +45,7 @@ export async function runCommand(
     terminal,
     write,
     print: (line) => writeOut(`${line}\n`),
+    warn: (line) => writeErr(`azimuth: ${line}\n`),
     setExitCode: (code) => void (exitCode = code),
   });
   detachFromProcess(program, { writeOut, writeErr });

@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -30,4 +32,14 @@ it.each([
   ['a line is too long', 'x'.repeat(100_000)],
 ])('refuses with "%s"', async (message, text) => {
   await expect(keysIn(text)).rejects.toThrow(message);
+});
+
+it('reads a pipe before its end', async () => {
+  const path = join(directory, 'pipe');
+  execFileSync('mkfifo', [path]);
+  const keys = readKeyList(systemFiles, path);
+  const [first, writer] = [keys.next(), await open(path, 'w')];
+  await writer.writeFile('b/x\n'.repeat(20_000));
+  expect((await first).value).toEqual(['b', 'x']);
+  await Promise.all([writer.close(), keys.return(undefined)]);
 });

@@ -18,6 +18,7 @@ function withoutJson(command: Command, path: readonly string[] = []): string[] {
 function makeProgram(env: Record<string, string> = {}): Command {
   return createProgram({
     ...systemHost,
+    warn: () => undefined,
     setExitCode: () => undefined,
     env,
     main: 'azimuth',

@@ -71,6 +71,17 @@ describe('the admin API on the admin port', () => {
     expect(commit).not.toHaveBeenCalled();
   });
 
+  it('tells a client when it has no room for its session', async () => {
+    const { open } = await serve(() => 'result');
+    let [admin, sessionCount] = [await open(), 0];
+    for (; !admin.isFull; admin = await open()) {
+      await admin.call('ListJobs', {});
+      sessionCount += 1;
+    }
+    expect(sessionCount).toBe(64);
+    await expect(admin.call('ListJobs', {})).rejects.toThrow('OVERLOADED');
+  });
+
   it('closes the session of a caller that leaves', async () => {
     const { open, closed } = await serve(({ onProgress }) => onProgress?.([]));
     const admin = await open();

@@ -66,3 +66,23 @@ test(
     expect(backup.stdout).toContain('took and verified');
   }),
 );
+
+test(
+  '`bucket follow` outlives a restart of its server',
+  story(async (run, region) => {
+    const server = required(region.servers[0], 'server');
+    const bucket = (...args: string[]) =>
+      server.command(['bucket', ...args, '--data', server.dataDirectory]);
+    const following = bucket('follow', 'plain', 'reader');
+    await run.clock.sleep(1_000);
+    await server.kill();
+    server.start();
+    await run.clock.sleep(10_000);
+    expect(await probe(run, region)).toBeNull();
+    await run.clock.sleep(2_000);
+    await bucket('consumers', 'plain', '--remove', 'reader');
+    const { stdout, stderr } = await following;
+    expect(stderr).toContain('reconnecting');
+    expect(stdout).toContain('"bucket":"plain"');
+  }),
+);

@@ -33,7 +33,15 @@ export async function runServerGameDay(
   const { data } = required(gateways[0], 'gateway');
   const print = (line: string): void => void process.stdout.write(`${line}\n`);
   const write = () => Promise.resolve();
-  const cli = { ...systemHost, setExitCode: () => undefined, env, main: PROGRAM, print, write };
+  const cli = {
+    ...systemHost,
+    setExitCode: () => undefined,
+    env,
+    main: PROGRAM,
+    print,
+    warn: print,
+    write,
+  };
   const targets = gateways.map((server) => ({
     host,
     port: server.port,

@@ -108,13 +108,19 @@ class SystemFile implements OpenFile {
     else fs.write(descriptor, first, 0, first.byteLength, position, onWritten);
   }
 
-  read(target: Uint8Array, offsetBytes: number): Promise<number> {
+  read(target: Uint8Array, offsetBytes: number | null): Promise<number> {
     return this.#call((callback) => this.#readRest(target, 0, offsetBytes, callback));
   }
 
-  #readRest(target: Uint8Array, filled: number, start: number, done: Callback<number>): void {
+  #readRest(
+    target: Uint8Array,
+    filled: number,
+    start: number | null,
+    done: Callback<number>,
+  ): void {
     const length = target.byteLength - filled;
-    fs.read(this.#descriptor, target, filled, length, start + filled, (error, count) => {
+    const position = start === null ? null : start + filled;
+    fs.read(this.#descriptor, target, filled, length, position, (error, count) => {
       if (error !== null || count === 0 || count === length) done(error, filled + count);
       else this.#readRest(target, filled + count, start, done);
     });

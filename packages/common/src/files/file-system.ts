@@ -56,8 +56,12 @@ export interface FileSystem {
 export interface OpenFile {
   /** Writes all `buffers` one after the other. After an error, a part may have been written. */
   write(buffers: readonly Uint8Array[], offsetBytes: number): Promise<void>;
-  /** Fills `target`. Returns the number of bytes read: fewer only at the end of the file. */
-  read(target: Uint8Array, offsetBytes: number): Promise<number>;
+  /**
+   * Fills `target`. Returns the number of bytes read: fewer only at the end of the file.
+   *
+   * @param offsetBytes null for a pipe, which has no offsets
+   */
+  read(target: Uint8Array, offsetBytes: number | null): Promise<number>;
   readSync(target: Uint8Array, offsetBytes: number): number;
   /**
    * Resolves when all writes that finished before the call are durable. A failed sync may have

@@ -16,7 +16,7 @@ const SESSIONS_MAX = 64;
 interface TunnelOptions {
   readonly adminKey: Buffer;
   /** Returns null until the server has a cluster. */
-  readonly identity: () => Omit<Handshake, 'sessionKey'> | null;
+  readonly identity: () => Omit<Handshake, 'sessionKey' | 'isFull'> | null;
   readonly openSession: (sourceIp: string | undefined) => Promise<AdminCaller>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -46,7 +46,11 @@ export class AdminTunnels {
       return;
     }
     const key = secureBytes(ROOT_KEY_BYTES);
-    const handshake: Handshake = { ...identity, sessionKey: key.toString('base64') };
+    const handshake: Handshake = {
+      ...identity,
+      isFull: this.#isFull,
+      sessionKey: key.toString('base64'),
+    };
     const sealed = sealText(adminKey, handshakePurpose(nonce), JSON.stringify(handshake));
     socket.write(`HTTP/1.1 200 OK\r\n${HANDSHAKE_HEADER}: ${sealed}\r\n\r\n`);
     const pipe = new SealedPipe(socket, { key, side: 'server', clock, onAuthenticated });
@@ -60,6 +64,10 @@ export class AdminTunnels {
     this.#isClosed = true;
     for (const socket of this.#tunnels.keys()) socket.destroy();
     await Promise.all(this.#tunnels.values());
+  }
+
+  get #isFull(): boolean {
+    return this.#sessionCount >= SESSIONS_MAX;
   }
 
   async #serve(socket: Socket, pipe: SealedPipe): Promise<void> {
@@ -93,7 +101,7 @@ export class AdminTunnels {
   }
 
   #openSession(sourceIp: string | undefined): Promise<AdminCaller> {
-    if (this.#sessionCount >= SESSIONS_MAX)
+    if (this.#isFull)
       throw new StoreError('OVERLOADED', { reason: `${SESSIONS_MAX} commands use this server` });
     this.#sessionCount += 1;
     return this.#options.openSession(sourceIp);

@@ -20,7 +20,7 @@ export const SERVER_SCHEME = 'azimuth://';
 
 /**
  * Connects to the admin API of one of these servers, a ready one if possible. If none serves it
- * (they are stopped, or run release 1.0) or there is only a bare admin identity, this process runs
+ * (they are stopped or busy, or run release 1.0) or there is only a bare admin identity, this process runs
  * the same audited session in their place.
  */
 export async function connectAdmin(
@@ -32,7 +32,8 @@ export async function connectAdmin(
     const tunnel =
       server && (await openTunnel(server.address, server.adminKey, host).catch(() => null));
     // Another server with the same secret may have taken over the address.
-    if (tunnel?.clusterId !== clusterId || tunnel.name !== server?.name) {
+    const isExpected = tunnel?.clusterId === clusterId && tunnel.name === server?.name;
+    if (!isExpected || tunnel.isFull) {
       await tunnel?.close();
       continue;
     }

@@ -51,7 +51,7 @@ export async function openTunnel(
   const channel = openChannel<ServerCalls>(
     callbacksOf(pending),
     new SealedPipe(socket, { key, side: 'client', clock: host.clock }),
-    `lost the connection to ${server}; if a change had begun, it goes on`,
+    `lost the connection to ${server}; what the command has committed stays`,
   );
   socket.once('close', () => channel.close());
   let callCount = 0;

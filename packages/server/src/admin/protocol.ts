@@ -20,6 +20,8 @@ export interface Handshake {
   /** The name of the server. */
   readonly name: string;
   readonly isReady: boolean;
+  /** True when the server has no room for another session. */
+  readonly isFull: boolean;
 }
 
 export interface ServerCalls {

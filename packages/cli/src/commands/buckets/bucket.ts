@@ -1,6 +1,6 @@
 import type { InputOf, ResultOf } from '@azimuth/admin';
 import { isMassExpiry } from '@azimuth/bucket-rules';
-import { counted } from '@azimuth/common';
+import { counted, isSystemError, StoreError } from '@azimuth/common';
 import type { LifecycleProgress } from '@azimuth/records';
 import { Argument } from 'commander';
 
@@ -13,6 +13,8 @@ import { describeKept } from '../../output/rewind-text';
 import { renderBytes, renderTable } from '../../output/table';
 import { renderUsage } from '../../output/usage-text';
 import { addPastCommands } from './rewind';
+
+const RECONNECT_MS = 2_000;
 
 /** `azimuth bucket`: what an operator does with a bucket that has no S3 operation. */
 export function bucketCommand(context: CliContext): CliCommand {
@@ -97,10 +99,20 @@ export function lifecycleCommand(context: CliContext): CliCommand {
 
 async function follow(admin: AdminSession, input: InputOf<'FollowBucket'>): Promise<void> {
   const output = { progress: (change: object) => JSON.stringify(change), mustArrive: true };
-  await admin.call('FollowBucket', input, output).catch((error: unknown) => {
-    // The program that read our output has ended, for example `head`.
-    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
-  });
+  const { clock, warn } = admin.context;
+  for (;;) {
+    try {
+      await admin.call('FollowBucket', input, output);
+      return;
+    } catch (error) {
+      // The program that read our output has ended, for example `head`.
+      if (isSystemError(error, 'EPIPE')) return;
+      if (input.once === true || !(error instanceof StoreError && error.isRetryable)) throw error;
+      // The position of the consumer is durable, so a restart of the server loses nothing.
+      warn(`${String(error.detail['reason'] ?? error.code)}; reconnecting`);
+      await clock.sleep(RECONNECT_MS);
+    }
+  }
 }
 
 function renderConsumers(consumers: ResultOf<'ListBucketConsumers'>): string[] {
