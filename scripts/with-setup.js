@@ -23,16 +23,19 @@ const NODE_MIN = [20, 19];
 const JEST = join(ROOT, 'node_modules', 'jest', 'bin', 'jest.js');
 /** All cores are busy, so helper threads of the garbage collector would only wait for each other. */
 const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=32'];
-/** The projects of one run share its workers, so that none waits for the last file of another. */
-const STAGES = [
-  // The extra worker uses the core of a test that waits for a timer.
-  [{ projects: ['unit', 'repo'], workers: availableParallelism() + 1 }],
+/**
+ * The lanes run side by side, and the runs of a lane in order. The projects of one run share its
+ * workers, so that none waits for the last file of another.
+ */
+const LANES = [
   [
+    // The extra worker uses the core of a test that waits for a timer.
+    { projects: ['unit', 'repo'], workers: availableParallelism() + 1 },
     // These start clusters of real processes, which need all cores to meet their deadlines.
     { projects: ['integration', 'chaos'], workers: availableParallelism() },
-    // A simulation has its own clock, so it can do with the time in which the clusters wait.
-    { projects: ['simulation'], workers: availableParallelism(), isInBackground: true },
   ],
+  // A simulation has its own clock, so it can do with the time in which the others wait.
+  [{ projects: ['simulation'], workers: availableParallelism(), isInBackground: true }],
 ];
 
 function main() {
@@ -87,16 +90,17 @@ async function test(args) {
   let passed = 0;
   let failed = 0;
   const failedFiles = [];
-  for (const runs of STAGES) {
-    const outcomes = await Promise.all(runs.map((each) => runJest(each, args, directory)));
-    for (const { status, result } of outcomes) {
+  const runLane = async (runs) => {
+    for (const each of runs) {
+      const { status, result } = await runJest(each, args, directory);
       passed += result?.numPassedTests ?? 0;
       failed += (result?.numFailedTests ?? 0) + (result?.numRuntimeErrorTestSuites ?? 0);
       failedFiles.push(...(result?.testResults.filter((file) => file.status === 'failed') ?? []));
       // The run failed without a failed test, for example because the test runner crashed.
       if (status !== 0 && (result === null || result.success)) failed += 1;
     }
-  }
+  };
+  await Promise.all(LANES.map(runLane));
   rmSync(directory, { recursive: true, force: true });
   for (const { name } of failedFiles) console.log(`failed: ${name}`);
   console.log(`tests: ${passed} passed, ${failed} failed`);
