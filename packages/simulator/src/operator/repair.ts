@@ -101,7 +101,11 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
       if (hasGrown(admin)) admin.run.cover(FENCED_AFTER_GROWTH);
       await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
     } else if (isDrained) {
-      await whileStopped(admin, `remove ${path}`, [server], () => server.removeDisk(path));
+      await whileStopped(admin, `remove ${path}`, [server], async () => {
+        server.removeDisk(path);
+        // A server that has stopped right after its start still expects the disk, and advises this.
+        await admin.command(server, 'server', 'declare-lost', path);
+      });
     }
   }
 }

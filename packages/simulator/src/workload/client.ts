@@ -8,7 +8,7 @@ import type { QueryParameters, S3Answer, S3Call } from '@azimuth/s3-client';
 import type { Run } from '../action';
 import { chance, pick } from '../choice';
 import type { Server } from '../deployment';
-import { isLate, promisedByMs } from '../model/availability';
+import { isLate, OUTAGE_MS_MAX, promisedByMs } from '../model/availability';
 import type { BucketModel } from '../model/bucket-model';
 import type { Period } from '../model/key-history';
 import type { KeyModel } from '../model/key-model';
@@ -148,7 +148,7 @@ export class Client {
     const { run, model } = this;
     if (kindOf(request) === 'write') run.shared(WriteTrigger).fire();
     const settle = request.onAttempt?.();
-    const fromMs = model.now();
+    const [fromMs, idleMs] = [model.now(), run.clock.idleMs()];
     const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
       if (isBug(error) || !(error instanceof Error)) throw error;
       return error;
@@ -167,8 +167,12 @@ export class Client {
           );
     settle?.(result);
     const isTimed = this.#manner === 'normal' && this.#isOwed(request, gateway, fromMs);
-    if (isTimed && isLate(run.disruptions, gateway, kindOf(request), period))
-      run.violate('availability', `${kindOf(request)}s end in the promised time`, describe());
+    const kind = kindOf(request);
+    if (isTimed && isLate(run.disruptions, gateway, kind, period)) {
+      // In a soak, checking a history can block the clients. That is not the servers' time.
+      if (run.clock.idleMs() - idleMs <= OUTAGE_MS_MAX[kind]) run.cover('client: blocked itself');
+      else run.violate('availability', `${kind}s end in the promised time`, describe());
+    }
     if (typeof result !== 'string') {
       this.#gateways.joined.add(gateway);
       run.cover(`client: ${request.method} ${result.code || 'ok'}`);
@@ -177,7 +181,7 @@ export class Client {
     // One line for each client keeps the timeline of an outage readable.
     if (this.lastFailure === '' && this.#manner !== 'vanishing') run.note('client', describe());
     this.lastFailure = describe();
-    run.cover(`client: ${kindOf(request)} ${result}`);
+    run.cover(`client: ${kind} ${result}`);
     return null;
   }
 
