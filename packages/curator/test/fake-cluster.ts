@@ -508,6 +508,12 @@ export class FakeCluster {
           const blob = this.references.get(blobId);
           return blob === undefined ? null : { blob, owner: null };
         }),
+      ScanBlobs: ({ group, pgIds }: { group: string; pgIds: readonly number[] }) => ({
+        blobs: [...this.references.values()]
+          .filter(({ blobId, pgId }) => groupOf(blobId) === group && pgIds.includes(pgId))
+          .map((blob) => ({ blob, owner: null })),
+        next: null,
+      }),
       ReportMissingShards: ({ missing }: ReportArgs) => {
         for (const { blobId, shardIndexes } of missing) {
           const blob = this.references.get(blobId);

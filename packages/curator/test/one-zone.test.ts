@@ -51,6 +51,24 @@ describe('a group inside one zone that is to be emptied', () => {
     expect(cluster.outbox).toMatchObject([{ kind: 'garbage', blob: { blobId: old.blobId } }]);
   });
 
+  it.each([
+    ['an ordinary group', {}],
+    ['an interim group', { interim: 'used' }],
+  ] as const)(
+    'keeps %s whose fenced disks have forgotten a blob, and reports it',
+    async (_, kind) => {
+      const blob = cluster.putBlob(BYTES, 1);
+      cluster.setGroup(1, { state: 'sealed', ...kind });
+      for (const [slot, diskId] of IN_A.slots.entries()) {
+        cluster.dropShard(blob, slot);
+        cluster.setDisk(diskId, 'fenced');
+      }
+      await empty();
+      expect(await retireAfter(cluster, 86_400_000)).toEqual([]);
+      expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [0, 1] }]);
+    },
+  );
+
   it('hands them to a spread group when no zone has one, and waits when nothing is whole', async () => {
     cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, { state: 'sealed' });

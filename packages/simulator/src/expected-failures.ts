@@ -9,13 +9,13 @@ interface ExpectedFailure {
   readonly detail?: RegExp;
 }
 
-export const FENCED_AFTER_GROWTH = 'fenced disk in a cluster that has grown from one zone or node';
+export const FENCED_IN_INTERIM_GROUP = 'fenced disk in a cluster that began in one zone';
 
 /** Each has a row in docs/simulation.md. */
 const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   {
     name: 'replacement-waits-for-garbage',
-    after: FENCED_AFTER_GROWTH,
+    after: FENCED_IN_INTERIM_GROUP,
     rules: [
       'the advice of status leads to a healthy cluster',
       'a cluster in three zones survives one',

@@ -11,6 +11,7 @@ import { fenceLateWriters } from '../shards/fence-group';
 import { listGroup, readableDisks } from '../shards/group-listing';
 import type { BlobSpan, ListedBlob } from '../shards/group-listing';
 import { moveBlob, targetGroup } from '../shards/move-blob';
+import { hasUnlistedBlobs } from './unlisted-blobs';
 
 const COPIES_IN_PARALLEL = 8;
 
@@ -51,7 +52,7 @@ async function emptyGroup(
   departure: Departure,
 ): Promise<void> {
   await moveBlobsOut(context, group, departure);
-  if (group.interim !== undefined) await confirmEmptied(context, group);
+  if (group.interim !== undefined) await confirmEmptied(context, group, departure.retries);
 }
 
 /** Copies the blobs of a group into other groups. Returns how many may still be in use there. */
@@ -80,14 +81,22 @@ type Outcome = 'moved' | 'unreferenced' | 'left';
  * Records that an interim group no longer limits what the cluster survives. The group itself stays
  * until its garbage is collected.
  */
-async function confirmEmptied(context: CuratorContext, group: PlacementGroup): Promise<void> {
+async function confirmEmptied(
+  context: CuratorContext,
+  group: PlacementGroup,
+  retries: RetrySchedule,
+): Promise<void> {
+  const retryId = `group ${group.pgId}`;
+  if (!retries.isDue(retryId)) return;
   if (readableDisks(context.view.map(), group.slots).length < group.slots.length) return;
   await fenceLateWriters(context, group);
   for await (const page of listGroup(context, group, group.slots)) {
     const resolved = await resolveBlobs(context, page);
     if (page.some(({ blob }) => needsProtection(resolved, blob.blobId))) return;
   }
-  await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
+  if (await hasUnlistedBlobs(context, group)) retries.postpone(retryId);
+  else
+    await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
 }
 
 async function emptyPage(

@@ -9,6 +9,7 @@ import { outboxPages } from '../outbox';
 import { readableNodeOf } from '../shards/blob-shards';
 import { fenceLateWriters } from '../shards/fence-group';
 import { disksOfGroup, readableDisks } from '../shards/group-listing';
+import { hasUnlistedBlobs } from './unlisted-blobs';
 
 /**
  * A group is looked at again after this share of its least age. Thousands can wait for weeks,
@@ -62,7 +63,9 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
   const inOutboxes = await groupsInOutboxes(context);
   for (const group of empty.filter(({ pgId }) => !inOutboxes.has(pgId))) {
     if (group.zone !== undefined) await fenceLateWriters(context, group);
-    if (!(await isEmpty(context, group)) || !isCurrent(context, group)) continue;
+    if (!(await isEmpty(context, group))) continue;
+    if (group.interim !== 'emptied' && (await hasUnlistedBlobs(context, group))) continue;
+    if (!isCurrent(context, group)) continue;
     await context.metadata.root('RemoveGroup', { pgId: group.pgId }, { signal: context.signal });
     context.logger.info({ pgId: group.pgId }, 'removed an empty placement group');
   }

@@ -1,7 +1,7 @@
 /** Brings a cluster back to health, with nothing but the commands that `status` prints. */
 import type { Run } from '../action';
 import type { Region } from '../deployment';
-import { FENCED_AFTER_GROWTH } from '../expected-failures';
+import { FENCED_IN_INTERIM_GROUP } from '../expected-failures';
 import { parseAdvice } from './advice';
 import type { Advice } from './advice';
 import { readStatus } from './honesty';
@@ -82,9 +82,9 @@ function addSuccessor({ region, removedServers, replaced }: RegionAdmin, name: s
   replaced.add(name);
 }
 
-function hasGrown({ run, region }: RegionAdmin): boolean {
+function beganInOneZone({ run, region }: RegionAdmin): boolean {
   const initial = run.topology.regions.find(({ name }) => name === region.name);
-  return new Set(initial?.zones).size === 1 && region.servers.length > 1;
+  return new Set(initial?.zones).size === 1;
 }
 
 /** Takes the next manual step of the replacement of a fenced disk. */
@@ -98,7 +98,7 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     if (path === undefined || !mayStop) continue;
     if (!admin.replaced.has(idPrefix)) {
       admin.replaced.add(idPrefix);
-      if (hasGrown(admin)) admin.run.cover(FENCED_AFTER_GROWTH);
+      if (beganInOneZone(admin)) admin.run.cover(FENCED_IN_INTERIM_GROUP);
       await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {
