@@ -194,7 +194,7 @@ export async function runProgram(
  */
 export async function readStatus(
   data: string,
-  env: NodeJS.ProcessEnv = process.env,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<DevStatus> {
   const output = { stdout: '', stderr: '' };
   const exitCode = await runCommand(['status', '--json', '--data', data], {
