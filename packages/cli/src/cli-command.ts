@@ -80,7 +80,7 @@ export class CliCommand extends Command {
         '--data <dir...>',
         'directory of a server of each region, or of a development cluster',
       )
-      .option('--config <file...>', 'settings file of a server of each region')
+      .option('--config <file...>', 'settings file of each region, instead of --data')
       .json('print JSON documents');
   }
 
@@ -160,9 +160,9 @@ export class CliCommand extends Command {
       [rootOf(this), this].flatMap(
         (each) => (each.getOptionValue(name) as string | string[] | undefined) ?? [],
       );
+    const files = listOf('config').map((config) => ({ config }));
     const named = [
-      ...listOf('config').map((config) => ({ config })),
-      ...listOf('data').flatMap((data) => regionsIn(data, context)),
+      ...(files.length > 0 ? files : listOf('data').flatMap((data) => regionsIn(data, context))),
       ...remoteLocations(listOf('endpoint'), listOf('profile')).map((remote) => ({ remote })),
     ];
     if (named.length > 0) return named;
