@@ -5,6 +5,7 @@ import { chance, pick } from '../choice';
 import { hasThreeZones } from '../deployment';
 import type { Region, Server } from '../deployment';
 import type { Period } from '../model/key-history';
+import { RECOVERY_MS } from '../disruptions';
 import { Model } from '../model/model';
 import { procedure, task, whenHealthy } from './procedure';
 import { MINUTE_MS } from './region-admin';
@@ -132,7 +133,10 @@ const RECOVER = procedure({
       const { run, region } = admin;
       const survivor = pick(random, region.servers);
       const fromMs = admin.nowMs;
-      await run.clock.sleep(FOLLOWER_LAG_MS);
+      // After a partition, TCP's backoff can keep a follower behind in a healthy cluster.
+      await run.clock.sleep(
+        admin.isCalmSince(fromMs - RECOVERY_MS) ? FOLLOWER_LAG_MS : RECOVERY_MS,
+      );
       const groups = (await admin.ask('GetStatus', {}))?.raftGroups;
       const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
       if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
