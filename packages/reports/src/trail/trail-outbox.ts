@@ -44,8 +44,8 @@ export class TrailOutbox {
   }
 
   /**
-   * Returns all events, unless there are none or another gateway is delivering them. They stay until
-   * `remove`, so a crash can repeat an event, with the same id, but cannot lose it.
+   * Returns all events, unless there are none or another gateway is delivering them. They stay
+   * until `remove`, so a crash can repeat an event, with the same id, but cannot lose it.
    */
   async claim(nowMs: number): Promise<Pending | null> {
     const isFree = (pending: Pending | null | undefined): pending is Pending =>

@@ -20,8 +20,8 @@ export const SERVER_SCHEME = 'azimuth://';
 
 /**
  * Connects to the admin API of one of these servers, a ready one if possible. If none serves it
- * (they are stopped or busy, or run release 1.0) or there is only a bare admin identity, this process runs
- * the same audited session in their place.
+ * (they are stopped or busy, or run release 1.0) or there is only a bare admin identity, this
+ * process runs the same audited session in their place.
  */
 export async function connectAdmin(
   candidates: readonly AdminSettings[],

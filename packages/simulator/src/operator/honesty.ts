@@ -31,8 +31,8 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
 }
 
 /**
- * Checks that requests succeed between two healthy statuses. Faults may last all the while, but none
- * may have begun or ended recently.
+ * Checks that requests succeed between two healthy statuses. Faults may last all the while, but
+ * none may have begun or ended recently.
  */
 export async function checkService(admin: RegionAdmin): Promise<void> {
   const { run, region, nowMs: startMs } = admin;
