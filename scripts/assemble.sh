@@ -13,7 +13,7 @@ scripts/sbom.sh >"$target/sbom.cdx.json"
 cd "$target"
 npm ci --omit=dev --ignore-scripts --workspace @azimuth/cli
 # The bytecode fits only the Node that has built it, and differs from build to build.
-rm -r packages/testkit .npmrc package-lock.json packages/cli/dist/*.bytecode
+rm -r packages/{simulator,testkit} .npmrc package-lock.json packages/cli/dist/*.bytecode
 find . -type f \( -name '*.map' -o -name '*.ts' -o -name '*.[cm]ts' \) ! -name 'main.bundle.*' -delete
 chmod -R u=rwX,go=rX .
 find . -exec touch --no-dereference --date "@${SOURCE_DATE_EPOCH:-0}" {} +
