@@ -10,6 +10,7 @@ export {
   isUnreferenced,
   needsProtection,
   resolveBlobs,
+  scanBlobs,
 } from './buckets/blob-references';
 export type { Resolution } from './buckets/blob-references';
 export { EventConsumer, EventCursor, listEventConsumers } from './buckets/event-consumer';

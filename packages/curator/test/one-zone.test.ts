@@ -1,6 +1,7 @@
 import { seededRandom, StoreError, systemClock } from '@azimuth/common';
 
 import { collectGarbage } from '../src/garbage/collect-garbage';
+import { backfillGroup } from '../src/moves/backfill';
 import { emptyGroups } from '../src/moves/empty-groups';
 import { repairOutbox } from '../src/repair/repair-outbox';
 import { RetrySchedule } from '../src/schedules/retry-schedule';
@@ -69,6 +70,21 @@ describe('a group inside one zone that is to be emptied', () => {
     },
   );
 
+  it('keeps a moving slot on its fenced disk while that omits a blob', async () => {
+    const [, omitted] = [cluster.putBlob(BYTES, 1), cluster.putBlob(BYTES, 1)];
+    cluster.setGroup(1, { state: 'sealed', backfill: { slot: 0, targetDiskId: 'n0d1' } });
+    for (const [slot, diskId] of IN_A.slots.entries()) {
+      cluster.dropShard(omitted, slot);
+      cluster.setDisk(diskId, 'fenced');
+    }
+    const move = () => backfillGroup(cluster.context(), cluster.map.groups.get(1)!);
+    expect(await move()).toBe(1);
+    expect(cluster.outbox).toMatchObject([{ kind: 'repair', blob: { blobId: omitted.blobId } }]);
+    cluster.references.delete(omitted.blobId);
+    await move();
+    expect(cluster.map.groups.get(1)?.slots).toEqual(['n0d1', 'n1d0']);
+  });
+
   it('hands them to a spread group when no zone has one, and waits when nothing is whole', async () => {
     cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, { state: 'sealed' });
@@ -120,16 +136,13 @@ describe('a group inside one zone with nothing left in it', () => {
     expect(await retireAfter(cluster, 61_000)).toEqual([]);
   });
 
-  it('is removed once it is confirmed as emptied, although a fenced disk keeps its garbage', async () => {
-    const { blobId } = cluster.putBlob(BYTES, 1);
+  it('waits for its garbage once it is confirmed as emptied, unless a disk is fenced', async () => {
+    cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, { state: 'sealed' });
-    cluster.setDisk('n0d0', 'fenced');
     await empty();
-    cluster.nowMs += 600_000;
-    await collectGarbage(cluster.context());
-    expect([cluster.outbox, cluster.shardsOf(blobId).length]).toEqual([[], 1]);
-    expect(await retireAfter(cluster, 61_000)).not.toContainEqual(REMOVED[0]);
     cluster.setGroup(1, { interim: 'emptied' });
+    expect(await retireAfter(cluster, 61_000)).not.toContainEqual(REMOVED[0]);
+    cluster.setDisk('n0d0', 'fenced');
     expect(await retireAfter(cluster, 61_000)).toContainEqual(REMOVED[0]);
   });
 

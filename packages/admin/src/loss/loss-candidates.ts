@@ -1,4 +1,4 @@
-import { resolveBlobs } from '@azimuth/clients';
+import { resolveBlobs, scanBlobs } from '@azimuth/clients';
 import type { Resolution } from '@azimuth/clients';
 import type { ClusterMap } from '@azimuth/placement';
 import type { IndexQueries } from '@azimuth/records';
@@ -22,12 +22,7 @@ export async function* lossCandidates(
   indexGroup: string,
   pgIds: readonly number[],
 ): AsyncGenerator<readonly BlobReference[]> {
-  let scan: IndexQueries['ScanBlobs']['args'] = { pgIds, after: null };
-  do {
-    const page = await metadata.queryIndex(indexGroup, 'ScanBlobs', scan, { signal });
-    yield page.blobs;
-    scan = { pgIds, after: page.next };
-  } while (scan.after !== null);
+  yield* scanBlobs(metadata, indexGroup, pgIds, { signal });
 
   let list: IndexQueries['ListOutbox']['args'] = {
     kind: 'repair',

@@ -42,6 +42,24 @@ export async function resolveBlobs(
   return resolved;
 }
 
+/**
+ * Yields pages of the blobs of an index group that are in one of the placement groups `pgIds`, or
+ * are marked as lost. It reads all references of the index group.
+ */
+export async function* scanBlobs(
+  metadata: Pick<MetadataClient, 'queryIndex'>,
+  indexGroup: string,
+  pgIds: readonly number[],
+  options: CallOptions,
+): AsyncGenerator<readonly NonNullable<Resolution>[]> {
+  let scan: IndexQueries['ScanBlobs']['args'] = { pgIds, after: null };
+  do {
+    const page = await metadata.queryIndex(indexGroup, 'ScanBlobs', scan, options);
+    yield page.blobs;
+    scan = { pgIds, after: page.next };
+  } while (scan.after !== null);
+}
+
 /** True only when the read proved that nothing references the blob. */
 export function isUnreferenced(resolved: ReadonlyMap<string, Resolution>, blobId: string): boolean {
   return resolved.get(blobId) === null;

@@ -13,8 +13,8 @@ import type { ListedBlob } from '../shards/group-listing';
 import { rebuildShards } from '../shards/rebuild-shards';
 import { recheckLost } from '../shards/recheck-lost';
 import { VERIFY_SHARDS_MAX } from '../shards/stray-shards';
-import type { ShardName } from '../storage-control';
 import { deferFence } from './deferred-fences';
+import { reportUnlistedBlobs } from './unlisted-blobs';
 
 const REBUILDS_IN_PARALLEL = 8;
 
@@ -50,6 +50,12 @@ export async function backfillGroup(
   const disks = new Set([...readable, targetDiskId]);
   for await (const page of listGroup(context, group, [...disks])) {
     unverified += await backfillPage(context, group, { slot, targetDiskId, unfenced }, page);
+  }
+  if (unverified === 0) {
+    unverified = await reportUnlistedBlobs(context, group, async (blobIds) => {
+      const proven = await intactOn(context, backfill, blobIds);
+      return blobIds.filter((blobId) => !proven.has(blobId));
+    });
   }
   if (unverified === 0 && unfenced.size > 0) await deferFence(context, pgId);
   // The result is valid only for this move. If the slot moved elsewhere and back meanwhile, the
@@ -91,8 +97,8 @@ async function backfillPage(
   );
   const proven = await intactOn(
     context,
-    targetDiskId,
-    wanted.map(({ blob: { blobId } }) => ({ blobId, shardIndex: slot })),
+    move,
+    wanted.map(({ blob }) => blob.blobId),
   );
   const missing = wanted.filter(({ blob }) => !proven.has(blob.blobId));
   const lost = await recheckLost(context, resolved);
@@ -133,12 +139,13 @@ function mayBeDecodable(map: ClusterMap, group: PlacementGroup, { found }: Liste
   return found.length + unreachable.length >= group.profile.k;
 }
 
-/** Returns the blobs whose shard the disk has read and found intact. */
+/** Returns the blobs whose shard of the slot the target disk has read and found intact. */
 async function intactOn(
   context: CuratorContext,
-  diskId: string,
-  shards: readonly ShardName[],
+  { slot, targetDiskId: diskId }: NonNullable<PlacementGroup['backfill']>,
+  blobIds: readonly string[],
 ): Promise<ReadonlySet<string>> {
+  const shards = blobIds.map((blobId) => ({ blobId, shardIndex: slot }));
   const intact = new Set<string>();
   const node = readableNodeOf(context.view.map(), diskId);
   if (node === null) throw new StoreError('UNAVAILABLE', { diskId });

@@ -11,7 +11,7 @@ import { fenceLateWriters } from '../shards/fence-group';
 import { listGroup, readableDisks } from '../shards/group-listing';
 import type { BlobSpan, ListedBlob } from '../shards/group-listing';
 import { moveBlob, targetGroup } from '../shards/move-blob';
-import { hasUnlistedBlobs } from './unlisted-blobs';
+import { reportUnlistedBlobs } from './unlisted-blobs';
 
 const COPIES_IN_PARALLEL = 8;
 
@@ -94,7 +94,7 @@ async function confirmEmptied(
     const resolved = await resolveBlobs(context, page);
     if (page.some(({ blob }) => needsProtection(resolved, blob.blobId))) return;
   }
-  if (await hasUnlistedBlobs(context, group)) retries.postpone(retryId);
+  if ((await reportUnlistedBlobs(context, group)) > 0) retries.postpone(retryId);
   else
     await context.metadata.root('ConfirmEmptied', { pgId: group.pgId }, { signal: context.signal });
 }

@@ -1,6 +1,6 @@
 import { getOrAdd } from '@azimuth/common';
 import { isGivenUp, isRemovable, isToBeEmptied } from '@azimuth/placement';
-import type { PlacementGroup } from '@azimuth/placement';
+import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import { OUTBOX_KIND_NAMES } from '@azimuth/records';
 
 import { indexGroups, isCurrent } from '../curator-context';
@@ -9,7 +9,7 @@ import { outboxPages } from '../outbox';
 import { readableNodeOf } from '../shards/blob-shards';
 import { fenceLateWriters } from '../shards/fence-group';
 import { disksOfGroup, readableDisks } from '../shards/group-listing';
-import { hasUnlistedBlobs } from './unlisted-blobs';
+import { reportUnlistedBlobs } from './unlisted-blobs';
 
 /**
  * A group is looked at again after this share of its least age. Thousands can wait for weeks,
@@ -60,11 +60,11 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
   const empty: PlacementGroup[] = [];
   for (const group of sealed.due(context)) if (await isEmpty(context, group)) empty.push(group);
   if (empty.length === 0) return;
-  const inOutboxes = await groupsInOutboxes(context);
-  for (const group of empty.filter(({ pgId }) => !inOutboxes.has(pgId))) {
+  const isInOutbox = await outboxTest(context);
+  for (const group of empty.filter((each) => !isInOutbox(each))) {
     if (group.zone !== undefined) await fenceLateWriters(context, group);
     if (!(await isEmpty(context, group))) continue;
-    if (group.interim !== 'emptied' && (await hasUnlistedBlobs(context, group))) continue;
+    if (group.interim !== 'emptied' && (await reportUnlistedBlobs(context, group)) > 0) continue;
     if (!isCurrent(context, group)) continue;
     await context.metadata.root('RemoveGroup', { pgId: group.pgId }, { signal: context.signal });
     context.logger.info({ pgId: group.pgId }, 'removed an empty placement group');
@@ -90,12 +90,18 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
       silent.length <= group.profile.k &&
       silent.every((diskId) => isGivenUp(map, diskId)));
   if (!isProven) return false;
-  // A fenced disk is read-only, so the garbage of an emptied group stays on it for good.
-  const listed = readable.filter(
-    (diskId) => group.interim !== 'emptied' || map.disks.get(diskId)?.state !== 'fenced',
-  );
-  for (const diskId of listed) if (await mayHaveShards(context, group, diskId)) return false;
+  if (mayLeaveGarbage(map, group)) return true;
+  for (const diskId of readable) if (await mayHaveShards(context, group, diskId)) return false;
   return true;
+}
+
+/**
+ * True for an emptied group with a fenced disk. That disk cannot delete the garbage, and the group
+ * would keep it in the cluster for as long as backups hold the garbage. The search for strays
+ * collects the shards on the other disks, and respects the same holds.
+ */
+function mayLeaveGarbage({ disks }: ClusterMap, { interim, slots }: PlacementGroup): boolean {
+  return interim === 'emptied' && slots.some((diskId) => disks.get(diskId)?.state === 'fenced');
 }
 
 /** True also for a disk that fails, so that it keeps no other group. */
@@ -117,14 +123,18 @@ async function mayHaveShards(
   }
 }
 
-async function groupsInOutboxes(context: CuratorContext): Promise<ReadonlySet<number>> {
-  const pgIds = new Set<number>();
+/** Reads the outboxes. The returned function tells whether an entry there needs a group. */
+async function outboxTest(context: CuratorContext): Promise<(group: PlacementGroup) => boolean> {
+  const [withGarbage, withWork] = [new Set<number>(), new Set<number>()];
   for (const indexGroup of indexGroups(context)) {
     for (const kind of OUTBOX_KIND_NAMES) {
       for await (const entries of outboxPages(context, indexGroup, kind)) {
-        for (const { blob } of entries) pgIds.add(blob.pgId);
+        for (const { blob } of entries)
+          (kind === 'garbage' ? withGarbage : withWork).add(blob.pgId);
       }
     }
   }
-  return pgIds;
+  return (group) =>
+    withWork.has(group.pgId) ||
+    (withGarbage.has(group.pgId) && !mayLeaveGarbage(context.view.map(), group));
 }

@@ -1,39 +1,50 @@
-import type { PlacementGroup } from '@azimuth/placement';
+import { scanBlobs } from '@azimuth/clients';
+import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
+import { readableDisks } from '../shards/group-listing';
 import { reportMissing } from '../shards/report-missing';
 
+type BlobIds = readonly string[];
+
 /**
- * Checks a group whose disks list no referenced blob against the metadata. A failing disk that
- * rebuilds its index omits the segments that it cannot read, so its listing alone proves nothing.
- * That matters only when no sound disk has another shard: in a group of one disk, or of only fenced
- * ones. Only then does this scan all references.
+ * Checks against the metadata that the listings of a group's disks have omitted no blob. Call it
+ * before the group, or one of its slots, gives up a disk. A failing disk that rebuilds its index
+ * omits the segments that it cannot read. A disk whose files were deleted does not even know of it.
  *
- * Such blobs become repair work, so that `status` and `loss list` show them.
+ * Omitted blobs become repair work, so that `status` and `loss list` show them.
  *
- * @returns true when the group must stay
+ * @param notYetSafe selects the referenced blobs that still need the disk; by default all do
+ * @returns the number of omitted blobs whose loss has not been accepted
  */
-export async function hasUnlistedBlobs(
+export async function reportUnlistedBlobs(
   context: CuratorContext,
-  { pgId, slots }: PlacementGroup,
-): Promise<boolean> {
+  group: PlacementGroup,
+  notYetSafe = (blobIds: BlobIds): Promise<BlobIds> => Promise.resolve(blobIds),
+): Promise<number> {
   const { metadata, signal } = context;
-  const { disks } = context.view.map();
-  if (slots.length > 1 && slots.some((diskId) => disks.get(diskId)?.state !== 'fenced'))
-    return false;
+  const { pgId, slots } = group;
+  if (!isListingDoubtful(context.view.map(), group)) return 0;
+  const shardIndexes = [...slots.keys()];
   let shardCount = 0;
   for (const indexGroup of indexGroups(context)) {
-    let scan = { pgIds: [pgId], after: null as string | null };
-    do {
-      const { blobs, next } = await metadata.queryIndex(indexGroup, 'ScanBlobs', scan, { signal });
-      const missing = blobs
-        .filter(({ blob }) => blob.pgId === pgId)
-        .map(({ blob: { blobId } }) => ({ blobId, shardIndexes: [...slots.keys()] }));
+    for await (const page of scanBlobs(metadata, indexGroup, [pgId], { signal })) {
+      const blobIds = page.flatMap(({ blob }) => (blob.pgId === pgId ? blob.blobId : []));
+      const missing = (await notYetSafe(blobIds)).map((blobId) => ({ blobId, shardIndexes }));
       if (missing.length > 0)
         shardCount += await reportMissing(context, pgId, missing, 'reconcile');
-      scan = { ...scan, after: next };
-    } while (scan.after !== null);
+    }
   }
-  return shardCount > 0;
+  return shardCount / slots.length;
+}
+
+/**
+ * True for a group of one disk, or when all its readable disks are fenced. In other groups a sound
+ * disk lists the same blobs, which saves a scan of all references.
+ */
+function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
+  const readable = readableDisks(map, slots);
+  if (readable.length === 0) return false;
+  return slots.length === 1 || readable.every((id) => map.disks.get(id)?.state === 'fenced');
 }

@@ -1,7 +1,6 @@
 /** Brings a cluster back to health, with nothing but the commands that `status` prints. */
 import type { Run } from '../action';
 import type { Region } from '../deployment';
-import { FENCED_IN_INTERIM_GROUP } from '../expected-failures';
 import { parseAdvice } from './advice';
 import type { Advice } from './advice';
 import { readStatus } from './honesty';
@@ -82,11 +81,6 @@ function addSuccessor({ region, removedServers, replaced }: RegionAdmin, name: s
   replaced.add(name);
 }
 
-function beganInOneZone({ run, region }: RegionAdmin): boolean {
-  const initial = run.topology.regions.find(({ name }) => name === region.name);
-  return new Set(initial?.zones).size === 1;
-}
-
 /** Takes the next manual step of the replacement of a fenced disk. */
 async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): Promise<void> {
   const { ending, disruptions } = admin.run;
@@ -98,7 +92,6 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     if (path === undefined || !mayStop) continue;
     if (!admin.replaced.has(idPrefix)) {
       admin.replaced.add(idPrefix);
-      if (beganInOneZone(admin)) admin.run.cover(FENCED_IN_INTERIM_GROUP);
       await whileStopped(admin, 'add a disk', [server], () => server.addDisk());
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {

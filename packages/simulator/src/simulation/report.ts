@@ -11,9 +11,7 @@ const STORY = /^\S+ (fault|operator|phase) /;
 export function describeRun({ seed, topology, steps }: Plan, outcome: TimedOutcome): string {
   const { violation, traceHash, simulatedMs, eventCount, cpuMs } = outcome;
   const layout = topology.regions.map(({ zones }) => zones.join('')).join('+');
-  const passed =
-    outcome.expectedFailure === undefined ? 'ok' : `expected failure ${outcome.expectedFailure}`;
-  const verdict = violation === null ? passed : `FAILED ${violation.property}: ${violation.rule}`;
+  const verdict = violation === null ? 'ok' : `FAILED ${violation.property}: ${violation.rule}`;
   const cost = `${formatTime(simulatedMs)} in ${(cpuMs / 1_000).toFixed(1)} s, ${eventCount} events`;
   return `seed ${seed} (${layout}, ${steps.length} steps, ${cost}, trace ${traceHash}) ${verdict}`;
 }
@@ -39,13 +37,11 @@ export class Totals {
   failedCount = 0;
   cpuMs = 0;
   #count = 0;
-  #expectedCount = 0;
   #simulatedMs = 0;
   readonly #coverage = new Map<string, { seeds: number; hits: number }>();
 
-  add({ violation, expectedFailure, cpuMs, simulatedMs, coverage }: TimedOutcome): void {
+  add({ violation, cpuMs, simulatedMs, coverage }: TimedOutcome): void {
     this.#count += 1;
-    this.#expectedCount += expectedFailure === undefined ? 0 : 1;
     this.failedCount += violation === null ? 0 : 1;
     this.cpuMs += cpuMs;
     this.#simulatedMs += simulatedMs;
@@ -70,8 +66,7 @@ export class Totals {
   summary(): string {
     const [hours, minutes] = [this.#simulatedMs / 3_600_000, this.cpuMs / 60_000];
     return (
-      `seeds: ${this.#count - this.failedCount - this.#expectedCount} passed, ` +
-      `${this.failedCount} failed, ${this.#expectedCount} expected failures; ` +
+      `seeds: ${this.#count - this.failedCount} passed, ${this.failedCount} failed; ` +
       `${hours.toFixed(1)} simulated hours in ${minutes.toFixed(1)} CPU minutes ` +
       `(${(hours / minutes).toFixed(2)} for each); ${this.#coverage.size} coverage counters reached`
     );

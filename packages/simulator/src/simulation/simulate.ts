@@ -3,7 +3,6 @@ import { seededRandom } from '@azimuth/common';
 import type { Participant } from '../action';
 import { nextSeed } from '../choice';
 import { execute } from '../execute';
-import { expectedFailureOf } from '../expected-failures';
 import { MACHINE_FAULTS } from '../faults/machine-faults';
 import { Fabric } from '../host/fabric';
 import { seedSecureBytes } from '../host/linked/secure-bytes';
@@ -25,8 +24,6 @@ export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [
 /** The result of one simulated run. */
 export interface Outcome {
   readonly violation: Violation | null;
-  /** The known defect that has ended the run. `violation` is null then. */
-  readonly expectedFailure?: string | undefined;
   /** A hash over all events and the timeline. The same plan always gives the same hash. */
   readonly traceHash: string;
   readonly simulatedMs: number;
@@ -49,16 +46,14 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   };
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
   try {
-    const found = await scheduler.run(
+    const violation = await scheduler.run(
       execute(plan, deployment, PARTICIPANTS, recorder),
       onUncaught,
     );
     const { nowMs: simulatedMs, eventCount } = scheduler;
     const { coverage, timeline } = recorder;
     const traceHash = recorder.digest(`${scheduler.traceHash} ${eventCount}`);
-    const expectedFailure = expectedFailureOf(found, coverage);
-    const violation = expectedFailure === undefined ? found : null;
-    return { violation, expectedFailure, traceHash, simulatedMs, eventCount, coverage, timeline };
+    return { violation, traceHash, simulatedMs, eventCount, coverage, timeline };
   } finally {
     process.off('uncaughtException', onUncaught).off('unhandledRejection', onUncaught);
   }
