@@ -6,7 +6,6 @@ import { KEY_BYTES_MAX } from '@azimuth/messages';
 
 /** No key with its bucket is this long. */
 const LINE_LENGTH_MAX = 2 * KEY_BYTES_MAX;
-const CHUNK_BYTES = 64 * 1024;
 
 /**
  * Reads a file with a BUCKET/KEY on each line. A key may contain a line end, so the lines may end
@@ -30,33 +29,28 @@ export async function* readKeyList(
 }
 
 async function* textOf(files: FileSystem, path: string): AsyncGenerator<string> {
-  const refuse = (): never => {
-    throw invalidArgument(`cannot read ${path}`);
-  };
-  const isPipe = (await files.stat(path).catch(refuse)).kind !== 'file';
-  const file = await files.open(path, 'read').catch(refuse);
-  const [chunk, decoder] = [Buffer.alloc(CHUNK_BYTES), new StringDecoder()];
+  const decoder = new StringDecoder();
   try {
-    for (let offset = 0, count = CHUNK_BYTES; count === CHUNK_BYTES; offset += count) {
-      count = await file.read(chunk, isPipe ? null : offset).catch(refuse);
-      yield decoder.write(chunk.subarray(0, count));
-    }
-    yield decoder.end();
-  } finally {
-    await file.close();
+    for await (const chunk of files.readStream(path)) yield decoder.write(chunk);
+  } catch {
+    throw invalidArgument(`cannot read ${path}`);
   }
+  yield decoder.end();
 }
 
 async function* linesOf(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   let lineEnd: RegExp | undefined;
   let rest = '';
+  const split = (): string[] => rest.split((lineEnd ??= rest.includes('\0') ? /\0/ : /\r?\n/));
   for await (const chunk of chunks) {
-    lineEnd ??= chunk.includes('\0') ? /\0/ : /\r?\n/;
-    const lines = (rest + chunk).split(lineEnd);
+    rest += chunk;
+    // A pipe may have delivered only a part of the first line, which does not show its end.
+    if (rest.length <= LINE_LENGTH_MAX) continue;
+    const lines = split();
     rest = lines.pop() ?? '';
     yield* lines;
     if (rest.length > LINE_LENGTH_MAX)
       throw invalidArgument(`a line is too long: ${rest.slice(0, 100)}`);
   }
-  yield rest;
+  yield* split();
 }

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 
 import { systemFiles } from '@azimuth/common';
 
@@ -32,6 +33,12 @@ it.each([
   ['a line is too long', 'x'.repeat(100_000)],
 ])('refuses with "%s"', async (message, text) => {
   await expect(keysIn(text)).rejects.toThrow(message);
+});
+
+it('keeps a key with a line end whole when a pipe delivers it before its NUL', async () => {
+  const readStream = () => Readable.from(['b/x\n', 'y\0'].map((text) => Buffer.from(text)));
+  const first = await readKeyList({ ...systemFiles, readStream }, 'pipe').next();
+  expect(first.value).toEqual(['b', 'x\ny']);
 });
 
 it('reads a pipe before its end', async () => {

@@ -95,6 +95,11 @@ export class StoreError extends Error {
     this.detail = detail;
   }
 
+  /** What happened, in words for a person. The code stands in when `detail.reason` is absent. */
+  get reason(): string {
+    return String(this.detail['reason'] ?? this.code);
+  }
+
   get isRetryable(): boolean {
     return STORE_ERROR_CODES[this.code];
   }
@@ -114,7 +119,7 @@ export function noQuorum(
 }
 
 export function isNoQuorum(error: unknown): boolean {
-  return error instanceof StoreError && error.detail['reason'] === NO_QUORUM;
+  return error instanceof StoreError && error.reason === NO_QUORUM;
 }
 
 /** The OVERLOADED error for a request above a limit. It names the limit for the log. */

@@ -78,10 +78,8 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
       if (response.status >= 300) throw new Error(answer.message);
       return answer;
     } catch (error) {
-      const reason = hasCode(error, 'UNAVAILABLE')
-        ? error.detail['reason']
-        : (error as Error).message;
-      throw new StoreError('UNAVAILABLE', { reason: `Kubernetes API: ${String(reason)}` });
+      const reason = hasCode(error, 'UNAVAILABLE') ? error.reason : (error as Error).message;
+      throw new StoreError('UNAVAILABLE', { reason: `Kubernetes API: ${reason}` });
     }
   };
   const labels = { 'app.kubernetes.io/name': 'azimuth', 'app.kubernetes.io/instance': release };

@@ -103,11 +103,13 @@ export class LevelFiles {
       .readFile(join(this.#store, CURRENT_NAME))
       .catch(nullIfMissing);
     const name = current?.toString('latin1').trim() ?? '';
-    if (!MANIFEST.test(name) || !(await this.#files.readdir(this.#store)).includes(name))
-      throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'CURRENT' });
+    const opened = MANIFEST.test(name)
+      ? await this.#files.open(join(this.#store, name), 'read').catch(nullIfMissing)
+      : null;
+    if (opened === null) throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'CURRENT' });
     const manifest = this.#manifest;
     let rest = Buffer.alloc(0);
-    await withFile(this.#files.open(join(this.#store, name), 'read'), async (file) => {
+    await withFile(Promise.resolve(opened), async (file) => {
       for await (const chunk of readChunks(file, manifest.sizeBytes, await file.size())) {
         const before = manifest.sizeBytes;
         rest = Buffer.concat([rest, chunk]);

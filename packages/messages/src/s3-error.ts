@@ -333,8 +333,7 @@ export function toS3Error(error: unknown): S3Error {
     return new S3Error('ServiceUnavailable', {}, { ...unavailable, cause: error });
   }
   const ofKms = KMS_REFUSALS.get(error.code);
-  if (ofKms !== undefined)
-    return new S3Error(ofKms, {}, { message: String(error.detail['reason']), cause: error });
+  if (ofKms !== undefined) return new S3Error(ofKms, {}, { message: error.reason, cause: error });
   if (error.code === 'INVALID_ARGUMENT' && typeof error.detail['limit'] === 'string') {
     const message = `A limit is reached: ${error.detail['limit']}.`;
     const code = error.detail['isQuota'] === true ? 'QuotaExceeded' : 'InvalidRequest';

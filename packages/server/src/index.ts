@@ -27,5 +27,5 @@ export type { RunningServer } from './run-server';
 export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
 export { runWorker } from './workers/run-worker';
-export { sharedWorkerCount } from './workers/worker-count';
+export { sharedWorkerCount, WORKERS_MAX } from './workers/worker-count';
 export { requireBucketNames } from './setting-names';

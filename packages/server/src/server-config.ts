@@ -15,7 +15,7 @@ import type { Host } from '@azimuth/host';
 import * as z from 'zod';
 
 import { ROLES } from './roles';
-import { defaultWorkerCount } from './workers/worker-count';
+import { defaultWorkerCount, WORKERS_MAX } from './workers/worker-count';
 
 export const DEFAULT_PORT = 9000;
 /** The ports of a server, as distances from its S3 port. */
@@ -78,7 +78,7 @@ export const serverConfigSchema = z.object({
   roleSettings: z.partialRecord(z.enum(ROLES), z.record(z.string(), z.unknown())).default({}),
   addressMap: NODE_CONFIG_SHAPE.addressMap,
   /** Processes for requests and disks. 1 runs everything in one. Default: by cores and memory. */
-  workers: z.coerce.number().int().min(1).max(256).optional(),
+  workers: z.coerce.number().int().min(1).max(WORKERS_MAX).optional(),
   logLevel: NODE_CONFIG_SHAPE.logLevel,
   /** Region, profile and index groups are fixed when the cluster is founded. */
   region: z

@@ -24,6 +24,8 @@ export interface Deployment {
   readonly client: Host;
   /** The authority of the S3 endpoints; absent when they use plain HTTP. */
   readonly caPem?: string;
+  /** How long the event loop of the clients has stalled so far. It cannot in virtual time. */
+  clientStallMs?(): number;
 }
 
 /** One cluster. */

@@ -80,7 +80,7 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
     if (!input.force || !hasCode(error, 'PRECONDITION_FAILED', 'INVALID_ARGUMENT')) throw error;
     found.notes.push({
       subject: 'the import',
-      problem: `it ends unchecked: ${String(error.detail['reason'])}`,
+      problem: `it ends unchecked: ${error.reason}`,
     });
   }
   const isAll = input.buckets.length === 0;

@@ -140,7 +140,7 @@ async function rollBack(toFence: readonly RegionAccess[], toActivate: readonly R
 /** The error of a switch that has fenced some regions, and could not activate one. */
 function interrupted(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
-  const cause = String(error.detail['reason'] ?? error.code);
+  const cause = error.reason;
   const detail = {
     ...error.detail,
     reason: `the switch was interrupted, and possibly no region takes writes: ${cause}`,

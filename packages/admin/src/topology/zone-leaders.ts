@@ -41,7 +41,7 @@ export async function setZoneMayLead(
     await metadata.intend(intent, false, IN_TIME);
     return null;
   } catch (error) {
-    if (hasCode(error, 'INVALID_ARGUMENT')) return String(error.detail['reason']);
+    if (hasCode(error, 'INVALID_ARGUMENT')) return error.reason;
     throw error;
   }
 }

@@ -27,6 +27,7 @@ export const systemFiles: FileSystem = {
   },
   readFile: (path) => fs.promises.readFile(path),
   readFileSync: (path) => fs.readFileSync(path),
+  readStream: (path) => fs.createReadStream(path),
   writeFile: (path, content, options) => fs.promises.writeFile(path, content, options),
   writeFileSync: (path, content, options) => fs.writeFileSync(path, content, options),
   allocateSync: (path, sizeBytes) =>
@@ -108,19 +109,13 @@ class SystemFile implements OpenFile {
     else fs.write(descriptor, first, 0, first.byteLength, position, onWritten);
   }
 
-  read(target: Uint8Array, offsetBytes: number | null): Promise<number> {
+  read(target: Uint8Array, offsetBytes: number): Promise<number> {
     return this.#call((callback) => this.#readRest(target, 0, offsetBytes, callback));
   }
 
-  #readRest(
-    target: Uint8Array,
-    filled: number,
-    start: number | null,
-    done: Callback<number>,
-  ): void {
+  #readRest(target: Uint8Array, filled: number, start: number, done: Callback<number>): void {
     const length = target.byteLength - filled;
-    const position = start === null ? null : start + filled;
-    fs.read(this.#descriptor, target, filled, length, position, (error, count) => {
+    fs.read(this.#descriptor, target, filled, length, start + filled, (error, count) => {
       if (error !== null || count === 0 || count === length) done(error, filled + count);
       else this.#readRest(target, filled + count, start, done);
     });

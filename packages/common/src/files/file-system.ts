@@ -12,6 +12,8 @@ export interface FileSystem {
   open(path: string, mode: OpenMode, permissions?: number): Promise<OpenFile>;
   readFile(path: string): Promise<Buffer>;
   readFileSync(path: string): Buffer;
+  /** Reads a file or a pipe to its end, in chunks of any size. */
+  readStream(path: string): AsyncIterable<Buffer>;
   /** Creates or overwrites a file, not atomically. */
   writeFile(path: string, content: string | Uint8Array, options?: WriteOptions): Promise<void>;
   writeFileSync(path: string, content: string | Uint8Array, options?: WriteOptions): void;
@@ -56,12 +58,8 @@ export interface FileSystem {
 export interface OpenFile {
   /** Writes all `buffers` one after the other. After an error, a part may have been written. */
   write(buffers: readonly Uint8Array[], offsetBytes: number): Promise<void>;
-  /**
-   * Fills `target`. Returns the number of bytes read: fewer only at the end of the file.
-   *
-   * @param offsetBytes null for a pipe, which has no offsets
-   */
-  read(target: Uint8Array, offsetBytes: number | null): Promise<number>;
+  /** Fills `target`. Returns the number of bytes read: fewer only at the end of the file. */
+  read(target: Uint8Array, offsetBytes: number): Promise<number>;
   readSync(target: Uint8Array, offsetBytes: number): number;
   /**
    * Resolves when all writes that finished before the call are durable. A failed sync may have

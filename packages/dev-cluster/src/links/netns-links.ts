@@ -140,7 +140,7 @@ export async function tryNetns(runTool: RunTool, launcherPid: number): Promise<N
     return { canUse: true, canDelay };
   } catch (error) {
     if (!hasCode(error, 'UNAVAILABLE')) throw error;
-    return { canUse: false, reason: String(error.detail['reason'] ?? error.message) };
+    return { canUse: false, reason: error.reason };
   } finally {
     await runTool(['ip', 'netns', 'del', namespace]).catch(() => undefined);
   }

@@ -119,8 +119,7 @@ function refusalOf(error: unknown): Pick<KmsError, 'type' | 'message'> & { statu
   if (error instanceof KmsError) return { status: 400, type: error.type, message: error.message };
   if (error instanceof StoreError) {
     const type = ERROR_TYPES.get(error.code);
-    if (type !== undefined)
-      return { status: 400, type, message: String(error.detail['reason'] ?? '') };
+    if (type !== undefined) return { status: 400, type, message: error.reason };
   }
   const { status, code, message } = toQueryError(error);
   const type = ERROR_TYPES.get(code) ?? code;

@@ -88,9 +88,7 @@ async function* sourcePages(...args: Parameters<typeof paginate<SourcePage>>) {
 
 /** A malformed listing is a fault of the source, and not of this cluster. */
 function asSourceError(error: unknown): unknown {
-  return hasCode(error, 'INVALID_ARGUMENT')
-    ? new SourceError(String(error.detail['reason']))
-    : error;
+  return hasCode(error, 'INVALID_ARGUMENT') ? new SourceError(error.reason) : error;
 }
 
 /** MinIO takes no marker from outside the prefix. Null when all its keys come before the marker. */

@@ -79,7 +79,7 @@ export class SourceStore {
       if (hasCode(error, 'OVERLOADED'))
         throw new SourceError('the answer of the source is too long', { code: TOO_LONG });
       if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT')) throw error;
-      const reason = error.code === 'TIMEOUT' ? 'timed out' : (error.detail['reason'] ?? 'failed');
+      const reason = error.code === 'TIMEOUT' ? 'timed out' : error.reason;
       const what = isInvalidHttp(error.cause) ? 'sent invalid HTTP' : 'does not answer';
       throw new SourceError(`the source ${what}: ${reason}`, { status: 0 });
     });

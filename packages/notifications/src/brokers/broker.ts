@@ -42,7 +42,7 @@ export function ipAddressOf(url: URL): string | undefined {
 
 /** Client libraries hide the useful part of an error in its causes. */
 export function describeFailure(error: unknown, causesMax = 4): string {
-  if (hasCode(error, 'UNAVAILABLE')) return String(error.detail['reason']);
+  if (hasCode(error, 'UNAVAILABLE')) return error.reason;
   if (!(error instanceof Error)) return String(error);
   const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
   if (!(cause instanceof Error) || causesMax === 0) return error.message;

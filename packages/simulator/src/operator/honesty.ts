@@ -2,7 +2,6 @@
 import { RECOVERY_MS } from '../disruptions';
 import { Model } from '../model/model';
 import { probe } from '../workload';
-import { isCorruption } from './region-admin';
 import type { RegionAdmin, Status } from './region-admin';
 import { takeCensus } from './shard-census';
 import { referencedBlobs } from './stored-objects';
@@ -36,10 +35,7 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
  */
 export async function checkService(admin: RegionAdmin): Promise<void> {
   const { run, region, nowMs: startMs } = admin;
-  const faults = () =>
-    run.disruptions
-      .during(region, startMs - RECOVERY_MS, admin.nowMs)
-      .filter((each) => !isCorruption(each));
+  const faults = () => admin.faultsSince(startMs - RECOVERY_MS);
   const isHealthy = async (): Promise<boolean> =>
     (await readStatus(admin))?.health.level === 'healthy' &&
     faults().every(

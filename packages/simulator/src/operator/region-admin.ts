@@ -182,9 +182,14 @@ export class RegionAdmin {
     return false;
   }
 
-  /** True when nothing but latent corruption has disrupted the region since this time. */
+  /** What has disrupted the region since this time, except for latent corruption. */
+  faultsSince(fromMs: number): Disruption[] {
+    const all = this.run.disruptions.during(this.region, fromMs, this.nowMs);
+    return all.filter((each) => !isCorruption(each));
+  }
+
   isCalmSince(fromMs: number): boolean {
-    return this.run.disruptions.during(this.region, fromMs, this.nowMs).every(isCorruption);
+    return this.faultsSince(fromMs).length === 0;
   }
 
   /** True when bits were flipped, which nobody may have noticed yet. */
@@ -198,7 +203,7 @@ export class RegionAdmin {
   }
 }
 
-export function isCorruption({ cause }: Disruption): boolean {
+function isCorruption({ cause }: Disruption): boolean {
   return cause === 'corruption';
 }
 

@@ -8,6 +8,7 @@ import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
 import type { Deployment, Region, Server, Settings, Topology } from '../deployment';
 import { LOOPBACK, PORTS_PER_SERVER, ProcessServer } from './process-server';
 import type { ProcessServerOptions } from './process-server';
+import { StallMeter } from './stall-meter';
 
 /** Their ports fit into one contiguous block of `findFreePorts`. */
 const SERVERS_PER_REGION_MAX = 14;
@@ -48,7 +49,9 @@ export async function provision(topology: Topology, options: Options): Promise<P
     for (const zone of zones) region.addServer(zone);
     regions.push(region);
   }
-  return { regions, client: systemHost, caPem: authority.certPem };
+  const stalls = new StallMeter(clock);
+  const clientStallMs = () => stalls.totalMs();
+  return { regions, client: systemHost, caPem: authority.certPem, clientStallMs };
 }
 
 class ProcessRegion implements Region {

@@ -148,7 +148,8 @@ export class Client {
     const { run, model } = this;
     if (kindOf(request) === 'write') run.shared(WriteTrigger).fire();
     const settle = request.onAttempt?.();
-    const [fromMs, idleMs] = [model.now(), run.clock.idleMs()];
+    const stallMs = (): number => run.deployment.clientStallMs?.() ?? 0;
+    const [fromMs, stalledBeforeMs] = [model.now(), stallMs()];
     const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
       if (isBug(error) || !(error instanceof Error)) throw error;
       return error;
@@ -170,7 +171,8 @@ export class Client {
     const kind = kindOf(request);
     if (isTimed && isLate(run.disruptions, gateway, kind, period)) {
       // In a soak, checking a history can block the clients. That is not the servers' time.
-      if (run.clock.idleMs() - idleMs <= OUTAGE_MS_MAX[kind]) run.cover('client: blocked itself');
+      const serverMs = period.toMs - fromMs - (stallMs() - stalledBeforeMs);
+      if (serverMs <= OUTAGE_MS_MAX[kind]) run.cover('client: blocked itself');
       else run.violate('availability', `${kind}s end in the promised time`, describe());
     }
     if (typeof result !== 'string') {

@@ -69,7 +69,7 @@ export async function readSegment(file: OpenFile, name: SegmentOfDisk): Promise<
 function readingAhead(file: Readable): Readable {
   let [window, windowAt]: [Buffer, number] = [Buffer.alloc(0), 0];
   return {
-    async read(target, offsetBytes: number) {
+    async read(target, offsetBytes) {
       if (target.byteLength > READ_BYTES / 8) return file.read(target, offsetBytes);
       if (offsetBytes < windowAt || offsetBytes + target.byteLength > windowAt + window.length) {
         [window, windowAt] = [await readAt(file, offsetBytes, READ_BYTES), offsetBytes];

@@ -33,10 +33,10 @@ it('backups leave the last 5% to the shards', async () => {
   expect(await open(49).space()).toMatchObject({ roomBytes: 0, isNearlyFull: true });
 });
 
-it('names the disk and the cause when it cannot measure the space', async () => {
+it('names the directory and the cause when it cannot measure the space', async () => {
   const disk = new BackupDisk(systemFiles, 'd', path, () => Promise.reject(new Error('EIO')));
   await expect(write(disk, 1, 1)).rejects.toMatchObject({
     code: 'UNAVAILABLE',
-    detail: { reason: expect.stringMatching(/^cannot use .*backups: EIO/) as string },
+    detail: { reason: `cannot use ${path}/backups: EIO` },
   });
 });

@@ -228,7 +228,7 @@ describe('compaction', () => {
     const open = machine.disk.open.bind(machine.disk);
     machine.disk.open = async (path, mode) => {
       const file = await open(path, mode);
-      const read: typeof file.read = (target, offsetBytes: number) =>
+      const read: typeof file.read = (target, offsetBytes) =>
         path === FIRST && isBad(offsetBytes)
           ? Promise.reject(Object.assign(new Error('i/o error'), { code: 'EIO' }))
           : file.read(target, offsetBytes);

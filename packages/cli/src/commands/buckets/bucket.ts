@@ -109,7 +109,7 @@ async function follow(admin: AdminSession, input: InputOf<'FollowBucket'>): Prom
       if (isSystemError(error, 'EPIPE')) return;
       if (input.once === true || !(error instanceof StoreError && error.isRetryable)) throw error;
       // The position of the consumer is durable, so a restart of the server loses nothing.
-      warn(`${String(error.detail['reason'] ?? error.code)}; reconnecting`);
+      warn(`${error.reason}; reconnecting`);
       await clock.sleep(RECONNECT_MS);
     }
   }

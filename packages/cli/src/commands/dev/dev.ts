@@ -23,7 +23,7 @@ import type {
   DevRole,
   DevShape,
 } from '@azimuth/dev-cluster';
-import { requireBucketNames, ROLES, sharedWorkerCount } from '@azimuth/server';
+import { requireBucketNames, ROLES, sharedWorkerCount, WORKERS_MAX } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { AdminSession } from '../../admin-session';
@@ -35,7 +35,6 @@ import { PAIRED_BUCKET, pairRegions } from '../../region-pair';
 import { controlCommands } from './dev-control';
 
 const INDEX_GROUPS_MAX = 64;
-const WORKERS_MAX = 32;
 const BULK_MODES = ['crc', 'secure'];
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'];
 

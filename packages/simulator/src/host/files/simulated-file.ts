@@ -1,5 +1,5 @@
 import type { OpenFile } from '@azimuth/common';
-import { isSystemError, required } from '@azimuth/common';
+import { isSystemError } from '@azimuth/common';
 
 import { endOf, sliceOf } from './file-content';
 import type { ContentChange } from './file-content';
@@ -54,9 +54,8 @@ export class SimulatedFile implements OpenFile {
     if (endOf(fitting) < endOf(whole)) throw systemError('ENOSPC', this.#path);
   }
 
-  /** There are no simulated pipes. */
-  read(target: Uint8Array, offsetBytes: number | null): Promise<number> {
-    return this.#submit(() => this.#read(target, required(offsetBytes, 'offset')));
+  read(target: Uint8Array, offsetBytes: number): Promise<number> {
+    return this.#submit(() => this.#read(target, offsetBytes));
   }
 
   readSync(target: Uint8Array, offsetBytes: number): number {

@@ -37,6 +37,10 @@ export class SimulatedFiles implements FileSystem {
     return this.#submit(path, () => this.readFileSync(path));
   }
 
+  async *readStream(path: string): AsyncGenerator<Buffer> {
+    yield await this.readFile(path);
+  }
+
   readFileSync(path: string): Buffer {
     this.#requireDescriptor(path);
     this.#enter('read', path);
