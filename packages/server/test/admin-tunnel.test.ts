@@ -6,7 +6,9 @@ import { systemHost } from '@azimuth/host';
 import { VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
+import type { AdminSettings } from '../src/admin-settings';
 import { AdminTunnels } from '../src/admin/admin-tunnels';
+import { connectAdmin } from '../src/admin/connect-admin';
 import { openTunnel } from '../src/admin/open-tunnel';
 import { SealedPipe } from '../src/admin/sealed-pipe';
 
@@ -14,8 +16,8 @@ const [KEY, OTHER_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 
 describe('the admin API on the admin port', () => {
   type Options = NonNullable<Parameters<AdminCaller['call']>[2]>;
-  let stop: () => Promise<void>;
-  afterEach(() => stop());
+  const stops: (() => Promise<void>)[] = [];
+  afterEach(() => Promise.all(stops.splice(0).map((stop) => stop())));
 
   async function serve(operation: (options: Options) => unknown) {
     let close = (): void => undefined;
@@ -35,11 +37,9 @@ describe('the admin API on the admin port', () => {
     };
     const host = '127.0.0.1';
     const server = await startAdminServer(endpoints, { host, port: 0 }, systemHost);
-    stop = () => tunnels.close().then(() => server.close());
-    return {
-      closed,
-      open: (key = KEY) => openTunnel({ host, port: server.port }, key, systemHost),
-    };
+    stops.push(() => tunnels.close().then(() => server.close()));
+    const address = { host, port: server.port };
+    return { closed, address, open: (key = KEY) => openTunnel(address, key, systemHost) };
   }
 
   it('admits only a client that has the secret among its own', async () => {
@@ -80,6 +80,16 @@ describe('the admin API on the admin port', () => {
     }
     expect(sessionCount).toBe(64);
     await expect(admin.call('ListJobs', {})).rejects.toThrow('OVERLOADED');
+  });
+
+  it('passes over a server without room for the next candidate', async () => {
+    const [full, free] = [await serve(() => 'full'), await serve(() => 'free')];
+    for (let count = 0; count < 64; count += 1) await (await full.open()).call('ListJobs', {});
+    const candidates = [full, free].map(
+      ({ address }) =>
+        ({ clusterId: 'c', server: { name: 's', address, adminKey: KEY } }) as AdminSettings,
+    );
+    expect(await (await connectAdmin(candidates, systemHost)).call('ListJobs', {})).toBe('free');
   });
 
   it('closes the session of a caller that leaves', async () => {

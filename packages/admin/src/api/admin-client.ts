@@ -56,7 +56,7 @@ export class AdminClient implements AdminCaller {
     if (answer.status !== 200) last = this.#parse(answer.body.toString(), answer.status);
     if (last.error !== undefined) throw refusalError(last.error);
     if ('result' in last) return last.result;
-    throw this.#foreign();
+    throw this.#foreign(answer.status);
   }
 
   close(): void {
@@ -67,14 +67,16 @@ export class AdminClient implements AdminCaller {
     try {
       return { ...(JSON.parse(text) as AnswerLine) };
     } catch {
-      if (status < 500 || status === NOT_IMPLEMENTED) throw this.#foreign();
-      throw new StoreError('UNAVAILABLE', {
-        reason: `no gateway behind ${this.#url} takes requests`,
-      });
+      throw this.#foreign(status);
     }
   }
 
-  #foreign(): StoreError {
+  /** The error for a response that no gateway has sent. */
+  #foreign(status = 200): StoreError {
+    if (status >= 500 && status !== NOT_IMPLEMENTED) {
+      const reason = `no gateway behind ${this.#url} takes requests`;
+      return new StoreError('UNAVAILABLE', { reason });
+    }
     return invalidArgument(`${this.#url} does not answer like Azimuth`, 'name its S3 endpoint');
   }
 }
