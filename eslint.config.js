@@ -151,6 +151,10 @@ module.exports = defineConfig(
       'no-restricted-syntax': [
         'error',
         ABORT_LISTENER,
+        {
+          selector: "MemberExpression[object.name='AbortSignal'][property.name='any']",
+          message: 'Use withAnySignal (common/on-abort.ts).',
+        },
         { selector: SYSTEM_TIME, message: USE_HOST },
       ],
     },

@@ -27,7 +27,13 @@ export type { DiskAccess, DiskFaultOptions, Faults, FaultSource } from './proces
 export { silentLogger } from './logger';
 export type { LogFields, Logger, LogLevel } from './logger';
 export { mapLimited, tryAll } from './limits/map-limited';
-export { GuardedAbortController, offAbort, onAbort, unlessAborted } from './on-abort';
+export {
+  GuardedAbortController,
+  offAbort,
+  onAbort,
+  unlessAborted,
+  withAnySignal,
+} from './on-abort';
 export { Pace, PaceCore } from './limits/pace';
 export type { PaceCost, PaceLimits } from './limits/pace';
 export { isResourceExhaustion, waitForDescriptors } from './process/resource-exhaustion';

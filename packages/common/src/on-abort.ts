@@ -77,6 +77,25 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
 }
 
 /**
+ * Runs `work` with a signal that aborts with the first of `signals`. Node keeps a signal of
+ * `AbortSignal.any` in a global set while it has a listener, and so would keep a killed server of
+ * the simulator in memory.
+ */
+export async function withAnySignal<Result>(
+  signals: readonly AbortSignal[],
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const any = new AbortController();
+  const abort = (): void => any.abort(signals.find(({ aborted }) => aborted)?.reason);
+  for (const signal of signals) onAbort(signal, abort);
+  try {
+    return await work(any.signal);
+  } finally {
+    for (const signal of signals) offAbort(signal, abort);
+  }
+}
+
+/**
  * Stops waiting for work that cannot be cancelled. A result that is there already costs nothing.
  *
  * @throws StoreError CANCELLED; the error of `work`

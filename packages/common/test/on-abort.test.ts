@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 
-import { offAbort, onAbort, systemClock } from '@azimuth/common';
+import { offAbort, onAbort, systemClock, withAnySignal } from '@azimuth/common';
 
 describe('onAbort', () => {
   it('has one listener on the signal, however many wait for it, and none when nobody does', () => {
@@ -37,4 +37,14 @@ describe('onAbort', () => {
     const outcomes = await Promise.allSettled(sleeps);
     expect(outcomes.every(({ status }) => status === 'rejected')).toBe(true);
   });
+});
+
+it('withAnySignal passes on the first reason, and leaves no listener behind', async () => {
+  const [idle, first] = [new AbortController(), new AbortController()];
+  const slept = withAnySignal([idle.signal, first.signal], (signal) =>
+    systemClock.sleep(60_000, signal),
+  );
+  first.abort(new Error('stopped'));
+  await expect(slept).rejects.toThrow('stopped');
+  expect(getEventListeners(idle.signal, 'abort')).toHaveLength(0);
 });

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 
 import { createMetadataClient, LocalNodes } from '@azimuth/clients';
 import type { Staleness } from '@azimuth/clients';
-import { StoreError, waitForDescriptors } from '@azimuth/common';
+import { StoreError, waitForDescriptors, withAnySignal } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { TlsMaterial } from '@azimuth/rpc';
 
@@ -108,12 +108,13 @@ export class ServerRoles {
     const { nodes } = context;
     const isStopped = (): boolean => stopped.aborted;
     for (;;) {
-      const signal = AbortSignal.any([stopped, this.#run.signal]);
-      await Promise.all([
-        followMembership(context, this.#contacts, signal),
-        this.#contacts.watch(signal, () => this.#run.abort()),
-        this.#histories.keep(signal),
-      ]);
+      await withAnySignal([stopped, this.#run.signal], (signal) =>
+        Promise.all([
+          followMembership(context, this.#contacts, signal),
+          this.#contacts.watch(signal, () => this.#run.abort()),
+          this.#histories.keep(signal),
+        ]),
+      );
       if (isStopped()) return;
       context.logger.info({}, 'restarting all roles');
       await nodes.close();

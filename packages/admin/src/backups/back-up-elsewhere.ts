@@ -1,6 +1,6 @@
 import { BackupCatalog, findBackups, pruneStore, takeBackup } from '@azimuth/backup';
 import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup';
-import { invalidArgument, silentLogger, Throttle } from '@azimuth/common';
+import { invalidArgument, silentLogger, Throttle, withAnySignal } from '@azimuth/common';
 import { RootKey } from '@azimuth/encryption';
 import { isDeletionHeld, Lease } from '@azimuth/jobs';
 import * as z from 'zod';
@@ -68,8 +68,7 @@ async function backUpElsewhere(
       backUp({ ...parts, signal }, store, options)
         .then(resolve, reject)
         .finally(() => ended.abort());
-    lease
-      .keep(work, host, AbortSignal.any([ended.signal, call.signal]))
+    withAnySignal([ended.signal, call.signal], (signal) => lease.keep(work, host, signal))
       .then(() => call.signal.throwIfAborted())
       .catch(reject);
   });

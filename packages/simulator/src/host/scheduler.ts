@@ -39,10 +39,19 @@ export class Scheduler {
   readonly #queue = new EventQueue<Event>();
   #sequence = 0;
   #lastPid = 0;
+  readonly #processes = new Set<SimulatedProcess>();
 
   /** Starts a process. @param wallOffsetMs returns the error of its machine's wall clock */
   spawn(name: string, wallOffsetMs: () => number = () => 0): SimulatedProcess {
-    return new SimulatedProcess(this, name, (this.#lastPid += 1), wallOffsetMs);
+    const process = new SimulatedProcess(this, name, (this.#lastPid += 1), wallOffsetMs);
+    this.#processes.add(process);
+    process.onExit(() => this.#processes.delete(process));
+    return process;
+  }
+
+  /** Ends a run. The HTTP parsers of a living process would keep all of the run in memory. */
+  killAll(): void {
+    for (const process of this.#processes) process.kill();
   }
 
   /**

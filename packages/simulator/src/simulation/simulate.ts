@@ -55,6 +55,7 @@ export async function simulate(plan: Plan): Promise<Outcome> {
     const traceHash = recorder.digest(`${scheduler.traceHash} ${eventCount}`);
     return { violation, traceHash, simulatedMs, eventCount, coverage, timeline };
   } finally {
+    scheduler.killAll();
     process.off('uncaughtException', onUncaught).off('unhandledRejection', onUncaught);
   }
 }

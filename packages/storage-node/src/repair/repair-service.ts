@@ -1,6 +1,6 @@
 import { createStorageClient } from '@azimuth/clients';
 import type { ShardSumRequest, StorageClientOptions } from '@azimuth/clients';
-import { Demand, Pace, StoreError } from '@azimuth/common';
+import { Demand, Pace, StoreError, withAnySignal } from '@azimuth/common';
 import type { Random, Siblings } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
@@ -63,8 +63,8 @@ export class RepairService {
   }
 
   readonly rebuild: ShardRebuilder['rebuild'] = (store, request, signal) => {
-    const signals = AbortSignal.any([signal, this.#stopped.signal]);
-    return this.#track(this.#rebuilder.rebuild(store, request, signals));
+    const work = (either: AbortSignal) => this.#rebuilder.rebuild(store, request, either);
+    return this.#track(withAnySignal([signal, this.#stopped.signal], work));
   };
 
   /** Cancels all running work and waits until it ends. */
