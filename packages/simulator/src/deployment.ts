@@ -24,8 +24,8 @@ export interface Deployment {
   readonly client: Host;
   /** The authority of the S3 endpoints; absent when they use plain HTTP. */
   readonly caPem?: string;
-  /** How long the event loop of the clients has stalled so far. It cannot in virtual time. */
-  clientStallMs?(): number;
+  /** The time so far in which a server or the clients had no CPU. Virtual time has none. */
+  starvedMs?(): number;
 }
 
 /** One cluster. */

@@ -23,6 +23,11 @@ export function memoryBytesOf(pid: number): number {
   return 1024 * Number(/^RssAnon:\s*(\d+) kB/m.exec(readProc(pid, 'status'))?.[1] ?? 0);
 }
 
+/** How long the main thread has been runnable without a core. 0 when the kernel does not tell. */
+export function runQueueDelayMsOf(pid: number): number {
+  return Number(readProc(pid, 'schedstat').split(' ')[1] ?? 0) / 1e6;
+}
+
 export function descriptorCountOf(pid: number): number {
   return unlessGone(() => readdirSync(`/proc/${pid}/fd`).length, 0);
 }

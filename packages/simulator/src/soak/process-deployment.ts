@@ -6,12 +6,15 @@ import { systemHost } from '@azimuth/host';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
 
 import type { Deployment, Region, Server, Settings, Topology } from '../deployment';
+import { processesOfGroup, runQueueDelayMsOf } from './operating-system';
 import { LOOPBACK, PORTS_PER_SERVER, ProcessServer } from './process-server';
 import type { ProcessServerOptions } from './process-server';
-import { StallMeter } from './stall-meter';
+import { StarvationMeter } from './starvation-meter';
 
 /** Their ports fit into one contiguous block of `findFreePorts`. */
 const SERVERS_PER_REGION_MAX = 14;
+const STARVATION_SAMPLE_MS = 200;
+const PROCESS_LISTING_MS = 3_000;
 
 type Options = Pick<ProcessServerOptions, 'program' | 'directory' | 'onCrash'>;
 type RegionOptions = Options &
@@ -49,9 +52,27 @@ export async function provision(topology: Topology, options: Options): Promise<P
     for (const zone of zones) region.addServer(zone);
     regions.push(region);
   }
-  const stalls = new StallMeter(clock);
-  const clientStallMs = () => stalls.totalMs();
-  return { regions, client: systemHost, caPem: authority.certPem, clientStallMs };
+  const starvedMs = watchStarvation(regions);
+  return { regions, client: systemHost, caPem: authority.certPem, starvedMs };
+}
+
+function watchStarvation(regions: readonly ProcessRegion[]): () => number {
+  const meter = new StarvationMeter();
+  let pids: number[] = [];
+  let [sampledMs, totalMs] = [-Infinity, 0];
+  const starvedMs = (): number => {
+    const nowMs = systemHost.clock.monotonicMs();
+    if (nowMs - sampledMs < STARVATION_SAMPLE_MS) return totalMs;
+    const delaysMs = new Map([process.pid, ...pids].map((pid) => [pid, runQueueDelayMsOf(pid)]));
+    [sampledMs, totalMs] = [nowMs, meter.sample(nowMs, delaysMs)];
+    return totalMs;
+  };
+  const listProcesses = (): void => {
+    pids = regions.flatMap(({ servers }) => servers.flatMap(({ pid }) => processesOfGroup(pid)));
+  };
+  setInterval(starvedMs, STARVATION_SAMPLE_MS).unref();
+  setInterval(listProcesses, PROCESS_LISTING_MS).unref();
+  return starvedMs;
 }
 
 class ProcessRegion implements Region {

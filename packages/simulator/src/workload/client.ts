@@ -88,7 +88,7 @@ export class Client {
 
   /** Sends a request, and retries it where success is promised. Returns null when it has failed. */
   async send(request: Request): Promise<Response | null> {
-    const fromMs = this.model.now();
+    const [fromMs, starvedMs] = [this.model.now(), this.#starvationFromNow()];
     const started = request.bucket.home.region.servers.filter(({ isStarted }) => isStarted);
     const gateway = this.pickIfAny(started);
     if (gateway === undefined) {
@@ -96,7 +96,7 @@ export class Client {
       return null;
     }
     let response = await this.#attempt(request, gateway);
-    if (this.#manner !== 'probing') return response ?? this.#retry(request, fromMs);
+    if (this.#manner !== 'probing') return response ?? this.#retry(request, fromMs, starvedMs);
     for (const other of readsLostData(request) ? [] : started)
       response ??= await this.#attempt(request, other);
     return response;
@@ -106,7 +106,11 @@ export class Client {
    * Waits until the allowed outage is over, and then tries one gateway in each healthy zone.
    * Earlier retries would prove nothing, and each adds an indeterminate operation to a history.
    */
-  async #retry(request: Request, fromMs: number): Promise<Response | null> {
+  async #retry(
+    request: Request,
+    fromMs: number,
+    starvedMs: () => number,
+  ): Promise<Response | null> {
     const { run, model } = this;
     const failedAtMs = new Map<string, number>();
     for (;;) {
@@ -124,15 +128,23 @@ export class Client {
         run.violate('availability', `${kindOf(request)}s succeed as promised`, this.lastFailure);
         return null;
       }
-      if (period.toMs < deadlineOf(gateway)) {
-        await run.clock.sleep(Math.ceil(deadlineOf(gateway) - period.toMs));
+      const nowMs = period.toMs - starvedMs();
+      if (nowMs < deadlineOf(gateway)) {
+        await run.clock.sleep(Math.ceil(deadlineOf(gateway) - nowMs));
         continue;
       }
       run.cover('client: retry within the promise');
       const response = await this.#attempt(request, gateway);
       if (response !== null) return response;
-      failedAtMs.set(gateway.zone, period.toMs);
+      failedAtMs.set(gateway.zone, nowMs);
     }
+  }
+
+  /** Returns a stopwatch for the time that does not count against the servers. */
+  #starvationFromNow(): () => number {
+    const totalMs = (): number => this.run.deployment.starvedMs?.() ?? 0;
+    const beforeMs = totalMs();
+    return () => totalMs() - beforeMs;
   }
 
   /** False when the request may fail at this gateway even without a fault. */
@@ -148,8 +160,7 @@ export class Client {
     const { run, model } = this;
     if (kindOf(request) === 'write') run.shared(WriteTrigger).fire();
     const settle = request.onAttempt?.();
-    const stallMs = (): number => run.deployment.clientStallMs?.() ?? 0;
-    const [fromMs, stalledBeforeMs] = [model.now(), stallMs()];
+    const [fromMs, starvedMs] = [model.now(), this.#starvationFromNow()];
     const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
       if (isBug(error) || !(error instanceof Error)) throw error;
       return error;
@@ -170,9 +181,8 @@ export class Client {
     const isTimed = this.#manner === 'normal' && this.#isOwed(request, gateway, fromMs);
     const kind = kindOf(request);
     if (isTimed && isLate(run.disruptions, gateway, kind, period)) {
-      // In a soak, checking a history can block the clients. That is not the servers' time.
-      const serverMs = period.toMs - fromMs - (stallMs() - stalledBeforeMs);
-      if (serverMs <= OUTAGE_MS_MAX[kind]) run.cover('client: blocked itself');
+      const serversMs = period.toMs - fromMs - starvedMs();
+      if (serversMs <= OUTAGE_MS_MAX[kind]) run.cover('late for lack of CPU');
       else run.violate('availability', `${kind}s end in the promised time`, describe());
     }
     if (typeof result !== 'string') {

@@ -1,0 +1,27 @@
+/** A shorter gap between two samples is ordinary load. */
+const STALL_MS_MIN = 1_000;
+
+/**
+ * Sums up the time that a soak loses because its processes share one machine. The promised times
+ * assume that each server has a core when it needs one, and that the client is not blocked. Pure.
+ */
+export class StarvationMeter {
+  #last: { readonly atMs: number; readonly delaysMs: ReadonlyMap<number, number> } | undefined;
+  #totalMs = 0;
+
+  /**
+   * Adds the time since the last sample that the most starved process has waited for a core. After
+   * a stall of the sampling process, it adds all of that time.
+   *
+   * @param delaysMs by process id, how long the process has waited in a run queue since its start
+   * @returns the total
+   */
+  sample(atMs: number, delaysMs: ReadonlyMap<number, number>): number {
+    const last = this.#last ?? { atMs, delaysMs };
+    const gapMs = atMs - last.atMs;
+    const waitsMs = [...delaysMs].map(([pid, ms]) => ms - (last.delaysMs.get(pid) ?? ms));
+    this.#totalMs += gapMs >= STALL_MS_MIN ? gapMs : Math.min(gapMs, Math.max(0, ...waitsMs));
+    this.#last = { atMs, delaysMs };
+    return this.#totalMs;
+  }
+}
