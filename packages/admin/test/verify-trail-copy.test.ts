@@ -18,6 +18,6 @@ it('yields to the event loop while it reads, so that the admin session keeps its
     if (order.length === 1) setImmediate(() => order.push('heartbeat'));
     return Promise.resolve([]);
   };
-  await verifyTrailCopy(systemFiles, { call } as AdminCaller, directory, {});
+  await verifyTrailCopy(systemFiles, { call } as Pick<AdminCaller, 'call'>, directory, {});
   expect(order.slice(0, 3)).toEqual(['ListAuditTrailChains', 'heartbeat', 'ProbeAuditTrail']);
 });
