@@ -36,9 +36,12 @@ const WORKER_CRASH = actionOf({
   name: 'worker crash',
   weight: 3,
   effect: 'impaired',
-  inject(victims, _, random) {
-    for (const { pid } of victims.filter((server) => server instanceof ProcessServer)) {
+  async inject(victims, _, random) {
+    for (const server of victims.filter((each) => each instanceof ProcessServer)) {
+      const { pid } = server;
       const workers = processesOfGroup(pid).filter((each) => each !== pid);
+      // A server that loses a worker during its start exits, and its supervisor tries again.
+      if (!(await server.isReady())) continue;
       if (workers.length > 0) signal(pick(random, workers), 'SIGKILL');
     }
     return [];
