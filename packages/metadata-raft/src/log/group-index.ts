@@ -100,6 +100,7 @@ export class GroupIndex implements GroupLog {
   put(entry: Entry, slot: LogSlot): void {
     assert(entry.index <= this.lastIndex() + 1 && entry.index > this.#snapshot.index);
     this.truncateFrom(entry.index);
+    slot.entry &&= detached(slot.entry);
     this.#slots.push(slot);
     slot.segment.liveEntries += 1;
     this.#starts.push(this.#endBytes);
@@ -192,4 +193,16 @@ export function readEntry(slot: LogSlot, index: LogIndex): Entry {
     throw new StoreError('LOG_CORRUPT', { segment: slot.segment.name, offset: slot.offset });
   }
   return { index, term: record.term, data: record.data };
+}
+
+/**
+ * Copies the data out of a larger allocation, which the cache would keep alive without counting it.
+ * Small buffers are slices of network reads, or of Node's pool, whose slabs have up to 64 KiB.
+ */
+function detached(entry: Entry): Entry {
+  const { data } = entry;
+  if (data.buffer.byteLength <= 2 * data.byteLength) return entry;
+  const copy = Buffer.allocUnsafeSlow(data.byteLength);
+  copy.set(data);
+  return { ...entry, data: copy };
 }

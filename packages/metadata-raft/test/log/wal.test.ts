@@ -34,6 +34,14 @@ async function writeBatches(disk: LogDisk): Promise<Wal> {
   return wal;
 }
 
+it('caches an entry without the larger buffer that it arrived in', async () => {
+  const wal = await open(new RamDisk());
+  const data = Buffer.alloc(65_536, 7).subarray(0, 100);
+  await wal.write([write([{ index: 1, term: 1, data }])]);
+  const [cached] = wal.group('root').entries(1, 2, Infinity);
+  expect([cached?.data, cached?.data.buffer.byteLength]).toEqual([data, 100]);
+});
+
 const SEGMENT = 'wal-000001-0000000001';
 
 describe('a WAL without room', () => {
