@@ -48,8 +48,11 @@ const WORKER_CRASH = actionOf({
   },
 });
 const FAULTS = { ...PROCESS_FAULTS, actions: [...PROCESS_FAULTS.actions, WORKER_CRASH] };
-/** A real server handles a request far faster than a simulated one, so it gets more sessions. */
-const CLIENTS = { ...workload, meanGapMs: 500 };
+/**
+ * Sessions begin whether or not earlier ones have ended. At three times this rate, two cores cannot
+ * also repair and verify the data of an hour.
+ */
+const CLIENTS = { ...workload, meanGapMs: 1_500 };
 const PARTICIPANTS: readonly Participant[] = [CLIENTS, operator, FAULTS];
 
 export interface SoakOptions {
