@@ -28,6 +28,9 @@ export const CLIENT_CHANNEL_OPTIONS: ChannelOptions = {
   ...SHARED_CHANNEL_OPTIONS,
   // This option exists only on clients.
   'grpc-node.flow_control_window': RECEIVE_WINDOW_BYTES,
+  // Even without retries, grpc-js keeps the messages of a call until its first response, which a
+  // Raft stream never gets. Each one keeps a slab of Node's buffer pool alive.
+  'grpc.per_rpc_retry_buffer_size': 4_096,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_http_proxy': 0,
   // A restarted pod has a new address. By default, grpc-js keeps the old one for 30 s.
