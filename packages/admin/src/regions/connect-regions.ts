@@ -71,8 +71,7 @@ async function contact(endpoint: RegionEndpoint, clock: Clock) {
       const detail = { ...error.detail, region: endpoint.label, hint: hints.join('; ') };
       throw new StoreError(error.code, detail, error);
     }
-    const reason = error.reason;
-    return { endpoint, found: null, note: `cannot reach ${endpoint.label}: ${reason}` };
+    return { endpoint, found: null, note: `cannot reach ${endpoint.label}: ${error.reason}` };
   }
 }
 

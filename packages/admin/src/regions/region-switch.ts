@@ -140,10 +140,9 @@ async function rollBack(toFence: readonly RegionAccess[], toActivate: readonly R
 /** The error of a switch that has fenced some regions, and could not activate one. */
 function interrupted(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
-  const cause = error.reason;
   const detail = {
     ...error.detail,
-    reason: `the switch was interrupted, and possibly no region takes writes: ${cause}`,
+    reason: `the switch was interrupted, and possibly no region takes writes: ${error.reason}`,
     hint: 'run `azimuth region status`, and `azimuth region failover --to` a region that answers',
   };
   return new StoreError(error.code, detail, error);
