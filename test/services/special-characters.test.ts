@@ -38,8 +38,8 @@ function program(client: string, binaries: string, env = {}): Driver {
   return { command: ['bash', join(DRIVERS, 'programs.sh'), client], env: { PATH, ...env } };
 }
 
-function debian(client: string, name = client): Driver {
-  return program(client, dirname(fromDebian(`/usr/bin/${client}`, name)));
+function debian(client: string): Driver {
+  return program(client, dirname(fromDebian(`/usr/bin/${client}`, client)));
 }
 
 function conda(client: string, ...packages: string[]): Driver {
@@ -59,7 +59,7 @@ function javaSdk(): Driver {
 /** These store the key `NAME/NAME`. */
 const OBJECT_CLIENTS: Record<string, () => Driver> = {
   'aws-cli-1': awsCli1,
-  'aws-cli-2': () => debian('aws', 'awscli'),
+  'aws-cli-2': () => conda('aws', 'awscli=2.36.47'),
   'aws-sdk-java': javaSdk,
   'aws-sdk-js': () => javaScript('aws'),
   awscrt: () => python('awscrt'),
