@@ -136,6 +136,19 @@ describe('a group inside one zone with nothing left in it', () => {
     expect(await retireAfter(cluster, 61_000)).toEqual([]);
   });
 
+  it('is removed once it is confirmed as emptied, although a fenced disk keeps its garbage', async () => {
+    const { blobId } = cluster.putBlob(BYTES, 1);
+    cluster.setGroup(1, { state: 'sealed' });
+    cluster.setDisk('n0d0', 'fenced');
+    await empty();
+    cluster.nowMs += 600_000;
+    await collectGarbage(cluster.context());
+    expect([cluster.outbox, cluster.shardsOf(blobId).length]).toEqual([[], 1]);
+    expect(await retireAfter(cluster, 61_000)).not.toContainEqual(REMOVED[0]);
+    cluster.setGroup(1, { interim: 'emptied' });
+    expect(await retireAfter(cluster, 61_000)).toContainEqual(REMOVED[0]);
+  });
+
   it('waits for its garbage once it is confirmed as emptied, unless a disk is fenced', async () => {
     cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, { state: 'sealed' });
