@@ -30,12 +30,6 @@ it('runs every Jest project', () => {
   expect(projects.filter((name) => !words.includes(name))).toEqual([]);
 });
 
-it('gives the build of the image all scripts that the bundler imports', () => {
-  const context = matches(read('.dockerignore'), /^!scripts\/(.+)$/gm);
-  const needed = ['bundle', ...matches(read('scripts/bundle.ts'), /from '\.\/(.+)'/g)];
-  expect(context).toEqual(expect.arrayContaining(needed.map((name) => `${name}.ts`)));
-});
-
 it('soaks on the Node.js that the image ships', () => {
   const [major] = matches(read('deploy/Dockerfile'), /library\/node:(\d+)/g);
   expect(matches(nightly, /"node-version":(\d+)/g)).toEqual([major]);

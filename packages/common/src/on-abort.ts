@@ -71,7 +71,7 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
   if (signal === undefined || waiting === undefined) return;
   waiting.listeners.delete(listener);
   if (waiting.listeners.size > 0) return;
-  // A signal of `AbortSignal.any` that still has a listener keeps its source signals in memory.
+  // Node keeps some signals in memory for as long as they have a listener.
   signal.removeEventListener('abort', waiting.notify);
   signal[WAITING] = undefined;
 }

@@ -50,6 +50,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   });
   const [error] = errors;
   if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
+  // Unlike `error.reason`, the message names the disk or the group for the operator.
   const reason = String(error?.detail['reason'] ?? error?.message);
   await catalog.change((now) => {
     // This backup may have reused a chunk whose damage was found meanwhile.

@@ -27,16 +27,16 @@ export async function reportUnlistedBlobs(
   const { pgId, slots } = group;
   if (!isListingDoubtful(context.view.map(), group)) return 0;
   const shardIndexes = [...slots.keys()];
-  let shardCount = 0;
+  let blobCount = 0;
   for (const indexGroup of indexGroups(context)) {
     for await (const page of scanBlobs(metadata, indexGroup, [pgId], { signal })) {
       const blobIds = page.flatMap(({ blob }) => (blob.pgId === pgId ? blob.blobId : []));
       const missing = (await notYetSafe(blobIds)).map((blobId) => ({ blobId, shardIndexes }));
       if (missing.length > 0)
-        shardCount += await reportMissing(context, pgId, missing, 'reconcile');
+        blobCount += (await reportMissing(context, pgId, missing, 'reconcile')).blobs;
     }
   }
-  return shardCount / slots.length;
+  return blobCount;
 }
 
 /**

@@ -32,7 +32,7 @@ export async function findMissingShards(
       const shardIndexes = slots.filter((slot) => !present.has(slot));
       return resolved.get(blobId) != null ? [{ blobId, shardIndexes }] : [];
     });
-    reportedShards += await reportMissing(context, group.pgId, missing, 'reconcile');
+    reportedShards += (await reportMissing(context, group.pgId, missing, 'reconcile')).shards;
   }
   return { blobs, reportedShards };
 }

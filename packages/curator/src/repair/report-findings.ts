@@ -79,7 +79,7 @@ export async function reportReferenced(
     const missing = ofGroup
       .filter(({ blobId }) => resolved.get(blobId) != null)
       .map(({ blobId, shardIndex }) => ({ blobId, shardIndexes: [shardIndex] }));
-    shards += await reportMissing(context, pgId, missing, 'scrub');
+    shards += (await reportMissing(context, pgId, missing, 'scrub')).shards;
   }
   return shards;
 }

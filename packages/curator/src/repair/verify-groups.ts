@@ -102,7 +102,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
       .filter(({ blob }) => resolved.get(blob.blobId) != null && !lost.has(blob.blobId))
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
-    const shardsMissing = await reportMissing(context, group.pgId, short, 'verify');
+    const { shards: shardsMissing } = await reportMissing(context, group.pgId, short, 'verify');
     // A partial pass is repeated, and its blobs count then.
     const count = pass.isPartial ? 0 : blobs.length;
     context.progress.counted({ blobs: count, shards: count * group.slots.length, shardsMissing });

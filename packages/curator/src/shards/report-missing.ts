@@ -8,13 +8,13 @@ import { recheckLost } from './recheck-lost';
 /** The label of the metric: the job of the curator that has found them, or a storage node. */
 type MissingSource = 'reconcile' | 'verify' | 'scrub';
 
-/** Adds repair work for the blobs, except for lost ones. Returns the number of shards. */
+/** Adds repair work for the blobs, except for lost ones. Returns what it has added. */
 export async function reportMissing(
   context: CuratorContext,
   pgId: number,
   found: readonly MissingShards[],
   source: MissingSource,
-): Promise<number> {
+): Promise<{ blobs: number; shards: number }> {
   const { metadata, signal } = context;
   const blobs = found.map((blob) => ({ blob }));
   const lost = await recheckLost(context, await resolveBlobs(context, blobs));
@@ -26,5 +26,5 @@ export async function reportMissing(
   if (missing.length > 0) context.progress.noteMissing(pgId);
   const shards = sumOf(missing.map(({ shardIndexes }) => shardIndexes.length));
   context.metrics.missingReported.inc({ source }, shards);
-  return shards;
+  return { blobs: missing.length, shards };
 }

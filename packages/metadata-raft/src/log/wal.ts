@@ -524,7 +524,7 @@ export class Wal {
     if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
-    const entry: Entry = { index, term, data: Buffer.from(record.data) };
+    const entry: Entry = { index, term, data: record.data };
     group.put(entry, { term, segment, offset, sizeBytes, entry });
   }
 
