@@ -93,7 +93,8 @@ export async function runServer(
       host,
     );
     onClose(() => admin.close());
-    onClose(() => nodes.close());
+    let started: ServerRoles | undefined;
+    onClose(() => started?.stop() ?? nodes.close());
     onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);
     await ensureCertificates(context);
@@ -101,6 +102,7 @@ export async function runServer(
     requireOwnDisks(config, state.current, disks.found, disks.unread);
     const roles = new ServerRoles(context);
     await roles.start(isNewSecret);
+    started = roles;
     const stopped = new AbortController();
     const running = Promise.all([
       roles.supervise(stopped.signal),

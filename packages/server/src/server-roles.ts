@@ -86,6 +86,12 @@ export class ServerRoles {
     if (!signal.aborted) nodes.waitsFor = null;
   }
 
+  /** Stops the roles, and records the history meanwhile: a hung disk must not delay their drain. */
+  async stop(): Promise<void> {
+    const { nodes } = this.#context;
+    await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
+  }
+
   /** Adds the disks that were formatted. One that cannot be read now stays required. */
   async #recordDisks(): Promise<void> {
     const { config, state, disks } = this.#context;
@@ -117,7 +123,7 @@ export class ServerRoles {
       );
       if (isStopped()) return;
       context.logger.info({}, 'restarting all roles');
-      await nodes.close();
+      await this.stop();
       await waitForDescriptors(context, stopped);
       if (this.#staleness !== null) await this.#recover(this.#staleness, stopped);
       if (isStopped()) return;

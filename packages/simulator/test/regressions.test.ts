@@ -67,6 +67,22 @@ test(
   }),
 );
 
+test.each([
+  ['data directory', 0],
+  ['disk', 1],
+])('a server whose %s hangs still drains on SIGTERM', (_, directory) =>
+  story(async (run, region) => {
+    const server = simulated(required(region.servers[0], 'server'));
+    expect(await probe(run, region)).toBeNull();
+    const heal = server.machine.files.volumeOf(server.directories[directory]!).hang();
+    const stopped = server.stop();
+    await run.clock.sleep(1_000);
+    expect(await server.isReady()).toBe(false);
+    heal();
+    await stopped;
+  })(),
+);
+
 test(
   '`bucket follow` outlives a restart of its server',
   story(async (run, region) => {

@@ -72,6 +72,7 @@ export class HistoryFiles {
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
 
+  /** Records the history of the process as it advances, until `signal` aborts. */
   async keep(signal: AbortSignal): Promise<void> {
     const { nodes, clock } = this.#context;
     const update = (): void => {
@@ -88,7 +89,6 @@ export class HistoryFiles {
       await clock.sleep(untilBeatMs(clock), signal).catch(() => undefined);
     }
     stopListening();
-    await this.replace(nodes.local.seen.current);
   }
 
   /** Also takes an older history, for a server that leaves a fork. */
