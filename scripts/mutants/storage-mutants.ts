@@ -144,6 +144,6 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'packages/storage-node/src/disk/group-sync.ts',
     find: '    this.#next ??= this.#startNext();\n    return this.#next;',
     replace: '    this.#next ??= this.#startNext();\n    return this.#running ?? this.#next;',
-    by: [unit('storage-node/test')],
+    by: [unit('storage-node/test/disk/group-sync')],
   },
 ];
