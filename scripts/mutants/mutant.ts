@@ -23,7 +23,7 @@ const TSX = ['--conditions=source', '--import', 'tsx'];
 
 /** Unit tests, selected by a path below `packages`. */
 export function unit(path: string): Suite {
-  const args = ['node_modules/jest/bin/jest.js', '--selectProjects', 'unit'];
+  const args = ['node_modules/jest/bin/jest.js', '--bail', '--selectProjects', 'unit'];
   return { name: path, args: [...args, '--testPathPatterns', `packages/${path}`] };
 }
 
