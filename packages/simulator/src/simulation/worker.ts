@@ -17,8 +17,27 @@ export interface TimedOutcome extends Outcome {
 export const WORKER_FLAG = '--worker';
 /** Only a loop that never yields, or in which virtual time stands still, takes this long. */
 const HANG_MS = 20 * 60_000;
-/** Each core has a worker, so helper threads of the garbage collector would only take turns. */
-const V8_FLAGS = ['--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=32'];
+const V8_FLAGS = [
+  // Each core has a worker, so helper threads of the garbage collector would only take turns.
+  '--single-threaded-gc',
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  // Each seed needs the code of a server's startup again.
+  '--no-flush-bytecode',
+  // Simulated disks and bodies are buffers, which would cause a full collection every two seconds.
+  ...(parseInt(process.versions.node) === 26
+    ? ['--initial-old-space-size=1500', '--external-memory-accounted-in-global-limit']
+    : []),
+];
+/** Makes glibc keep freed buffers, on huge pages, because page faults are expensive. */
+const GLIBC_TUNABLES = Object.entries({
+  hugetlb: 1,
+  mmap_threshold: 2 ** 25,
+  top_pad: 2 ** 26,
+  trim_threshold: 2 ** 30,
+})
+  .map(([name, value]) => `glibc.malloc.${name}=${value}`)
+  .join(':');
 
 /** A child process that simulates one plan at a time, so that a crash or a hang costs one seed. */
 export class Worker {
@@ -28,6 +47,7 @@ export class Worker {
   run(plan: Plan): Promise<TimedOutcome> {
     const child = (this.#child ??= fork(__filename, [WORKER_FLAG], {
       execArgv: [...process.execArgv, ...V8_FLAGS],
+      env: { GLIBC_TUNABLES, ...process.env },
       serialization: 'advanced',
     }));
     return new Promise((resolve) => {
