@@ -152,6 +152,13 @@ describe('the first line of azimuth status', () => {
     expect(linesOf(more, faults)[0]).toContain(expected);
   });
 
+  it('advises to wait for the rebuild of a replica only while its group has a leader', () => {
+    const rebuilding = { damagedReplicas: [{ nodeId: 'n', group: 'root' }] };
+    const statuses = ['a', 'b', 'c'].map((zone) => makeStatus(zone, 'follower', 3));
+    expect(linesOf({}, rebuilding)[0]).toContain('(n rebuilds its replica of root); wait');
+    expect(linesOf({ statuses }, rebuilding).join('\n')).toContain('that needs a leader');
+  });
+
   it('advises to accept a loss beyond the parity, until that is done', () => {
     const lost = { ...IN_ZONE_B, state: 'sealed', slots: ['removed'] } as const;
     const lineOf = (group: PlacementGroup) => linesOf({ map: makeMap(null, [group]) })[0];

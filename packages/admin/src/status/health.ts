@@ -104,7 +104,8 @@ function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatu
   ];
 }
 
-function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatus): Problem[] {
+function outagesOf(status: CheckedStatus): Problem[] {
+  const { outages, metadata, storage, damagedReplicas, raftGroups } = status;
   const isZoneOut = (zone: string): boolean =>
     outages.some(({ scope, name }) => scope === 'zone' && name === zone);
   const disks = storage.flatMap(({ nodeId, disks: own }) =>
@@ -115,7 +116,9 @@ function outagesOf({ outages, metadata, storage, damagedReplicas }: CheckedStatu
     ...metadata.filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone)).map(silenceOf),
     ...damagedReplicas.map(({ nodeId, group }) => ({
       reason: `${nodeId} rebuilds its replica of ${group}`,
-      advice: 'wait',
+      advice: raftGroups.some((each) => each.group === group && each.leader)
+        ? 'wait'
+        : `that needs a leader; if the other nodes elect none, ${RECOVERY}`,
     })),
     ...disks
       .filter(({ state }) => state !== 'online')
