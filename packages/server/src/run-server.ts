@@ -108,6 +108,12 @@ export async function runServer(
       roles.supervise(stopped.signal),
       adoptRootKey(context, stopped.signal),
     ]);
+    // Nothing supervises the roles any more, so the service manager has to restart the server.
+    running.catch((error: unknown) => {
+      if (stopped.signal.aborted) return;
+      context.logger.error({ error }, 'the supervision of the roles has failed; exiting');
+      host.process.exit(1);
+    });
     onClose(() => {
       stopped.abort();
       return running;
