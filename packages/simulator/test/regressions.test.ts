@@ -102,3 +102,36 @@ test(
     expect(stdout).toContain('"bucket":"plain"');
   }),
 );
+
+test.each([
+  ['the restored state', /^sync .*root\/store\/MANIFEST/],
+  ['the certificates', /^read .*certificates/],
+])('an I/O error in %s at startup costs a restart, and no replica', (_, calls) =>
+  story(async ({ clock }, region, timeline) => {
+    const server = simulated(required(region.servers[0], 'server'));
+    // A backup takes the snapshots that a start after a crash restores.
+    await server.command(['backup', 'create', '--data', server.dataDirectory]);
+    // Neither of two voters can rebuild its replica from the other.
+    region.addServer('b').start();
+    await clock.sleep(5_000);
+    /** Restarts the server, and fails the nth matching call. Returns false if there were fewer. */
+    const failCall = async (nth: number): Promise<boolean> => {
+      await server.kill();
+      let count = 0;
+      const heal = server.machine.files
+        .volumeOf(server.dataDirectory)
+        .inject((operation, path) =>
+          calls.test(`${operation} ${path}`) && (count += 1) === nth ? 'EIO' : null,
+        );
+      server.start();
+      await clock.sleep(500);
+      heal();
+      await clock.sleep(3_000);
+      return count >= nth;
+    };
+    let nth = 1;
+    while (await failCall(nth)) nth += 1;
+    expect(nth).toBeGreaterThan(1);
+    expect(timeline.filter((line) => line.includes('from its peers'))).toEqual([]);
+  })(),
+);

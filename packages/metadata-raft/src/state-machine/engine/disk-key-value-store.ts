@@ -91,8 +91,8 @@ export class DiskKeyValueStore implements KeyValueStore {
         await this.#replace(draft);
       } catch (error) {
         await this.clear();
-        if (hasCode(error, 'DISK_FULL') || isResourceExhaustion(error)) throw error;
-        throw new StoreError('STATE_CORRUPT', { store: 'level' }, error);
+        // An I/O error says nothing about the snapshot. STATE_CORRUPT would discard the replica.
+        throw error;
       }
     },
     verify: () => this.#store.verify().catch(rethrow),
