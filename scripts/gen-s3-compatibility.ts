@@ -2,7 +2,7 @@
  * Writes docs/s3-compatibility.md from the operation table of the gateway, so that the page always
  * matches the code. `test/repo/generated.test.ts` runs it with `--check`.
  *
- * Usage: tsx scripts/gen-s3-compatibility.ts [--check]
+ * Usage: tsx --conditions=source scripts/gen-s3-compatibility.ts [--check]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -158,7 +158,7 @@ async function main(): Promise<void> {
   }
   if (readFileSync(PAGE, 'utf8') !== text) {
     process.stderr.write(
-      'docs/s3-compatibility.md is stale: run tsx scripts/gen-s3-compatibility.ts\n',
+      'the page is stale: run tsx --conditions=source scripts/gen-s3-compatibility.ts\n',
     );
     process.exitCode = 1;
   }

@@ -1,5 +1,8 @@
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+
+import { build, stop } from 'esbuild';
 
 import { containsName, namedChoices } from '../../scripts/named-choices';
 
@@ -40,4 +43,25 @@ describe('a run of nothing is not a success', () => {
     },
     TIMEOUT_MS,
   );
+});
+
+// `npm start` and `npm test` only bundle, so a package may have no `dist/index.js`.
+it('runs a script that imports our packages from their sources', async () => {
+  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
+    scripts: Record<string, string>;
+  };
+  const { metafile } = await build({
+    absWorkingDir: ROOT,
+    entryPoints: Object.values(scripts).flatMap((line) => /\btsx (\S+\.ts)/.exec(line)?.[1] ?? []),
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    metafile: true,
+    outdir: 'dist',
+    write: false,
+  }).finally(stop);
+  const lackingCondition = Object.values(metafile.outputs)
+    .filter(({ imports }) => imports.some(({ path }) => path.startsWith('@azimuth/')))
+    .map(({ entryPoint }) => entryPoint);
+  expect(lackingCondition).toEqual([]);
 });
