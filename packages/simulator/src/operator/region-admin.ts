@@ -14,6 +14,8 @@ export const MINUTE_MS = 60_000;
 export const LIVENESS_MS = 20 * MINUTE_MS;
 /** The same for a run that waits for no grace period. A failed backup is retried after 5 minutes. */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
+/** A leaving disk waits for an uncommitted write that a wrong clock has dated this far ahead. */
+const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
 /** A poll waits for this share of the time so far, so that a long wait costs few requests. */
@@ -175,7 +177,9 @@ export class RegionAdmin {
     let sinceMs = this.nowMs;
     const isLate = (): boolean => {
       if (!ending.aborted && !this.isCalmSince(sinceMs)) sinceMs = this.nowMs;
-      return this.nowMs > sinceMs + (canWaitHours ? LIVENESS_MS : SHORT_LIVENESS_MS);
+      const hadClockStep = this.faultsSince(0).some(({ cause }) => cause === 'clock step');
+      const skewMs = hadClockStep && this.replaced.size > 0 ? CLOCK_SKEW_MS : 0;
+      return this.nowMs > sinceMs + skewMs + (canWaitHours ? LIVENESS_MS : SHORT_LIVENESS_MS);
     };
     if (await this.poll(isDone, isLate)) return true;
     this.run.violate('liveness', rule, `${this.region.name}: ${this.lastError}`);
