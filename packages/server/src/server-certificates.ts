@@ -91,7 +91,7 @@ export function requireCertificates(
   if (certificates !== null) return certificates;
   throw new StoreError('UNAUTHENTICATED', {
     reason: `no server has started in ${data} with this cluster secret`,
-    hint: 'set AZIMUTH_CLUSTER_SECRET as for the server',
+    hint: `set AZIMUTH_CLUSTER_SECRET as for the server; if it is, restart the server to rewrite ${FILE}`,
   });
 }
 

@@ -135,3 +135,18 @@ test.each([
     expect(timeline.filter((line) => line.includes('from its peers'))).toEqual([]);
   })(),
 );
+
+test(
+  'a running server whose cached certificates are corrupt still starts a metadata node',
+  story(async ({ clock }, region, timeline) => {
+    const server = simulated(region.addServer('b'));
+    const hasLogged = (text: string): boolean =>
+      timeline.some((line) => line.includes(server.name) && line.includes(text));
+    server.start();
+    while (!hasLogged('replication worker started')) await clock.sleep(1);
+    expect(hasLogged('metadata node is running')).toBe(false);
+    server.machine.files.file(`${server.dataDirectory}/certificates.sealed`).flip(100, 1);
+    await clock.sleep(5_000);
+    expect(hasLogged('metadata node is running')).toBe(true);
+  }),
+);

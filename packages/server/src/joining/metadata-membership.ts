@@ -157,12 +157,13 @@ async function follow(
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
+      // The node may have a new id by now, and the cached certificates may be corrupt.
+      await ensureCertificates(context);
       return startReplica(context);
     case 'give-up':
       await nodes.stop('metadata');
       await requireNoMissedRecovery(context, client);
       giveUpReplica(context, step.membership);
-      await ensureCertificates(context);
       return follow(context, members, known, client);
     case 'ask':
       // Another server may have been quicker. The next map tells.
