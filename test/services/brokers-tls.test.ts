@@ -42,8 +42,8 @@ it.each(BROKERS)(
     const plain = `${broker.scheme}://${broker.scheme === 'amqp' ? `${login()}@` : ''}127.0.0.1:${service.port}`;
     await broker.start(service, { ...LOGIN, ...files, port });
     await soon(60_000, async () => broker.read(plain));
-    const set = (address: string) =>
-      server.azimuth(
+    const set = (address: string, on = server) =>
+      on.azimuth(
         'notification',
         'target',
         'set',
@@ -51,7 +51,7 @@ it.each(BROKERS)(
         '--url',
         `${broker.tlsScheme}://${address}`,
       );
-    const test = (env = {}) => server.azimuthWith(env, 'notification', 'target', 'test', TOPIC);
+    const test = (on = server) => on.azimuth('notification', 'target', 'test', TOPIC);
 
     await set(`${login()}@localhost:${port}`);
     await expect(test()).rejects.toThrow(/does not match certificate/);
@@ -62,7 +62,14 @@ it.each(BROKERS)(
       QueueArn = await set(`${login()}@127.0.0.1:${port}${query}`);
       await test();
     }
-    await expect(test({ NODE_EXTRA_CA_CERTS: '' })).rejects.toThrow(/self.signed certificate/);
+    // The server sends the test event, so its authorities count, not those of the command.
+    const untrusting = await SingleServer.start();
+    try {
+      await set(`${login()}@127.0.0.1:${port}`, untrusting);
+      await expect(test(untrusting)).rejects.toThrow(/self.signed certificate/);
+    } finally {
+      await untrusting.remove();
+    }
 
     await server.s3.createBucket({ Bucket });
     await server.s3.putBucketNotificationConfiguration({
