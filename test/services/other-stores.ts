@@ -153,11 +153,14 @@ async function seaweedfs(store: OtherStore, prefix: string, ...more: string[]): 
   ];
   store.env = { AWS_ACCESS_KEY_ID: ACCESS_KEY, AWS_SECRET_ACCESS_KEY: SECRET_KEY };
   await store.serve(port, `${prefix}/bin/weed server ${options.join(' ')}`);
-  // It serves buckets before it can store objects.
-  const probe = { Bucket: 'probe', Key: 'k' };
-  await soon(WAIT_MS, () => store.s3.createBucket(probe));
-  await soon(WAIT_MS, () => store.s3.putObject({ ...probe, Body: Buffer.alloc(4_096) }));
-  await store.s3.deleteObject(probe);
+  // It serves buckets before it can store objects. Version 4.18 creates one volume at once, and
+  // those of a second bucket only 15 s or more after its start.
+  for (const Bucket of ['probe-1', 'probe-2']) {
+    const probe = { Bucket, Key: 'k' };
+    await soon(WAIT_MS, () => store.s3.createBucket(probe));
+    await soon(WAIT_MS, () => store.s3.putObject({ ...probe, Body: Buffer.alloc(4_096) }));
+    await store.s3.deleteObject(probe);
+  }
 }
 
 async function garage(store: OtherStore): Promise<void> {
