@@ -10,6 +10,15 @@ import { NODE_BUNDLE } from './bundle-options';
 
 const PACKAGE = join(__dirname, '..', 'packages', 'simulator');
 const BUNDLE = join(PACKAGE, 'dist', 'simulate.bundle.js');
+/** Makes glibc keep freed buffers, on huge pages, because page faults are expensive. */
+const GLIBC_TUNABLES = Object.entries({
+  hugetlb: 1,
+  mmap_threshold: 2 ** 25,
+  top_pad: 2 ** 26,
+  trim_threshold: 2 ** 30,
+})
+  .map(([name, value]) => `glibc.malloc.${name}=${value}`)
+  .join(':');
 
 /** Replaces the two adapters that are not part of the Host: docs/decisions/0045-one-host.md. */
 const deterministicAdapters: Plugin = {
@@ -34,6 +43,7 @@ async function main(): Promise<void> {
   renameSync(`${BUNDLE}.${process.pid}`, BUNDLE);
   const { status } = spawnSync(process.execPath, [BUNDLE, ...process.argv.slice(2)], {
     stdio: 'inherit',
+    env: { GLIBC_TUNABLES, ...process.env },
   });
   process.exitCode = status ?? 1;
 }

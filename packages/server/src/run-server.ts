@@ -93,7 +93,7 @@ export async function runServer(
       host,
     );
     onClose(() => admin.close());
-    let started: ServerRoles | undefined;
+    let started: ServerRoles | null = null;
     onClose(() => started?.stop() ?? nodes.close());
     onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);

@@ -29,15 +29,6 @@ const V8_FLAGS = [
     ? ['--initial-old-space-size=1500', '--external-memory-accounted-in-global-limit']
     : []),
 ];
-/** Makes glibc keep freed buffers, on huge pages, because page faults are expensive. */
-const GLIBC_TUNABLES = Object.entries({
-  hugetlb: 1,
-  mmap_threshold: 2 ** 25,
-  top_pad: 2 ** 26,
-  trim_threshold: 2 ** 30,
-})
-  .map(([name, value]) => `glibc.malloc.${name}=${value}`)
-  .join(':');
 
 /** A child process that simulates one plan at a time, so that a crash or a hang costs one seed. */
 export class Worker {
@@ -47,7 +38,6 @@ export class Worker {
   run(plan: Plan): Promise<TimedOutcome> {
     const child = (this.#child ??= fork(__filename, [WORKER_FLAG], {
       execArgv: [...process.execArgv, ...V8_FLAGS],
-      env: { GLIBC_TUNABLES, ...process.env },
       serialization: 'advanced',
     }));
     return new Promise((resolve) => {
