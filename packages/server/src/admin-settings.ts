@@ -18,6 +18,7 @@ import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
 import type { NodeIdentity } from './node-identity';
 import { requireCertificates, tlsOfRole } from './server-certificates';
+import type { Certificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import { readState } from './server-state';
@@ -62,17 +63,18 @@ export function adminSettingsOf(sources: ConfigSources, host: Host): AdminSettin
   const state = readState(host.files, config.data);
   if (state?.cluster == null) return null;
   const keys = requireKeys(host.files, config);
+  const certificates = requireCertificates(host.files, config.data, keys);
   const s3 = state.address ?? config;
   const address = { host: s3.host, port: s3.port + PORT_OFFSETS.admin };
   return {
-    ...adminIdentityOf(host.files, config.data, state.cluster, keys),
+    ...adminIdentityOf(certificates, config.data, state.cluster, keys),
     server: { name: state.name, address, adminKey: keys.adminKey },
   };
 }
 
-/** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with these keys */
+/** Returns the admin identity of the server whose data directory is `data`. */
 export function adminIdentityOf(
-  files: FileSystem,
+  certificates: Certificates,
   data: string,
   cluster: KnownCluster,
   keys: ClusterKeys,
@@ -80,11 +82,10 @@ export function adminIdentityOf(
   return {
     ...cluster,
     data,
-    tls: tlsOfRole(files, data, keys, 'admin'),
+    tls: tlsOfRole(certificates, 'admin'),
     rootKey: keys.rootKey,
     rootAccessKeyId: keys.accessKey,
-    isRootAccessKeyUnproven:
-      requireCertificates(files, data, keys).credentialsHash !== credentialsHash(keys),
+    isRootAccessKeyUnproven: certificates.credentialsHash !== credentialsHash(keys),
   };
 }
 

@@ -17,7 +17,7 @@ import { createSecret, hasStoredSecret, refuseExposedSecret, requireKeys } from 
 import { findCluster } from './joining/find-cluster';
 import { formerClusterRoute } from './joining/former-cluster';
 import { NodeSet } from './node-set';
-import { ensureCertificates } from './server-certificates';
+import { ServerCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
@@ -97,7 +97,7 @@ export async function runServer(
     onClose(() => started?.stop() ?? nodes.close());
     onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);
-    await ensureCertificates(context);
+    await context.certificates.refresh();
     // It may have joined another cluster than that of its disks.
     requireOwnDisks(config, state.current, disks.found, disks.unread);
     const roles = new ServerRoles(context);
@@ -143,7 +143,8 @@ function openContext(
   const state = new StateFile(files, config, keys.rootKey, random);
   const { name: nodeId, zone } = state.current;
   const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
-  return { ...host, sources, config, keys, state, nodes: new NodeSet(host), logger };
+  const certificates = new ServerCertificates({ ...host, config, keys, state });
+  return { ...host, sources, config, keys, state, certificates, nodes: new NodeSet(host), logger };
 }
 
 function adminTunnelsOf(context: ServerContext): AdminTunnels {
@@ -159,7 +160,7 @@ function adminTunnelsOf(context: ServerContext): AdminTunnels {
     },
     openSession: async (sourceIp) =>
       openSession(
-        adminIdentityOf(context.files, config.data, state.cluster, keys),
+        adminIdentityOf(context.certificates.current, config.data, state.cluster, keys),
         context,
         sourceIp,
       ),

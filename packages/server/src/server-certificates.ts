@@ -9,15 +9,15 @@ import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
 import { credentialsHash } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';
 import { ROLES } from './roles';
-import type { ServerContext } from './server-context';
+import type { ServerConfig } from './server-config';
 import type { StateFile } from './server-state';
 
 /** A start in a later period issues new certificates. They are valid for more than two years. */
 const RENEWAL_MS = 30 * 86_400_000;
 const FILE = 'certificates.sealed';
 
-/** What the last start of a server has left for the next one, and for the command line. */
-interface Certificates {
+/** The certificates of all roles of a server, as cached for its next startup and the CLI. */
+export interface Certificates {
   /** All that the certificates depend on. */
   readonly issuedFor: string;
   /** Absent from release 1.0, whose certificates are not valid before their time of issue. */
@@ -50,11 +50,38 @@ export function identityOf({ current, cluster }: StateFile, role: Role): PeerIde
   return { clusterId: cluster.clusterId, zone: current.zone, role, nodeId };
 }
 
+interface IssuerContext extends Pick<Host, 'files' | 'rpc' | 'clock'> {
+  readonly config: ServerConfig;
+  readonly keys: ClusterKeys;
+  readonly state: StateFile;
+}
+
+/** The certificates of a running server. They stay in memory, so no role depends on the file. */
+export class ServerCertificates {
+  readonly #context: IssuerContext;
+  #current: Certificates | null = null;
+
+  constructor(context: IssuerContext) {
+    this.#context = context;
+  }
+
+  /** @throws StoreError as `requireCertificates`, only before the first `refresh` */
+  get current(): Certificates {
+    const { files, config, keys } = this.#context;
+    return this.#current ?? requireCertificates(files, config.data, keys);
+  }
+
+  /** Issues new certificates if an identity has changed or their renewal is due. */
+  async refresh(): Promise<void> {
+    this.#current = await ensureCertificates(this.#context);
+  }
+}
+
 /**
  * Gives each role and the command line a certificate. The file is a cache that shortens the start.
  * The cluster secret seals it, so a copy of the data directory has no identity in the cluster.
  */
-export async function ensureCertificates(context: ServerContext): Promise<void> {
+async function ensureCertificates(context: IssuerContext): Promise<Certificates> {
   const { config, state, keys, files, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
   const kept = readCertificates(files, config.data, keys);
@@ -65,7 +92,7 @@ export async function ensureCertificates(context: ServerContext): Promise<void> 
   const issuedFor = JSON.stringify([identities, seeds, period]);
   const hash = config.roles.includes('gateway') ? credentialsHash(keys) : null;
   if (kept?.issuedMs !== undefined && kept.issuedFor === issuedFor && kept.credentialsHash === hash)
-    return;
+    return kept;
   const issue = await openIssuer(keys, { ...context, clock: { ...clock, wallMs: () => issuedMs } });
   const pems = await Promise.all(
     identities.map(async (identity) => {
@@ -79,6 +106,7 @@ export async function ensureCertificates(context: ServerContext): Promise<void> 
     join(config.data, FILE),
     sealText(keys.fileKey, FILE, JSON.stringify(certificates)),
   );
+  return certificates;
 }
 
 /** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with this secret */
@@ -95,14 +123,9 @@ export function requireCertificates(
   });
 }
 
-/** @throws StoreError as `requireCertificates` */
-export function tlsOfRole(
-  files: FileSystem,
-  data: string,
-  keys: ClusterKeys,
-  role: Role,
-): TlsMaterial {
-  const pems = requireCertificates(files, data, keys).pems.find(([each]) => each === role);
+/** Returns the CA, the certificate and the private key of one role. */
+export function tlsOfRole(certificates: Certificates, role: Role): TlsMaterial {
+  const pems = certificates.pems.find(([each]) => each === role);
   const [, ca, certificate, key] = required(pems, 'certificate');
   return { caPem: Buffer.from(ca), certPem: Buffer.from(certificate), keyPem: Buffer.from(key) };
 }

@@ -3,6 +3,7 @@ import type { Host } from '@azimuth/host';
 
 import type { ClusterKeys } from './cluster-secret';
 import type { NodeSet } from './node-set';
+import type { ServerCertificates } from './server-certificates';
 import { PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerDisks } from './server-disks';
@@ -15,6 +16,7 @@ export interface ServerContext extends Host {
   readonly config: ServerConfig;
   readonly keys: ClusterKeys;
   readonly state: StateFile;
+  readonly certificates: ServerCertificates;
   readonly nodes: NodeSet;
   /** What the server found on its disks before it wrote anything. */
   readonly disks: ServerDisks;

@@ -14,7 +14,7 @@ import { requireNoMissedRecovery } from './joining/missed-recovery';
 import { hasLog } from './joining/replica-directory';
 import { ServerContacts } from './joining/server-contacts';
 import { ROLES } from './roles';
-import { ensureCertificates, identityOf, tlsOfRole } from './server-certificates';
+import { identityOf, tlsOfRole } from './server-certificates';
 import type { ServerContext } from './server-context';
 import { diskPaths, readDisks } from './server-disks';
 import { SECOND_CLUSTER, secondClusterHint } from './server-state';
@@ -37,10 +37,10 @@ export class ServerRoles {
 
   /** The server must have its certificates. */
   constructor(context: ServerContext) {
-    const { config, keys, state, nodes } = context;
+    const { config, state, nodes } = context;
     this.#context = context;
     this.#tls = {
-      ...tlsOfRole(context.files, config.data, keys, 'admin'),
+      ...tlsOfRole(context.certificates.current, 'admin'),
       addressMap: config.addressMap,
     };
     this.#contacts = new ServerContacts(context, this.#tls);
@@ -130,7 +130,7 @@ export class ServerRoles {
       [this.#run, this.#staleness] = [new AbortController(), null];
       nodes.waitsFor = 'its start';
       this.#contacts.recordMoves();
-      await ensureCertificates(context);
+      await context.certificates.refresh();
       await this.start();
     }
   }

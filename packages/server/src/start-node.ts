@@ -16,11 +16,11 @@ import { startInWorkers } from './workers/start-workers';
 
 /** Starts the node of one role, in this process or in workers. */
 export function startNode(context: ServerContext, role: NodeRole): Promise<void> {
-  const { config, keys, nodes, launch } = context;
+  const { config, nodes, launch } = context;
   const { data } = config;
   const identity = {
-    tls: tlsOfRole(context.files, data, keys, role),
-    adminTls: tlsOfRole(context.files, data, keys, 'admin'),
+    tls: tlsOfRole(context.certificates.current, role),
+    adminTls: tlsOfRole(context.certificates.current, 'admin'),
     data,
   };
   const sourcesOf = (isReplacement: boolean): ConfigSources => {

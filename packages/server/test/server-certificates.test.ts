@@ -1,28 +1,26 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { seededRandom, silentLogger, systemClock, systemFiles } from '@azimuth/common';
+import { seededRandom, systemClock, systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/host';
 
 import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/admin-settings';
 import { requireKeys } from '../src/cluster-secret';
-import { NodeSet } from '../src/node-set';
-import { ensureCertificates } from '../src/server-certificates';
+import { ServerCertificates } from '../src/server-certificates';
 import { parseServerConfig } from '../src/server-config';
 import { StateFile } from '../src/server-state';
 import { useDataDirectory } from './data-directory';
 
 const SECRET = 's'.repeat(32);
 const DAY_MS = 86_400_000;
-const nodes = new NodeSet(systemHost);
 const data = useDataDirectory();
 const sourcesOf = (flags: object = {}) => ({
   flags: { data: data(), clusterSecret: SECRET, ...flags },
 });
 
-/** Does what a start does for the certificates. Returns their file. */
-async function start(flags: object = {}, laterMs = 0): Promise<string> {
+/** Prepares the certificates as a server does at startup. */
+async function open(flags: object = {}, laterMs = 0): Promise<ServerCertificates> {
   const sources = sourcesOf(flags);
   const config = parseServerConfig(sources, systemHost);
   const [keys, random] = [requireKeys(systemFiles, config), seededRandom(1)];
@@ -32,13 +30,25 @@ async function start(flags: object = {}, laterMs = 0): Promise<string> {
     cluster: { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },
   });
   const clock = { ...systemClock, wallMs: () => Date.UTC(2026, 0) + laterMs };
-  const disks = { found: [], unread: new Map() };
-  const parts = { ...systemHost, nodes, launch: null, clock, random, logger: silentLogger };
-  await ensureCertificates({ ...parts, disks, sources, config, keys, state });
+  const certificates = new ServerCertificates({ ...systemHost, clock, config, keys, state });
+  await certificates.refresh();
+  return certificates;
+}
+
+/** As `open`. Returns the content of the cache file. */
+async function start(flags: object = {}, laterMs = 0): Promise<string> {
+  await open(flags, laterMs);
   return readFileSync(join(data(), 'certificates.sealed'), 'utf8');
 }
 
 describe('the certificates of a server', () => {
+  it('stay available to its roles when the cache file becomes corrupt', async () => {
+    const certificates = await open();
+    const before = certificates.current;
+    writeFileSync(join(data(), 'certificates.sealed'), 'corrupt');
+    expect(certificates.current).toEqual(before);
+  });
+
   it('are kept for the next start, and renewed after a month', async () => {
     const first = await start();
     expect(await start()).toBe(first);

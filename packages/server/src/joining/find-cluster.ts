@@ -5,7 +5,7 @@ import type { ClusterMapDocument } from '@azimuth/records';
 import { askIdentity, probePort, startRpcServer } from '@azimuth/rpc';
 import type { Address, RpcAccess } from '@azimuth/rpc';
 
-import { ensureCertificates, openIssuer } from '../server-certificates';
+import { openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
@@ -56,7 +56,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
     }
     // A founder that misses this greeter must wait until the metadata node reopens the port.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
-    if (isAwaited) await Promise.all([ensureCertificates(context), clock.sleep(LINGER_MS)]);
+    if (isAwaited) await Promise.all([context.certificates.refresh(), clock.sleep(LINGER_MS)]);
   } finally {
     await greeter.close();
   }

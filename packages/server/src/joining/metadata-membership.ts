@@ -6,7 +6,7 @@ import { isIndexHost, RECOVERY, surplusVoter, withLostHistory } from '@azimuth/r
 import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
 import type { Address } from '@azimuth/rpc';
 
-import { ensureCertificates, identityOf, tlsOfRole } from '../server-certificates';
+import { identityOf, tlsOfRole } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
 import type { ServerContext } from '../server-context';
@@ -52,7 +52,7 @@ export async function followMembership(
     clusterId: state.cluster.clusterId,
     peers: state.cluster.metadataPeers,
     tls: {
-      ...tlsOfRole(context.files, config.data, context.keys, 'admin'),
+      ...tlsOfRole(context.certificates.current, 'admin'),
       addressMap: config.addressMap,
     },
     local: nodes.local.accessFor('admin', identityOf(state, 'admin')),
@@ -157,8 +157,8 @@ async function follow(
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
-      // The node may have a new id by now, and the cached certificates may be corrupt.
-      await ensureCertificates(context);
+      // The node may have a new id by now.
+      await context.certificates.refresh();
       return startReplica(context);
     case 'give-up':
       await nodes.stop('metadata');

@@ -17,6 +17,9 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
   const { level, problems } = status.health;
   run.cover(`status ${level}`);
   admin.hasSeenHold ||= status.isDeletionHeld;
+  admin.isDraining = status.storage.some(({ disks }) =>
+    disks.some(({ intent }) => intent !== null && intent !== 'drained'),
+  );
   admin.lastError = [level, ...problems.map((each) => `${each.reason}; ${each.advice}`)].join('\n');
   // A single server that is isolated is as good as before.
   if (level !== 'healthy' || status.storage.length === 1) return status;

@@ -31,6 +31,8 @@ export class RegionAdmin {
   isBusy = false;
   /** Set when `status` says that deletion is on hold. */
   hasSeenHold = false;
+  /** True while the last `status` showed a disk that is leaving and not yet drained. */
+  isDraining = false;
   /** The fenced disks and removed servers for which a new one has been added. */
   readonly replaced = new Set<string>();
   readonly removedServers: Server[] = [];
@@ -178,7 +180,7 @@ export class RegionAdmin {
     const isLate = (): boolean => {
       if (!ending.aborted && !this.isCalmSince(sinceMs)) sinceMs = this.nowMs;
       const hadClockStep = this.faultsSince(0).some(({ cause }) => cause === 'clock step');
-      const skewMs = hadClockStep && this.replaced.size > 0 ? CLOCK_SKEW_MS : 0;
+      const skewMs = hadClockStep && this.isDraining ? CLOCK_SKEW_MS : 0;
       return this.nowMs > sinceMs + skewMs + (canWaitHours ? LIVENESS_MS : SHORT_LIVENESS_MS);
     };
     if (await this.poll(isDone, isLate)) return true;
