@@ -1,6 +1,6 @@
 'use strict';
 
-/** The rules of ARCHITECTURE.md, "Packages". `npm run depcruise` checks them. */
+/** The rules of packages/README.md. `npm run check dependencies` checks them. */
 const layers = require('./layers.json');
 
 const order = Object.values(layers).flat();
@@ -11,7 +11,7 @@ const arrows = order.map((name, position) => {
   const targets = order
     .slice(0, position)
     .filter((target) => `@azimuth/${target}` in dependencies)
-    .filter((target) => name === 'server' || !layers.roles.includes(target));
+    .filter((target) => ['server', 'testkit'].includes(name) || !layers.roles.includes(target));
   return {
     name: `arrows-of-${name}`,
     severity: 'error',
@@ -22,14 +22,28 @@ const arrows = order.map((name, position) => {
 });
 
 /** Folders of a package, and the others that each may import. */
-const ROOMS = {
+const FOLDERS = {
   gateway: { s3: [], http: ['s3', 'adapters'] },
-  identity: { query: [], iam: ['query'], sts: ['query', 'iam', 'adapters'], kms: ['query'] },
+  's3-protocol': { messages: [], 'bucket-rules': [], client: [] },
+  'cluster-client': {
+    'data-path': ['adapters', 'gen', 'metadata', 'storage', 'view'],
+    encryption: ['data-path', 'metadata', 'view'],
+  },
+  iam: {
+    access: [],
+    'identity/query': ['access'],
+    'identity/iam': ['access', 'identity/query'],
+    'identity/sts': ['access', 'identity/query', 'identity/iam', 'identity/adapters'],
+    'identity/kms': ['access', 'identity/query'],
+  },
+  jobs: { import: [], notifications: [], reports: ['notifications'] },
+  'game-day': { 'dev-cluster': [] },
+  cli: { bench: [], kubernetes: [] },
 };
 
-const rooms = Object.entries(ROOMS).flatMap(([name, folders]) =>
+const folderRules = Object.entries(FOLDERS).flatMap(([name, folders]) =>
   Object.entries(folders).map(([folder, targets]) => ({
-    name: `${name}-room-${folder}`,
+    name: `${name}-folder-${folder}`,
     severity: 'error',
     comment: `${folder}/ may import only: ${targets.join(', ') || 'no other folder'}.`,
     from: { path: `^packages/${name}/src/${folder}/` },
@@ -68,34 +82,22 @@ module.exports = {
       name: 'each-package-has-a-layer',
       severity: 'error',
       comment: 'Add the package to layers.json.',
-      from: { path: '^packages/', pathNot: `^packages/(${order.join('|')}|testkit)/` },
+      from: { path: '^packages/', pathNot: `^packages/(${order.join('|')})/` },
       to: {},
     },
     {
       name: 'raft-core-is-pure',
       severity: 'error',
-      from: { path: '^packages/metadata-raft/src/core/' },
-      to: { pathNot: '^packages/(metadata-raft/src/core|common)/' },
+      from: { path: '^packages/raft/src/core/' },
+      to: { pathNot: '^packages/(raft/src/core|common)/' },
     },
-    {
-      name: 'state-machine-knows-no-raft',
-      severity: 'error',
-      from: { path: '^packages/metadata-raft/src/state-machine/' },
-      to: { path: '^packages/metadata-raft/src/(core|log|transport|server)/' },
-    },
-    ...rooms,
+    ...folderRules,
     {
       name: 'http-knows-no-single-operation',
       severity: 'error',
       comment: 'http/ finds the operations in the table s3/operations.ts.',
       from: { path: '^packages/gateway/src/http/' },
       to: { path: '^packages/gateway/src/s3/(bucket|configuration|object|multipart)/' },
-    },
-    {
-      name: 'no-testkit-in-production',
-      severity: 'error',
-      from: { path: '^packages/[^/]+/src/', pathNot: '^packages/testkit/' },
-      to: { path: '^packages/testkit/' },
     },
     ...arrows,
   ],

@@ -4,25 +4,24 @@ const { defineConfig, globalIgnores } = require('eslint/config');
 const tseslint = require('typescript-eslint');
 
 const PURE = [
-  'packages/metadata-raft/src/core/**',
+  'packages/raft/src/core/**',
   'packages/erasure/src/**',
   'packages/placement/src/**',
-  'packages/bucket-rules/src/**',
+  'packages/s3-protocol/src/bucket-rules/**',
 ];
 /** The only files that may read the wall clock, entropy or the environment. */
-const EDGES = ['packages/*/src/adapters/**', 'packages/cli/src/main.ts'];
+const EDGES = ['packages/*/src/**/adapters/**', 'packages/cli/src/main.ts'];
 /** The code that the simulator never runs. All other code reaches its machine through the Host. */
 const NOT_SIMULATED = [
-  'packages/*/src/adapters/**',
-  'packages/{bench,cli,dev-cluster,game-day,kubernetes,testkit}/**',
+  'packages/*/src/**/adapters/**',
+  'packages/{cli,game-day,testkit}/**',
   'packages/server/src/{workers/**,server-thread.ts,start-server.ts}',
   'packages/simulator/src/{host,simulation,soak}/**',
 ];
 /** The code that handles names which tenants choose. */
 const TENANT_FACING = [
-  'packages/{bucket-rules,clients,curator,encryption,gateway,notifications}/src/**',
-  'packages/{access,admin,cli,identity,import,messages,objects,replication-worker,reports}/src/**',
-  'packages/metadata-raft/src/state-machine/**',
+  'packages/{admin,catalog,cli,cluster-client,curator,gateway,iam,jobs,objects}/src/**',
+  'packages/{replication-worker,s3-protocol}/src/**',
   'packages/records/src/{commands/**,cluster/identity-records.ts}',
 ];
 
@@ -78,6 +77,17 @@ const ABORT_LISTENER = {
   selector: "CallExpression[callee.property.name='addEventListener'][arguments.0.value='abort']",
   message: 'Many may wait for one signal: use onAbort (common/on-abort.ts).',
 };
+
+/** Limits the names that the sources of one package may import from another. */
+const onlyImports = (importer, target, allowImportNamePattern, message) => ({
+  files: [`packages/${importer}/src/**`],
+  rules: {
+    '@typescript-eslint/no-restricted-imports': [
+      'error',
+      { patterns: [{ group: [`@azimuth/${target}`], allowImportNamePattern, message }] },
+    ],
+  },
+});
 
 module.exports = defineConfig(
   globalIgnores(['**/dist/**', '**/gen/**', 'packages/*/kernel/**', '**/*.js', '**/*.cjs']),
@@ -194,6 +204,18 @@ module.exports = defineConfig(
       ],
     },
   },
+  onlyImports(
+    'raft',
+    'records',
+    '^(Snapshot|snapshot|Volume|VOLUME_|FailedEntry$|Greeting$|MetadataFinding$|TERMS_PER_RECOVERY$)',
+    'Raft knows nothing of S3.',
+  ),
+  onlyImports(
+    'catalog',
+    'raft',
+    '^(StateMachine|CommittedEntry|ResultListener|ChildGroup|ApplyError|LogDisk|[A-Za-z]+File)$',
+    'A state machine knows nothing of consensus.',
+  ),
   {
     files: ['packages/console/app/**'],
     languageOptions: { parserOptions: { project: ['./packages/console/app/tsconfig.json'] } },

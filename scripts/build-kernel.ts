@@ -13,8 +13,8 @@ import path from 'node:path';
 /** CRC-64 is a module of its own: a processor without SIMD rejects any module that contains some. */
 const SOURCES = [
   'packages/erasure/kernel/kernel.ts',
-  'packages/data-path/kernel/md5.ts',
-  'packages/data-path/kernel/crc64.ts',
+  'packages/cluster-client/kernel/md5.ts',
+  'packages/cluster-client/kernel/crc64.ts',
 ];
 const LINE_CHARACTERS = 96;
 const OPTIONS = ['-O3', '--noAssert', '--enable', 'simd', '--runtime', 'stub', '--importMemory'];
@@ -42,7 +42,7 @@ function render(name: string, wasm: Buffer): string {
     lines.push(`  '${base64.slice(at, at + LINE_CHARACTERS)}'`);
   }
   return [
-    `// Generated from kernel/${name}.ts by \`npm run build:kernel\`. Do not edit.`,
+    `// Generated from kernel/${name}.ts by \`npm run generate kernel\`. Do not edit.`,
     'export const KERNEL_WASM_BASE64 =',
     `${lines.join(' +\n')};`,
     '',
@@ -64,7 +64,7 @@ for (const source of SOURCES) {
   }
   const found = readFileSync(target, 'utf8');
   if (found !== withChecksum(source, found.replace(CHECKSUM_LINE, ''))) {
-    console.error(`${target} is stale: run \`npm run build:kernel\``);
+    console.error(`${target} is stale: run \`npm run generate kernel\``);
     process.exitCode = 1;
   }
 }

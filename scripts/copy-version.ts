@@ -2,8 +2,10 @@
  * Copies the version of package.json to the workspaces, the lock file and the chart.
  * `npm version X` runs this. With `--check`, it fails when a copy differs.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+
+import { PACKAGES } from './workspace';
 
 const ROOT = join(__dirname, '..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -15,7 +17,7 @@ const IN_MANIFEST = /(?<="name": "@?azimuth[^"]*",\s+"version": "|"@azimuth\/[^"
 const IN_CHART = /(?<=^(?:version|appVersion): ).+/gm;
 
 function copyVersion(isCheck: boolean): void {
-  const manifests = readdirSync(join(ROOT, 'packages')).map((n) => `packages/${n}/package.json`);
+  const manifests = PACKAGES.map((n) => `packages/${n}/package.json`);
   for (const path of [...manifests, 'package-lock.json', 'deploy/helm/azimuth/Chart.yaml']) {
     const text = read(path).replace(path.endsWith('.json') ? IN_MANIFEST : IN_CHART, VERSION);
     if (text === read(path)) continue;

@@ -2,7 +2,7 @@
  * Writes the README and the values schema of the Helm chart from its values.yaml. A key with a
  * comment is a value. A key without one is a group of values.
  *
- * Usage: npm run chart:gen
+ * Usage: npm run generate chart
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,18 +1,20 @@
 /**
- * Draws the layers in ARCHITECTURE.md, and says in the README of each package what it may import.
+ * Draws the layers in packages/README.md, and says in the README of each package what it may import.
  * The sources are `layers.json` and the manifests, from which dependency-cruiser gets its rules too.
  *
- * Usage: tsx scripts/gen-layers.ts [--check]
+ * Usage: npm run generate layers -- [--check]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
+import { LAYERS } from './workspace';
+
 const SCOPE = '@azimuth/';
 const { values } = parseArgs({ options: { check: { type: 'boolean', default: false } } });
 const pathOf = (file: string): string => resolve(__dirname, '..', file);
 const read = (file: string): string => readFileSync(pathOf(file), 'utf8');
-const layers = Object.entries(JSON.parse(read('layers.json')) as Record<string, string[]>);
+const layers = Object.entries(LAYERS);
 
 function importsOf(name: string): readonly string[] {
   const manifest = JSON.parse(read(`packages/${name}/package.json`)) as { dependencies?: object };
@@ -37,7 +39,7 @@ function replace(file: string, generated: RegExp, text: string): void {
   const after = before.replace(generated, text);
   if (!values.check) writeFileSync(pathOf(file), after);
   else if (after !== before || !generated.test(before)) {
-    process.stderr.write(`${file} is stale; run scripts/gen-layers.ts\n`);
+    process.stderr.write(`${file} is stale; run: npm run generate layers\n`);
     process.exitCode = 1;
   }
 }
@@ -53,7 +55,7 @@ const diagram = [
   ...layers.flatMap(([, names]) => names.flatMap(arrowsOf)),
   '```',
 ];
-replace('ARCHITECTURE.md', /```mermaid[^]*?```/, diagram.join('\n'));
+replace('packages/README.md', /```mermaid[^]*?```/, diagram.join('\n'));
 for (const [layer, names] of layers) {
   for (const name of names) {
     const imports = importsOf(name).map((each) => `\`${each}\``);

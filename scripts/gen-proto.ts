@@ -1,9 +1,9 @@
 /**
- * Generates the TypeScript types of `proto/` in `packages/proto/src/gen` with
+ * Generates the TypeScript types of `proto/` in `packages/rpc/src/gen` with
  * `proto-loader-gen-types`. The result is checked in. `test/repo/generated.test.ts` verifies that
  * it is current.
  *
- * Usage: npm run proto:gen [-- --out DIR]
+ * Usage: npm run generate proto [-- --out DIR]
  */
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 
 const root = resolve(__dirname, '..');
 const { values } = parseArgs({ options: { out: { type: 'string' } } });
-const out = resolve(root, values.out ?? 'packages/proto/src/gen');
+const out = resolve(root, values.out ?? 'packages/rpc/src/gen');
 const protos = ['metadata', 'raft', 'storage'].map((name) => `azimuth/${name}/v1/${name}.proto`);
 
 rmSync(out, { recursive: true, force: true });

@@ -3,7 +3,7 @@
  * test. With `--check` it writes nothing, and also exits with 1 when the page names a test that no
  * longer exists.
  *
- * Usage: tsx scripts/gen-raft-pitfalls.ts [--check]
+ * Usage: npm run generate raft-pitfalls -- [--check]
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -78,7 +78,7 @@ function render(tests: ReadonlyMap<number, readonly Found[]>): string {
     '# Thirty pitfalls of Raft',
     '',
     'What went wrong in other implementations, and the tests here that fail when it goes wrong in ours.',
-    'Written by `npx tsx scripts/gen-raft-pitfalls.ts` from the names of the tests; a test of the',
+    'Written by `npm run generate raft-pitfalls` from the names of the tests; a test of the',
     'repository fails when a pitfall has none, or one named here is gone. Beside these, the simulation',
     '(`test/simulation`) looks for all of them at once, and `docs/mutants.md` shows which planted',
     'faults each suite notices.',

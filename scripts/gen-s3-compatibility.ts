@@ -2,7 +2,7 @@
  * Writes docs/s3-compatibility.md from the operation table of the gateway, so that the page always
  * matches the code. `test/repo/generated.test.ts` runs it with `--check`.
  *
- * Usage: tsx --conditions=source scripts/gen-s3-compatibility.ts [--check]
+ * Usage: npm run generate s3-compatibility -- [--check]
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -157,9 +157,7 @@ async function main(): Promise<void> {
     return;
   }
   if (readFileSync(PAGE, 'utf8') !== text) {
-    process.stderr.write(
-      'the page is stale: run tsx --conditions=source scripts/gen-s3-compatibility.ts\n',
-    );
+    process.stderr.write('the page is stale: run npm run generate s3-compatibility\n');
     process.exitCode = 1;
   }
 }

@@ -3,7 +3,7 @@
  * `packages/gateway/test/http/service-model.ts`, which describes the result. botocore has the
  * model in `botocore/data/s3/2006-03-01/service-2.json.gz`.
  *
- * Usage: tsx scripts/gen-s3-model.ts service-2.json "botocore VERSION"
+ * Usage: npm run generate s3-model service-2.json "botocore VERSION"
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
+import { namedChoices } from '../test/options/named-choices';
 import { VERSION } from './copy-version';
-import { namedChoices } from './named-choices';
 import { packNpmPackages } from './release/npm-packages';
 
 const HELP = `npm run release -- [options]

@@ -6,17 +6,21 @@
 import { spawn } from 'node:child_process';
 import { parseArgs } from 'node:util';
 
+import { TASKS } from './tasks';
+
 const { values } = parseArgs({ options: { static: { type: 'boolean', default: false } } });
 
-/** Each lane runs its steps in order. The lanes run at the same time, because each needs one core. */
-const STATIC_LANES = [['lint'], ['format:check', 'typecheck', 'depcruise', 'knip']];
-const TEST_STEPS = ['test:unit', 'test:simulation', 'test:integration', 'test:chaos'];
+const CHECKS = Object.keys(TASKS.check).map((name) => `check ${name}`);
+/** The lanes run concurrently, on one core each. Lint takes as long as all other checks. */
+const STATIC_LANES = [['check lint'], CHECKS.filter((step) => step !== 'check lint')];
 
 const timings: string[] = [];
 
 async function run(step: string): Promise<void> {
   const startedMs = performance.now();
-  const child = spawn('npm', ['run', '--silent', step], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn('npm', ['run', '--silent', ...step.split(' ')], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk));
   child.stderr.on('data', (chunk: Buffer) => output.push(chunk));
@@ -36,7 +40,7 @@ async function runInOrder(steps: readonly string[]): Promise<void> {
 async function main(): Promise<void> {
   await run('build');
   await Promise.all(STATIC_LANES.map(runInOrder));
-  if (!values.static) await runInOrder(TEST_STEPS);
+  if (!values.static) await run('test');
   process.stdout.write(`\nverify: ok (${timings.join(', ')})\n`);
 }
 

@@ -1,4 +1,4 @@
-# Runs what is too long for each landing. test/repo/nightly.test.ts checks that no suite is missing.
+# Runs what is too long for each commit. test/repo/nightly.test.ts checks that no suite is missing.
 name: nightly
 
 on:
@@ -22,36 +22,37 @@ jobs:
         include:
           - run: npm run simulate -- --cpu-minutes 240 --keep-going
           - run: npm run simulate -- --seeds 100 --twice
-          - run: npm run simulate:raft -- --seeds 2000
-          - run: npm run simulate:raft -- --splits --seeds 2000
+          - run: npm run suite raft -- --seeds 2000
+          - run: npm run suite raft -- --splits --seeds 2000
           - run: npm run soak -- --minutes 60
-          - run: npm run simulate:lifecycle
-          - run: npm run explore -- --pairs
-          - run: npm run explore -- --raft long
-          - run: npm run fuzz
-          - run: npm run fuzz:apply
-          - run: npm run bit-rot -- --seed "$GITHUB_RUN_NUMBER"
-          - run: npm run mutants
-          - run: npm run abuse
-          - run: npm run test:uploads
-          - run: npm run gameday:slips
-          - run: npm run gameday:rewind
-          - run: npm run gameday:workers
+          - run: npm run suite lifecycle
+          - run: npm run suite durability
+          - run: npm run suite explore -- --pairs
+          - run: npm run suite explore -- --raft long
+          - run: npm run suite fuzz
+          - run: npm run suite fuzz-apply
+          - run: npm run suite bit-rot -- --seed "$GITHUB_RUN_NUMBER"
+          - run: npm run suite mutants
+          - run: npm run suite abuse
+          - run: npm run suite uploads
+          - run: npm run suite operator-errors
+          - run: npm run suite ransomware
+          - run: npm run suite worker-crashes
             root: true
             apt: xfsprogs
-          - run: npm run power-loss
+          - run: npm run suite power-loss
             root: true
             apt: xfsprogs
-          - run: npm run test:chaos-long
+          - run: npm run suite chaos-long
             root: true
-          - run: npm run test:clients
+          - run: npm run suite clients
             apt: rclone restic duplicity python3-boto3 git-annex s3cmd s3fs
-          - run: npm run test:services
+          - run: npm run suite services
             conda: true
             apt: >-
               redis-server rabbitmq-server prometheus softhsm2 opensc
               rclone restic duplicity python3-boto3 git-annex s3cmd s3fs
-          - run: KUBECONFIG="$PWD/kind.config" npm run test:kubernetes -- --image azimuth:test
+          - run: KUBECONFIG="$PWD/kind.config" npm run suite kubernetes -- --image azimuth:test
             kind: true
     steps:
       - uses: actions/checkout@v4

@@ -1,13 +1,13 @@
 /**
- * The least that a Node process does for the loads of `bench:peers`: HTTP, and AES-GCM for a GET.
- * It has no disk, no metadata and no signatures, and keeps only the size of each bucket's objects.
- * So it shows about how far a store in one Node process can get with this client.
+ * The least that a Node process does for the loads of `npm run bench peers`: HTTP, and AES-GCM for
+ * a GET. It has no disk, no metadata and no signatures, and keeps only the size of each bucket's
+ * objects. So it shows about how far a store in one Node process can get with this client.
  */
 import { createCipheriv, randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
 
-import { freeBuffer } from '../../packages/data-path/src/adapters/free-buffer';
+import { freeBuffer } from '../../packages/cluster-client/src/adapters/free-buffer';
 
 const [KEY, NONCE, CHUNK] = [randomBytes(32), randomBytes(12), randomBytes(256 * 1024)];
 const HEADERS = { etag: `"${'0'.repeat(32)}"`, 'last-modified': new Date().toUTCString() };

@@ -2,7 +2,7 @@
  * Compares the encoding speed of our codec with the `reed-solomon-erasure` WASM on one core.
  * Reports the median speed in data bytes per second. The two codecs take turns in each round.
  *
- * Usage: npm run bench:codec
+ * Usage: npm run bench codec
  */
 import { createCodec } from '../../packages/erasure/src/index';
 import { ReedSolomonOracle } from '../../packages/erasure/test/reed-solomon-oracle';

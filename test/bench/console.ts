@@ -1,5 +1,5 @@
 /**
- * `npm run bench:console [-- --keys N --seconds N]` opens a small and a large folder in Chromium,
+ * `npm run bench console [-- --keys N --seconds N]` opens a small and a large folder in Chromium,
  * and measures what ten open consoles cost three servers. The two sides of each take turns.
  */
 import { parseArgs } from 'node:util';
@@ -7,9 +7,9 @@ import { parseArgs } from 'node:util';
 import { sumOf } from '@azimuth/common';
 import type { Browser } from 'playwright-core';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
 import { openBrowser, Visitor } from '../console/browser';
+import { wholeNumberOption } from '../options/number-option';
 import { markdownTable, median } from './report';
 import { BenchClient } from './s3-client';
 import { azimuth, withStore } from './stores';

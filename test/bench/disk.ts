@@ -5,13 +5,14 @@
  * Prints the bytes per object for each kind of file, the length of the log, the written bytes and
  * the CPU time.
  *
- * Usage: npm run bench:disk -- [--objects N] [--bytes N] [--clients N]
+ * Usage: npm run bench disk -- [--objects N] [--bytes N] [--clients N]
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
+import { encodeEntry, GroupStateMachine, IndexCommandSet } from '@azimuth/catalog';
 import {
   seededRandom,
   silentLogger,
@@ -19,22 +20,15 @@ import {
   systemFiles,
   systemRandom,
 } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { LogDisk } from '@azimuth/raft';
+import { systemHost } from '@azimuth/runtime';
 
-import { LogDisk } from '../../packages/metadata-raft/src/disk/log-disk';
-import { MetadataDriver } from '../../packages/metadata-raft/src/driver/metadata-driver';
-import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
-import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
-import { encodeEntry } from '../../packages/metadata-raft/src/state-machine/entry-codec';
-import { GroupStateMachine } from '../../packages/metadata-raft/src/state-machine/group-state-machine';
-import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
-import { MemoryTransportHub } from '../../packages/metadata-raft/test/driver/memory-transport';
-import {
-  BUCKET_ID,
-  commandOf,
-  draftOf,
-} from '../../packages/metadata-raft/test/state-machine/index-fixture';
-import { wholeNumberOption } from '../../scripts/number-option';
+import { DiskKeyValueStore } from '../../packages/catalog/src/engine/disk-key-value-store';
+import { SeparatedStore } from '../../packages/catalog/src/engine/separated-store';
+import { BUCKET_ID, commandOf, draftOf } from '../../packages/catalog/test/index-fixture';
+import { MetadataDriver } from '../../packages/raft/src/driver/metadata-driver';
+import { MemoryTransportHub } from '../../packages/raft/test/driver/memory-transport';
+import { wholeNumberOption } from '../options/number-option';
 
 const GROUP = 'index-0';
 const KIB = 1024;

@@ -1,4 +1,4 @@
-/** `npm run bench:encryption` compares the CPU time of encrypted and plain objects, in turns. */
+/** `npm run bench encryption` compares the CPU time of encrypted and plain objects, in turns. */
 import { cpuSecondsOf, markdownTable, median } from './report';
 import { BenchClient } from './s3-client';
 import { azimuth, withStore } from './stores';

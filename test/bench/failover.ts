@@ -2,7 +2,7 @@
  * Measures what three idle servers cost, and how long writes pause when the leader of `root` is
  * lost again and again.
  *
- *     npm run bench:failover -- [--times 10] [--only idle|killed|'killed while quiet'|frozen|…]
+ *     npm run bench failover -- [--times 10] [--only idle|killed|'killed while quiet'|frozen|…]
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';

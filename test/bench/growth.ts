@@ -1,19 +1,19 @@
-/** `npm run bench:growth` measures the costs that could grow with the store. Linux only. */
+/** `npm run bench growth` measures the costs that could grow with the store. Linux only. */
 import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
 
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
+import { wholeNumberOption } from '../options/number-option';
 import { cpuSecondsOf, renderFailures } from './report';
 import { BenchClient } from './s3-client';
 import { programOf } from './stores';
 import { fill, nameOf, runCell } from './workload';
 import type { BenchRun, Cell } from './workload';
 
-const HELP = `npm run bench:growth -- [options]
+const HELP = `npm run bench growth -- [options]
 
 Fills a development cluster with empty objects. Then it measures small PUTs minute by minute, and a
 start after kill -9 of all processes.

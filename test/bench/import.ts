@@ -1,5 +1,5 @@
 /**
- * `npm run bench:import [-- --rounds N]` copies from a real MinIO into one server, with `azimuth import`
+ * `npm run bench import [-- --rounds N]` copies from a real MinIO into one server, with `azimuth import`
  * and with `mc mirror`, in turns. The time of the import runs from its command to its last version.
  */
 import assert from 'node:assert/strict';
@@ -8,11 +8,11 @@ import { parseArgs } from 'node:util';
 
 import { AdminClient } from '@azimuth/admin';
 import { mapLimited } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually } from '../chaos/eventually';
 import { ROOT_KEYS, SingleServer } from '../integration/single-server';
+import { wholeNumberOption } from '../options/number-option';
 import { MINIO_ROOT, MinioServer } from '../services/minio-server';
 import { markdownTable, median } from './report';
 

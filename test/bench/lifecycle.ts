@@ -1,5 +1,5 @@
 /**
- * `npm run bench:lifecycle [-- --keys N]` compares a lifecycle pass with a client that lists the
+ * `npm run bench lifecycle [-- --keys N]` compares a lifecycle pass with a client that lists the
  * same bucket, and measures how the pass changes the latency of small requests.
  */
 import { parseArgs } from 'node:util';
@@ -8,8 +8,8 @@ import { mapLimited } from '@azimuth/common';
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
+import { wholeNumberOption } from '../options/number-option';
 import { TestRegion } from '../regions/two-regions';
 import { BenchClient } from './s3-client';
 import { fill, listRate, runCell } from './workload';

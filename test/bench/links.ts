@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 
 import { NO_FAULTS } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
-import { HEALTHY_LINK, liveNodes, readClusterDocument, sendControl } from '@azimuth/dev-cluster';
+import { HEALTHY_LINK, liveNodes, readClusterDocument, sendControl } from '@azimuth/game-day';
 
 import { BenchClient } from './s3-client';
 

@@ -5,34 +5,34 @@
  *
  * Prints the CPU time per key for each step and for all steps together.
  *
- * Usage: npm run bench:list -- [--keys N] [--pages N] [--rounds N] [--groups N] [--share whole]
+ * Usage: npm run bench list -- [--keys N] [--pages N] [--rounds N] [--groups N] [--share whole]
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
+import { queryIndex } from '@azimuth/catalog';
 import { seededRandom, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { LogDisk } from '@azimuth/raft';
 import { decodeListRows, decodeRecord, encodeRecord, indexSlotOfKey } from '@azimuth/records';
 import type { SessionResponse } from '@azimuth/records';
+import { systemHost } from '@azimuth/runtime';
 
-import { mergePages, shareOfGroup } from '../../packages/gateway/src/s3/object/list/list-page';
-import { contentsElements } from '../../packages/gateway/src/s3/object/list/listing-elements';
-import { xmlDocument } from '../../packages/messages/src/xml/xml-writer';
-import { LogDisk } from '../../packages/metadata-raft/src/disk/log-disk';
-import { DiskKeyValueStore } from '../../packages/metadata-raft/src/state-machine/engine/disk-key-value-store';
-import { SeparatedStore } from '../../packages/metadata-raft/src/state-machine/engine/separated-store';
-import { queryIndex } from '../../packages/metadata-raft/src/state-machine/index/index-queries';
+import { DiskKeyValueStore } from '../../packages/catalog/src/engine/disk-key-value-store';
+import { SeparatedStore } from '../../packages/catalog/src/engine/separated-store';
 import {
   BUCKET_ID,
   commandOf,
   draftOf,
   entryOf,
   openIndex,
-} from '../../packages/metadata-raft/test/state-machine/index-fixture';
-import type { IndexMachine } from '../../packages/metadata-raft/test/state-machine/index-fixture';
-import { wholeNumberOption } from '../../scripts/number-option';
+} from '../../packages/catalog/test/index-fixture';
+import type { IndexMachine } from '../../packages/catalog/test/index-fixture';
+import { mergePages, shareOfGroup } from '../../packages/gateway/src/s3/object/list/list-page';
+import { contentsElements } from '../../packages/gateway/src/s3/object/list/listing-elements';
+import { xmlDocument } from '../../packages/s3-protocol/src/messages/xml/xml-writer';
+import { wholeNumberOption } from '../options/number-option';
 
 const PAGE_KEYS = 1_000;
 const PAGES_AT_A_TIME = 4;

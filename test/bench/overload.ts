@@ -1,11 +1,11 @@
 /**
- * `npm run bench:overload [-- --servers 1|3 --workers N --only TEXT]` puts heavy and slow clients on
+ * `npm run bench overload [-- --servers 1|3 --workers N --only TEXT]` puts heavy and slow clients on
  * real servers over HTTPS, without retries, and measures a fast client beside them and the peak
  * memory. Then it compares the goodput of 256 parallel parts with that of 16. Linux only.
  */
 import { parseArgs } from 'node:util';
 
-import { wholeNumberOption } from '../../scripts/number-option';
+import { wholeNumberOption } from '../options/number-option';
 import { deploy } from '../overload/deployment';
 import type { LoadClient } from '../overload/load-client';
 import { besideFastClient, LOADS, multipart, PART, times } from '../overload/loads';

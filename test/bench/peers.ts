@@ -1,11 +1,11 @@
-/** `npm run bench:peers` puts the same load on Azimuth and other stores as they come. Linux only. */
+/** `npm run bench peers` puts the same load on Azimuth and other stores as they come. Linux only. */
 import { parseArgs } from 'node:util';
 
 import { sumOf } from '@azimuth/common';
 
-import { containsName, namedChoices } from '../../scripts/named-choices';
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
+import { containsName, namedChoices } from '../options/named-choices';
+import { wholeNumberOption } from '../options/number-option';
 import { buildLoadClient, startLoadClient } from './load/load-client';
 import { FAULTS, measureOutage } from './outage';
 import { markdownTable } from './report';
@@ -16,7 +16,7 @@ import type { RunningStore, Store } from './stores';
 import { measureIdle, nameOf } from './workload';
 import type { Cell } from './workload';
 
-const HELP = `npm run bench:peers -- [options]
+const HELP = `npm run bench peers -- [options]
 The servers run under the Node that runs this. It needs go, and micromamba to install MinIO.
   --servers LIST   default 1,3
   --rows LIST      parts of the names of rows, such as "GET 10 MiB,HEAD,idle"; default all

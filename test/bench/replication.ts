@@ -1,5 +1,5 @@
 /**
- * `npm run bench:replication` compares a replication worker with a client that copies the same
+ * `npm run bench replication` compares a replication worker with a client that copies the same
  * objects itself. It also measures the lag under load, and how much of a slow link the worker uses.
  */
 import { randomBytes } from 'node:crypto';

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:reports [-- --keys N]` compares inventories with a client that lists the same
+ * `npm run bench reports [-- --keys N]` compares inventories with a client that lists the same
  * bucket, while another client writes. Then it audits 1,000 buckets with planted faults.
  */
 import { writeFileSync } from 'node:fs';
@@ -9,9 +9,9 @@ import { parseArgs } from 'node:util';
 import { InventoryOptionalField } from '@aws-sdk/client-s3';
 import { mapLimited } from '@azimuth/common';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
 import { ROOT_KEYS, SingleServer } from '../integration/single-server';
+import { wholeNumberOption } from '../options/number-option';
 import { markdownTable } from './report';
 import { BenchClient } from './s3-client';
 import { memoryBytesOf } from './server-usage';

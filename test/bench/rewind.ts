@@ -1,5 +1,5 @@
 /**
- * `npm run bench:rewind [-- --keys N]` compares a rewind with a client that copies each old version
+ * `npm run bench rewind [-- --keys N]` compares a rewind with a client that copies each old version
  * back, on three real servers and for two sizes of objects.
  */
 import assert from 'node:assert/strict';
@@ -12,9 +12,9 @@ import { parseArgs } from 'node:util';
 import type { ResultOf } from '@azimuth/admin';
 import { mapLimited, systemRandom } from '@azimuth/common';
 
-import { wholeNumberOption } from '../../scripts/number-option';
 import { soon } from '../chaos/eventually';
-import { Site, ZONES } from '../slips/site';
+import { Site, ZONES } from '../operator-errors/site';
+import { wholeNumberOption } from '../options/number-option';
 import { markdownTable, median } from './report';
 
 const SIZES_KIB = [16, 1024];

@@ -1,5 +1,5 @@
-import { S3RequestSigner } from '@azimuth/s3-client';
-import type { S3Credentials } from '@azimuth/s3-client';
+import { S3RequestSigner } from '@azimuth/s3-protocol';
+import type { S3Credentials } from '@azimuth/s3-protocol';
 import { Pool } from 'undici';
 
 export interface S3Target extends S3Credentials {

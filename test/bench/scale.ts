@@ -1,5 +1,5 @@
 /**
- * `npm run bench:scale [WORD]`: the real planner, state machines and jobs on 720 simulated disks and
+ * `npm run bench scale [WORD]`: the real planner, state machines and jobs on 720 simulated disks and
  * virtual time. It counts work, so every run gives the same figures, apart from those in ms. With a
  * word, it runs only the functions whose names contain it.
  */

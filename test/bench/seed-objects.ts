@@ -1,17 +1,12 @@
 import { join } from 'node:path';
 
+import { IndexCommandSet, RootCommandSet } from '@azimuth/catalog';
 import { required, silentLogger, systemRandom } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
-import { openMachine } from '../../packages/metadata-raft/src/server/node-storage';
-import type { CheckedStore } from '../../packages/metadata-raft/src/state-machine/engine/checked-store';
-import { IndexCommandSet } from '../../packages/metadata-raft/src/state-machine/index/index-commands';
-import { RootCommandSet } from '../../packages/metadata-raft/src/state-machine/root/root-commands';
-import {
-  commandOf,
-  draftOf,
-  inlineData,
-} from '../../packages/metadata-raft/test/state-machine/index-fixture';
+import type { CheckedStore } from '../../packages/catalog/src/engine/checked-store';
+import { commandOf, draftOf, inlineData } from '../../packages/catalog/test/index-fixture';
+import { openMachine } from '../../packages/metadata-raft/src/node-storage';
 
 const BATCH = 500;
 

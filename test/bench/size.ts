@@ -1,4 +1,4 @@
-/** `npm run bench:size` compares a server with many objects to one with few. Linux only. */
+/** `npm run bench size` compares a server with many objects to one with few. Linux only. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,15 +8,15 @@ import { required, sumOf, systemFiles } from '@azimuth/common';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
 import { readState } from '../../packages/server/src/server-state';
-import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
+import { wholeNumberOption } from '../options/number-option';
 import { markdownTable } from './report';
 import { seedObjects } from './seed-objects';
 import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 import type { Work } from './seeded-server';
 import { readUsage } from './server-usage';
 
-const HELP = `npm run bench:size -- [options]
+const HELP = `npm run bench size -- [options]
 
 Seeds one server with 100,000 empty objects and one with many. In turns, it measures the CPU time of
 requests for random keys, and a start after kill -9. Then the large one splits under load.

@@ -1,22 +1,22 @@
-/** `npm run bench:snapshots` shows whether snapshots, a transfer and a backup are felt at size. */
+/** `npm run bench snapshots` shows whether snapshots, a transfer and a backup are felt at size. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { required, sumOf, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { freePort, runProgram, ServerProcess } from '@azimuth/testkit';
 
-import { openSnapshots } from '../../packages/metadata-raft/src/server/node-storage';
+import { openSnapshots } from '../../packages/metadata-raft/src/node-storage';
 import { readState } from '../../packages/server/src/server-state';
-import { wholeNumberOption } from '../../scripts/number-option';
 import { eventually, pause } from '../chaos/eventually';
+import { wholeNumberOption } from '../options/number-option';
 import { median } from './report';
 import { seedObjects } from './seed-objects';
 import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
 
-const HELP = `npm run bench:snapshots -- [options]
+const HELP = `npm run bench snapshots -- [options]
 
 Overwrites random objects with 4 KiB, from 64 clients without retries, and measures:
 

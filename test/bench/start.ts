@@ -4,7 +4,7 @@
  * request, writes more shards and kills itself. Then another process opens it. The files are in the
  * page cache.
  *
- * Usage: npm run bench:start -- [--shards 20000,100000,400000] [--bytes 4096] [--own]
+ * Usage: npm run bench start -- [--shards 20000,100000,400000] [--bytes 4096] [--own]
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeSync } from 'node:fs';
@@ -13,8 +13,8 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 import { mapLimited, silentLogger, systemClock, systemFiles, systemRandom } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import { newBlobId } from '@azimuth/records';
+import { systemHost } from '@azimuth/runtime';
 import {
   Disk,
   indexBackendAt,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-import { BodyDigests } from '@azimuth/data-path';
+import { BodyDigests } from '@azimuth/cluster-client';
 
 import type { S3Call } from './s3-client';
 

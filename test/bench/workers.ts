@@ -1,5 +1,5 @@
 /**
- * `npm run bench:workers [-- --workers N --disks N --seconds N]` puts the same load on a server in
+ * `npm run bench workers [-- --workers N --disks N --seconds N]` puts the same load on a server in
  * one process and on one with workers, in turns. It counts the CPU time of each thread, so it shows
  * on a small machine how the work would spread over a large one. Linux only.
  *
@@ -14,8 +14,8 @@ import { parseArgs } from 'node:util';
 import { sumOf } from '@azimuth/common';
 import { freePort, ServerProcess } from '@azimuth/testkit';
 
-import { wholeNumberOption } from '../../scripts/number-option';
-import { markdownTable, renderFailures, median } from './report';
+import { wholeNumberOption } from '../options/number-option';
+import { markdownTable, median, renderFailures } from './report';
 import { BenchClient } from './s3-client';
 import { memoryBytesOf } from './server-usage';
 import { nameOf, runCell } from './workload';

@@ -3,7 +3,7 @@
  * `--endpoint`. Each client performs typical tasks, and the test compares every byte. Clients that
  * are not installed are reported and skipped.
  *
- * Usage: npm run test:clients [-- --endpoint URL --access-key KEY --secret-key KEY] [--small]
+ * Usage: npm run suite clients [-- --endpoint URL --access-key KEY --secret-key KEY] [--small]
  *        [--only NAME,NAME]
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util';
 
 import { startDevCluster } from '@azimuth/testkit';
 
+import { namedChoices } from '../options/named-choices';
 import { awsApi } from './debian/aws-api';
 import { awsS3 } from './debian/aws-cli';
 import { awsRetention } from './debian/aws-retention';
@@ -23,7 +24,6 @@ import { rclone } from './debian/rclone';
 import { lockedRestic, restic } from './debian/restic';
 import { s3cmd } from './debian/s3cmd';
 import { s3fs } from './debian/s3fs';
-import { namedChoices } from '../../scripts/named-choices';
 import { isInstalled, writeSourceFiles } from './scenario';
 import type { Scenario, Target } from './scenario';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { IAM } from '@aws-sdk/client-iam';
 import { S3 } from '@aws-sdk/client-s3';
-import { readClusterDocument } from '@azimuth/dev-cluster';
+import { readClusterDocument } from '@azimuth/game-day';
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 import type { Browser, Route } from 'playwright-core';

@@ -2,7 +2,7 @@
 import { IAM } from '@aws-sdk/client-iam';
 import { S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';
-import { readClusterDocument } from '@azimuth/dev-cluster';
+import { readClusterDocument } from '@azimuth/game-day';
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 import type { Browser } from 'playwright-core';

@@ -12,7 +12,7 @@ import { KMS } from '@aws-sdk/client-kms';
 import { S3 } from '@aws-sdk/client-s3';
 import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 import { unzipSync, zipSync } from 'fflate';
 

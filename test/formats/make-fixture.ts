@@ -1,5 +1,5 @@
 /**
- * `npm run formats:fixture` writes the fixture of this release. When you add a kind of record or
+ * `npm run generate format-fixture` writes the fixture of this release. When you add a kind of record or
  * file, write one here, and add the read that shows it.
  *
  * Nothing in a fixture may expire: no session, no rule that matches, and locks that last for ages.

@@ -1,13 +1,13 @@
 import { seededRandom } from '@azimuth/common';
 
-import { S3Error } from '../../packages/messages/src/s3-error';
+import { S3Error } from '../../packages/s3-protocol/src/messages/s3-error';
 import { mutate } from './mutator';
 import type { FuzzTarget } from './targets';
 
 /** An input that caused a forbidden result. */
 export interface Finding {
   readonly target: string;
-  /** `npm run fuzz -- --target NAME --seed SEED --inputs 1` reproduces the finding. */
+  /** `npm run suite fuzz -- --target NAME --seed SEED --inputs 1` reproduces the finding. */
   readonly seed: number;
   readonly input: Buffer;
   readonly error: unknown;

@@ -2,20 +2,23 @@
  * Every parser of untrusted input, as a function of bytes. It must return, or refuse the input with
  * a client error. A crash, a hang or a 5xx is a finding.
  */
-import { parsePolicyDocument } from '../../packages/access/src/policy/parse-policy';
-import { parseSignature } from '../../packages/access/src/signatures/signed-request';
-import { ChunkSignatureChain } from '../../packages/access/src/signatures/sigv4-streaming';
 import { AwsChunkedSource } from '../../packages/gateway/src/http/aws-chunked';
 import { parseCorsConfiguration } from '../../packages/gateway/src/s3/configuration/access/cors';
 import { parseCompletion } from '../../packages/gateway/src/s3/multipart/completion-document';
 import { parsePostPolicy } from '../../packages/gateway/src/s3/object/form/post-policy';
-import { parseBoundary, PostFormReader } from '../../packages/messages/src/form/post-form';
-import { PulledSource } from '../../packages/messages/src/form/pulled-source';
-import { parseCopySource } from '../../packages/messages/src/headers/copy-source';
-import { decideRange } from '../../packages/messages/src/headers/range';
-import { parseRequestHead } from '../../packages/messages/src/request-head';
-import { parseTaggingHeader } from '../../packages/messages/src/tags';
-import { parseXml } from '../../packages/messages/src/xml/xml-element';
+import { parsePolicyDocument } from '../../packages/iam/src/access/policy/parse-policy';
+import { parseSignature } from '../../packages/iam/src/access/signatures/signed-request';
+import { ChunkSignatureChain } from '../../packages/iam/src/access/signatures/sigv4-streaming';
+import {
+  parseBoundary,
+  PostFormReader,
+} from '../../packages/s3-protocol/src/messages/form/post-form';
+import { PulledSource } from '../../packages/s3-protocol/src/messages/form/pulled-source';
+import { parseCopySource } from '../../packages/s3-protocol/src/messages/headers/copy-source';
+import { decideRange } from '../../packages/s3-protocol/src/messages/headers/range';
+import { parseRequestHead } from '../../packages/s3-protocol/src/messages/request-head';
+import { parseTaggingHeader } from '../../packages/s3-protocol/src/messages/tags';
+import { parseXml } from '../../packages/s3-protocol/src/messages/xml/xml-element';
 
 export interface FuzzTarget {
   readonly name: string;

@@ -37,7 +37,7 @@ it.each(readdirSync(FIXTURES))(
   },
 );
 
-it('has a fixture of this release (npm run formats:fixture)', () => {
+it('has a fixture of this release (npm run generate format-fixture)', () => {
   expect(readdirSync(FIXTURES)).toContain(OWN_FIXTURE);
 });
 

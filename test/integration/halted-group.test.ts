@@ -2,15 +2,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { MetadataAdministration } from '@azimuth/clients';
-import { IndexCommandSet } from '@azimuth/metadata-raft';
+import { IndexCommandSet } from '@azimuth/catalog';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
 import type { FailedEntry, MetadataStatus } from '@azimuth/records';
 
-import {
-  BUCKET_ID,
-  draftOf,
-  inlineData,
-} from '../../packages/metadata-raft/test/state-machine/index-fixture';
+import { BUCKET_ID, draftOf, inlineData } from '../../packages/catalog/test/index-fixture';
 import { eventually, soon } from '../chaos/eventually';
 import { MetadataCluster } from './metadata-nodes';
 

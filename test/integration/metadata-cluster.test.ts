@@ -1,4 +1,4 @@
-import { createClusterView } from '@azimuth/clients';
+import { createClusterView } from '@azimuth/cluster-client';
 import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 
 import { MetadataCluster, ZONES } from './metadata-nodes';

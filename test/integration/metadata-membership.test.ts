@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { MetadataAdministration } from '@azimuth/clients';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
 import { systemClock } from '@azimuth/common';
 
 import { MetadataCluster } from './metadata-nodes';

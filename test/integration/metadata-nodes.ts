@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { createMetadataClient } from '@azimuth/clients';
-import type { MetadataAdministration } from '@azimuth/clients';
+import { createMetadataClient } from '@azimuth/cluster-client';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
 import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 import type { MetadataPeer, Service } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import { createAuthority, issueCertificate, systemRpc } from '@azimuth/rpc';
 import type { AuthorityMaterial, Role, TlsMaterial } from '@azimuth/rpc';
+import { systemHost } from '@azimuth/runtime';
 import { runServer } from '@azimuth/server';
 import { freePort } from '@azimuth/testkit';
 

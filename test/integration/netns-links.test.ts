@@ -2,10 +2,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 
 import { seededRandom } from '../../packages/common/src';
-import { devNodes } from '../../packages/dev-cluster/src/dev-layout';
-import { HEALTHY_LINK } from '../../packages/dev-cluster/src/links/link-rule';
-import { NetnsLinks } from '../../packages/dev-cluster/src/links/netns-links';
-import { runTool } from '../../packages/dev-cluster/src/system-tool';
+import { devNodes } from '../../packages/game-day/src/dev-cluster/dev-layout';
+import { HEALTHY_LINK } from '../../packages/game-day/src/dev-cluster/links/link-rule';
+import { NetnsLinks } from '../../packages/game-day/src/dev-cluster/links/netns-links';
+import { runTool } from '../../packages/game-day/src/dev-cluster/system-tool';
 
 const CUT = { ...HEALTHY_LINK, isCut: true };
 

@@ -20,7 +20,7 @@ const LONG = [
   'integration/encryption',
   'integration/reports',
   'import/import.test',
-  'reports/test/shared-notifications',
+  'jobs/test/reports/shared-notifications',
 ];
 
 function rank({ path }) {

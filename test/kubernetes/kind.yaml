@@ -1,6 +1,6 @@
 # kind create cluster --config test/kubernetes/kind.yaml --kubeconfig kind.config
 # docker build --file deploy/Dockerfile --tag azimuth:test . && kind load docker-image azimuth:test
-# KUBECONFIG=kind.config npm run test:kubernetes -- --image azimuth:test
+# KUBECONFIG=kind.config npm run suite kubernetes -- --image azimuth:test
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 nodes:

@@ -5,9 +5,9 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { systemHost } from '@azimuth/host';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Call, S3Endpoint } from '@azimuth/s3-client';
+import { systemHost } from '@azimuth/runtime';
+import { S3Session } from '@azimuth/s3-protocol';
+import type { S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
 /** As the AWS SDKs by default. */
 const ATTEMPTS = 3;

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
-import type { S3Endpoint } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import { CHART } from '../../scripts/gen-chart';
 import type { LoadResult } from './load';
@@ -58,7 +58,7 @@ export async function call<Result>(
   ...args: unknown[]
 ): Promise<Result> {
   const kind = method === 'send' ? 'S3Session' : 'Provisioner';
-  const code = `[at,args]=JSON.parse(fs.readFileSync(0),(name,value)=>name=='body'?Buffer.from(value):value);new(require('@azimuth/s3-client').${kind})(at,require('@azimuth/host').systemHost,{silentMsMax:10000}).${method}(...args).then((result)=>process.stdout.write(JSON.stringify(result??null),()=>process.exit()))`;
+  const code = `[at,args]=JSON.parse(fs.readFileSync(0),(name,value)=>name=='body'?Buffer.from(value):value);new(require('@azimuth/s3-protocol').${kind})(at,require('@azimuth/runtime').systemHost,{silentMsMax:10000}).${method}(...args).then((result)=>process.stdout.write(JSON.stringify(result??null),()=>process.exit()))`;
   return JSON.parse(await kubectl(`exec -i client -- node -e ${code}`, [endpoint, args])) as Result;
 }
 

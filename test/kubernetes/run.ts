@@ -1,15 +1,15 @@
-/** `npm run test:kubernetes` takes a Helm release through its life on a real Kubernetes. */
+/** `npm run suite kubernetes` takes a Helm release through its life on a real Kubernetes. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { containsName, namedChoices } from '../../scripts/named-choices';
+import { containsName, namedChoices } from '../options/named-choices';
 import { createNamespace, createVolumes } from './fixtures';
 import { IS_OWN_CLUSTER, kubectl, NAMESPACE, Release, script } from './release';
 import { STEPS } from './steps';
 import type { Step } from './steps';
 
-const HELP = `npm run test:kubernetes -- [options]
+const HELP = `npm run suite kubernetes -- [options]
 
 With KUBECONFIG, it uses that cluster, and drains one of its nodes. The nodes need the zone labels
 zone-a, zone-b and zone-c; see test/kubernetes/kind.yaml. Without KUBECONFIG, it builds a cluster
@@ -90,7 +90,7 @@ async function main(): Promise<void> {
     );
     const lines = [
       '# Azimuth on Kubernetes: the last test\n',
-      `\`npm run test:kubernetes\` on ${new Date().toISOString().slice(0, 10)}, Kubernetes ${version}, ${(process.uptime() / 60).toFixed(0)} minutes.`,
+      `\`npm run suite kubernetes\` on ${new Date().toISOString().slice(0, 10)}, Kubernetes ${version}, ${(process.uptime() / 60).toFixed(0)} minutes.`,
       'The client is a pod in zone-a. It uses the Service over HTTPS, pauses 0.15 s between requests, and tries each three times.\n',
       '| step | seconds | result | seen |\n| --- | --: | --- | --- |',
     ];

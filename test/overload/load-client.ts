@@ -6,8 +6,8 @@ import { pipeline } from 'node:stream/promises';
 import { createSecureContext } from 'node:tls';
 
 import { systemClock } from '@azimuth/common';
-import { S3RequestSigner } from '@azimuth/s3-client';
-import type { S3Credentials } from '@azimuth/s3-client';
+import { S3RequestSigner } from '@azimuth/s3-protocol';
+import type { S3Credentials } from '@azimuth/s3-protocol';
 
 export const BUCKET = 'overload';
 

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 
-import type { Random } from '@azimuth/common';
 import {
   hasCode,
   required,
@@ -9,7 +8,8 @@ import {
   systemClock,
   systemFiles,
 } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import type { Random } from '@azimuth/common';
+import { systemHost } from '@azimuth/runtime';
 import {
   Disk,
   indexBackendAt,
@@ -17,8 +17,8 @@ import {
   SegmentStore,
   silentObserver,
 } from '@azimuth/storage-node';
-import type { ShardFixture } from '@azimuth/testkit';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
+import type { ShardFixture } from '@azimuth/testkit';
 
 const OWNER = { clusterId: 'c'.repeat(32), zone: 'a', nodeId: 's1' };
 const WORKERS = 12;

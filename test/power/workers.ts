@@ -1,8 +1,8 @@
 /**
  * Faults under load, on three servers with workers and real file systems. Needs root, and what
- * `npm run power-loss` needs. See docs/operations/game-day.md.
+ * `npm run suite power-loss` needs. See docs/operations/game-day.md.
  *
- * Usage: npm run gameday:workers [-- --seed N] [--rounds N] [--workers N] [--scenario NAME …]
+ * Usage: npm run suite worker-crashes [-- --seed N] [--rounds N] [--workers N] [--scenario NAME …]
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -16,7 +16,7 @@ import { required, seededRandom, systemRandom } from '@azimuth/common';
 import { pause, soon } from '../chaos/eventually';
 import { findShardRecords, flipByte } from '../chaos/shard-files';
 import { Workload } from '../chaos/workload';
-import { credentials, Site, ZONES } from '../slips/site';
+import { credentials, Site, ZONES } from '../operator-errors/site';
 import {
   cutPower,
   destroyDisks,

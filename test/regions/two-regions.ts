@@ -3,8 +3,8 @@ import { join } from 'node:path';
 
 import { CreateAccessKeyCommand, IAMClient } from '@aws-sdk/client-iam';
 import { GetBucketReplicationCommand, S3Client } from '@aws-sdk/client-s3';
-import { liveNodes, readClusterDocument, sendControl } from '@azimuth/dev-cluster';
-import type { ControlAction, ProcessDocument, RegionDocument } from '@azimuth/dev-cluster';
+import { liveNodes, readClusterDocument, sendControl } from '@azimuth/game-day';
+import type { ControlAction, ProcessDocument, RegionDocument } from '@azimuth/game-day';
 import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 

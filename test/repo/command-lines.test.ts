@@ -1,10 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { build, stop } from 'esbuild';
-
-import { containsName, namedChoices } from '../../scripts/named-choices';
+import { TASKS } from '../../scripts/tasks';
+import { containsName, namedChoices } from '../options/named-choices';
 
 const ROOT = join(__dirname, '../..');
 const TIMEOUT_MS = 120_000;
@@ -26,9 +25,9 @@ describe('what an option picks by name', () => {
 
 describe('a run of nothing is not a success', () => {
   it.each([
-    ['scripts/fuzz.ts', '--target', 'policy'],
-    ['scripts/mutants.ts', '--only', 'vote'],
-    ['scripts/simulate-durability.ts', '--layout', '4+2'],
+    ['test/fuzz/run.ts', '--target', 'policy'],
+    ['test/mutants/run.ts', '--only', 'vote'],
+    ['test/simulation/durability/run.ts', '--layout', '4+2'],
   ])(
     '%s %s',
     (script, option, known) => {
@@ -45,23 +44,28 @@ describe('a run of nothing is not a success', () => {
   );
 });
 
-// `npm start` and `npm test` only bundle, so a package may have no `dist/index.js`.
-it('runs a script that imports our packages from their sources', async () => {
-  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
-    scripts: Record<string, string>;
-  };
-  const { metafile } = await build({
-    absWorkingDir: ROOT,
-    entryPoints: Object.values(scripts).flatMap((line) => /\btsx (\S+\.ts)/.exec(line)?.[1] ?? []),
-    bundle: true,
-    packages: 'external',
-    platform: 'node',
-    metafile: true,
-    outdir: 'dist',
-    write: false,
-  }).finally(stop);
-  const lackingCondition = Object.values(metafile.outputs)
-    .filter(({ imports }) => imports.some(({ path }) => path.startsWith('@azimuth/')))
-    .map(({ entryPoint }) => entryPoint);
-  expect(lackingCondition).toEqual([]);
+describe('npm scripts', () => {
+  it('run only files that exist', () => {
+    const words = Object.values(TASKS).flatMap((tasks) =>
+      Object.values(tasks).flatMap(({ command }) => command),
+    );
+    const paths = words.filter((word) => word.endsWith('.ts'));
+    expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+  });
+
+  it('exist wherever a page or a comment names one', () => {
+    const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
+      scripts: object;
+    };
+    const known = [
+      ...Object.keys(scripts),
+      ...Object.entries(TASKS).flatMap(([kind, tasks]) =>
+        Object.keys(tasks).map((name) => `${kind} ${name}`),
+      ),
+    ].map((name) => `npm run ${name}`);
+    const pattern = `npm run ((${Object.keys(TASKS).join('|')}) )?[a-z][a-z0-9:-]*[a-z0-9]`;
+    const { stdout } = spawnSync('git', ['grep', '-ohE', pattern], { cwd: ROOT, encoding: 'utf8' });
+    const named = stdout.trim().split('\n');
+    expect(named.filter((line) => !known.includes(line))).toEqual([]);
+  });
 });

@@ -2,8 +2,10 @@
  * Every external dependency of every package, spelled out with its reason in
  * docs/decisions/0003-dependencies.md. A new one is a decision, so it fails here first.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+
+import { PACKAGES } from '../../scripts/workspace';
 
 const ROOT = resolve(__dirname, '../..');
 
@@ -20,59 +22,50 @@ function externalDependencies(name: string): string[] {
 }
 
 const EXPECTED: Readonly<Record<string, readonly string[]>> = {
-  backup: ['@node-rs/crc32', 'zod'],
-  'bucket-rules': [],
-  bench: [],
-  cli: ['@aws-sdk/credential-provider-node', '@smithy/core', 'commander', 'zod'],
-  console: ['zod'],
-  clients: ['@node-rs/crc32', 'prom-client'],
   common: ['pino', 'prom-client', 'zod'],
-  curator: ['prom-client', 'zod'],
-  server: ['birpc', 'prom-client', 'zod'],
-  'data-path': ['@node-rs/crc32', 'hash-wasm'],
-  'dev-cluster': [],
-  erasure: ['reed-solomon-erasure'],
-  'game-day': [],
-  gateway: ['prom-client', 'zod'],
-  access: ['zod'],
-  admin: ['zod'],
-  identity: ['fflate', 'jose', 'zod'],
-  import: [],
-  jobs: ['prom-client'],
   kv: ['@node-rs/crc32', 'level'],
-  messages: [],
-  objects: [],
-  reports: ['hyparquet-writer', 'prom-client', 'zod'],
-  proto: ['@grpc/grpc-js', '@grpc/proto-loader'],
+  erasure: ['reed-solomon-erasure'],
+  rpc: ['@grpc/grpc-js', '@grpc/proto-loader', '@peculiar/x509', 'reflect-metadata'],
+  placement: [],
   records: ['msgpackr', 'zod'],
-  'metadata-raft': ['@node-rs/crc32', 'prom-client', 'zod'],
-  kubernetes: ['@grpc/grpc-js', 'zod'],
-  encryption: ['koffi', 'zod'],
-  notifications: [
+  's3-protocol': [],
+  raft: ['@node-rs/crc32'],
+  catalog: ['@node-rs/crc32'],
+  'cluster-client': ['@node-rs/crc32', 'hash-wasm', 'koffi', 'zod'],
+  runtime: ['prom-client'],
+  iam: ['fflate', 'jose', 'zod'],
+  objects: [],
+  jobs: [
     '@nats-io/jetstream',
     '@nats-io/transport-node',
     '@platformatic/kafka',
     '@redis/client',
     'amqplib',
+    'hyparquet-writer',
+    'prom-client',
     'zod',
   ],
-  placement: [],
-  'replication-worker': ['prom-client', 'zod'],
-  rpc: ['@grpc/grpc-js', '@peculiar/x509', 'reflect-metadata'],
-  's3-client': [],
+  admin: ['zod'],
+  console: ['zod'],
+  gateway: ['prom-client', 'zod'],
+  'metadata-raft': ['prom-client', 'zod'],
   'storage-node': ['@node-rs/crc32', 'prom-client', 'zod'],
-  host: [],
+  curator: ['prom-client', 'zod'],
+  'replication-worker': ['prom-client', 'zod'],
+  server: ['birpc', 'prom-client', 'zod'],
+  'game-day': [],
+  cli: ['@aws-sdk/credential-provider-node', '@grpc/grpc-js', '@smithy/core', 'commander', 'zod'],
   simulator: ['@node-rs/crc32', 'commander'],
   testkit: [],
 };
 
 describe('dependencies', () => {
-  it.each(readdirSync(join(ROOT, 'packages')))('%s has only the agreed ones', (name) => {
+  it.each(PACKAGES)('%s has only the agreed ones', (name) => {
     expect(externalDependencies(name)).toEqual(EXPECTED[name]);
   });
 
   it('pins every version exactly', () => {
-    const loose = ['.', ...readdirSync(join(ROOT, 'packages')).map((name) => `packages/${name}`)]
+    const loose = ['.', ...PACKAGES.map((name) => `packages/${name}`)]
       .map((folder) => readFileSync(join(ROOT, folder, 'package.json'), 'utf8'))
       .flatMap((text) => [...text.matchAll(/"([^"]+)": "[\^~]/g)].map((match) => match[1]));
     expect(loose).toEqual([]);

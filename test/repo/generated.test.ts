@@ -17,7 +17,7 @@ function contents(directory: string): Record<string, string> {
 }
 
 describe('generated files', () => {
-  it('are current: types of proto/ (npm run proto:gen)', () => {
+  it('are current: types of proto/ (npm run generate proto)', () => {
     const directory = mkdtempSync(join(tmpdir(), 'azimuth-proto-'));
     try {
       const script = join(ROOT, 'scripts/gen-proto.ts');
@@ -25,17 +25,17 @@ describe('generated files', () => {
         cwd: ROOT,
         stdio: 'pipe',
       });
-      expect(contents(directory)).toEqual(contents(join(ROOT, 'packages/proto/src/gen')));
+      expect(contents(directory)).toEqual(contents(join(ROOT, 'packages/rpc/src/gen')));
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }
   });
 
   it.each([
-    ['the erasure kernel (npm run build:kernel)', 'build-kernel.ts'],
+    ['the erasure kernel (npm run generate kernel)', 'build-kernel.ts'],
     ['the copies of the version (npm run version)', 'copy-version.ts'],
     ['docs/s3-compatibility.md', 'gen-s3-compatibility.ts'],
-    ['the layers in ARCHITECTURE.md and the READMEs', 'gen-layers.ts'],
+    ['the layers in the READMEs of the packages', 'gen-layers.ts'],
     ['docs/raft-pitfalls.md, with a test for each', 'gen-raft-pitfalls.ts'],
   ])('are current: %s', (_what, script) => {
     const run = (): Buffer =>

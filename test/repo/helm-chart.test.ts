@@ -39,9 +39,12 @@ function findHelm(): string | null {
   return path;
 }
 
-it.each(Object.entries(chartFiles()))('%s is what `npm run chart:gen` writes', (name, text) => {
-  expect(readFileSync(join(CHART, name), 'utf8')).toBe(text);
-});
+it.each(Object.entries(chartFiles()))(
+  '%s is what `npm run generate chart` writes',
+  (name, text) => {
+    expect(readFileSync(join(CHART, name), 'utf8')).toBe(text);
+  },
+);
 
 it('gives every alert a runbook that exists', () => {
   const alerts = readFileSync(join(CHART, 'files/alerts.yml'), 'utf8').split('- alert: ').slice(1);

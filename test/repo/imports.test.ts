@@ -1,21 +1,14 @@
 /** Every package can be imported alone, and its index names what it exports. */
 import { execFileSync } from 'node:child_process';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { build, stop } from 'esbuild';
 
+import { PACKAGES } from '../../scripts/workspace';
+
 const ROOT = resolve(__dirname, '../..');
-const PACKAGES = readdirSync(join(ROOT, 'packages'));
 
 /** Lays the packages out in `copy` as `tsc -b` does, but without the time that type checks take. */
 async function transpileInto(copy: string): Promise<void> {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { MUTANTS } from '../../scripts/mutants/all-mutants';
+import { MUTANTS } from '../mutants/all-mutants';
 
 const ROOT = join(__dirname, '..', '..');
 

@@ -3,31 +3,27 @@ import { join } from 'node:path';
 
 import { parse } from 'yaml';
 
+import { TASKS } from '../../scripts/tasks';
+
 const read = (path: string): string => readFileSync(join(__dirname, '../..', path), 'utf8');
 const matches = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map((match) => match[1]!);
 
-/** Tools, and benchmarks, whose figures are never asserted. Any other script is a suite. */
-const NO_SUITE = /^(start|test|bundle|release|version|format|formats:.*|build:.*|.*:gen|bench.*)$/;
-
-const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
 const nightly = JSON.stringify(parse(read('.github/workflows/nightly.yml')));
-const run = [
-  ...matches(nightly + read('.ci/run'), /npm run ([\w:-]+)/g),
-  // CI runs the static steps of `verify`, and its tests through `npm test`.
-  ...matches(read('scripts/verify.ts'), /'([\w:-]+)'/g).filter((name) => name in scripts),
-];
 
-it('runs every suite at each landing or at night, and none that does not exist', () => {
-  const suites = Object.keys(scripts).filter((name) => !NO_SUITE.test(name));
-  expect(new Set(run)).toEqual(new Set(suites));
+it('runs every suite in CI or at night, and none that does not exist', () => {
+  const inNpmTest = matches(read('scripts/with-setup.js'), /projects: \[(.*?)\]/g).join();
+  const run = [
+    ...matches(nightly + read('.ci/run'), /npm run suite ([\w-]+)/g),
+    ...matches(inNpmTest, /'([\w-]+)'/g),
+  ];
+  expect(new Set(run)).toEqual(new Set(Object.keys(TASKS.suite)));
 });
 
-it('runs every Jest project', () => {
-  const words = run.flatMap((name) => scripts[name]?.split(' '));
+it('has a suite for every Jest project', () => {
   const projects = matches(read('jest.config.js'), /project\('([\w-]+)'/g);
   expect(projects).toContain('chaos-long');
-  expect(projects.filter((name) => !words.includes(name))).toEqual([]);
+  expect(projects.filter((name) => !(name in TASKS.suite))).toEqual([]);
 });
 
 it('soaks on the Node.js that the image ships', () => {

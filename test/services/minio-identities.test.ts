@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { clusterRootPrincipal } from '@azimuth/access';
 import { requireRootKey } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
-import { systemHost } from '@azimuth/host';
 import {
+  clusterRootPrincipal,
   importMinioIdentities,
   readIdentities,
   readMinioIdentities,
   translateMinioBucketPolicy,
-} from '@azimuth/identity';
+} from '@azimuth/iam';
+import { systemHost } from '@azimuth/runtime';
 import { openCluster, readAdminSettings } from '@azimuth/server';
 
 import { soon } from '../chaos/eventually';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 
 import { S3 } from '@aws-sdk/client-s3';
-import { systemHost } from '@azimuth/host';
-import { encodeKey, S3Session } from '@azimuth/s3-client';
+import { systemHost } from '@azimuth/runtime';
+import { encodeKey, S3Session } from '@azimuth/s3-protocol';
 import { freePort } from '@azimuth/testkit';
 
 import { soon } from '../chaos/eventually';

@@ -1,4 +1,4 @@
-/** Installs and runs the real servers of `npm run test:services` and `bench:peers`. Linux only. */
+/** Installs and runs the real servers of `npm run suite services` and `npm run bench peers`. Linux only. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
-import { DAY_MS, dayMsOf, isMassExpiry, matchingRules, midnightAfter } from '@azimuth/bucket-rules';
-import { findScan } from '@azimuth/clients';
+import { findScan } from '@azimuth/cluster-client';
 import { seededRandom } from '@azimuth/common';
 import { decodeReplicaHeader, encodeReplicaHeader } from '@azimuth/records';
+import { DAY_MS, dayMsOf, isMassExpiry, matchingRules, midnightAfter } from '@azimuth/s3-protocol';
 
 import { previewLifecycle } from '../../packages/admin/src/buckets/lifecycle-preview';
 import type { PreviewLine } from '../../packages/admin/src/buckets/lifecycle-preview';

@@ -1,7 +1,7 @@
-/** The short form of `npm run bench:scale`: 72 disks, and twice as many. All is seeded. */
+/** The short form of `npm run bench scale`: 72 disks, and twice as many. All is seeded. */
 import { chooseWriteGroup } from '@azimuth/placement';
 
-import { newBucket } from '../../packages/metadata-raft/test/state-machine/root-fixture';
+import { newBucket } from '../../packages/catalog/test/root-fixture';
 import {
   counting,
   cutOffChoice,

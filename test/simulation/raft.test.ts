@@ -1,10 +1,9 @@
-import type { Message } from '../../packages/metadata-raft/src/core/message';
-
+import type { Message } from '../../packages/raft/src/core/message';
 import { checkLinearizable } from './raft/history';
 import { RaftSimulationError, runRaftSimulation } from './raft/raft-simulation';
 import type { RaftSimulationOptions } from './raft/raft-simulation';
 
-/** `npm run simulate:raft` runs thousands, each night. */
+/** `npm run suite raft` runs thousands, each night. */
 const SEEDS = Number(process.env['AZIMUTH_SIMULATION_SEEDS'] ?? '12');
 
 describe('raft under faults of network, disk and process', () => {
@@ -52,7 +51,7 @@ describe('the checkers of the simulation', () => {
         ? { ...sent, lastLogIndex: sent.lastLogIndex + 1_000, lastLogTerm: sent.term }
         : sent;
     expect(await failureOf({ tamper })).toMatch(
-      /^seed=\d+ steps=\d+ · replay: npm run simulate:raft -- --seed \d+/,
+      /^seed=\d+ steps=\d+ · replay: npm run suite raft -- --seed \d+/,
     );
   });
 

@@ -2,7 +2,7 @@
  * Random histories of a bucket beside a model that takes a picture of the bucket after each step.
  * Replay one with `SEED=7 npx jest test/simulation/rewind-model`.
  */
-import { readUsage } from '@azimuth/clients';
+import { readUsage } from '@azimuth/cluster-client';
 
 import { BUCKET, DAY_MS, RewindStory } from './rewind-story';
 

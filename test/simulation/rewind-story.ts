@@ -1,7 +1,6 @@
 import { callOperation } from '@azimuth/admin';
 import type { InputOf, OperationName } from '@azimuth/admin';
-import { lifecycleStamp, trackingOf } from '@azimuth/bucket-rules';
-import { findScan, resolveBlobs } from '@azimuth/clients';
+import { findScan, resolveBlobs } from '@azimuth/cluster-client';
 import { seededRandom, systemClock, Throttle } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import {
@@ -12,6 +11,7 @@ import {
   plainAttributes,
 } from '@azimuth/records';
 import type { BlobRef, BucketRecord, IndexCommands, VersionDraft } from '@azimuth/records';
+import { lifecycleStamp, trackingOf } from '@azimuth/s3-protocol';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
 import { accessTo } from '../../packages/admin/test/memory-cluster';

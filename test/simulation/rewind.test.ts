@@ -1,9 +1,9 @@
 /** The rules of docs/operations/rewind.md, on the real state machines, operations and jobs. */
-import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
-import { lockEndOfKey } from '@azimuth/encryption';
+import { lockEndOfKey } from '@azimuth/cluster-client';
 import type { HistoryPosition } from '@azimuth/records';
+import { HELD_UNTIL_MS } from '@azimuth/s3-protocol';
 
-import { encodeVersionId } from '../../packages/metadata-raft/src/state-machine/index/versions/version-id';
+import { encodeVersionId } from '../../packages/catalog/src/index-group/versions/version-id';
 import { BUCKET, DAY_MS, RewindStory } from './rewind-story';
 
 const bucket = BUCKET.name;

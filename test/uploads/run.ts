@@ -1,7 +1,7 @@
 /**
  * Large uploads and planned work on three real servers. See docs/operations/game-day.md.
  *
- * Usage: npm run test:uploads [-- --scenario NAME] [--disks N] [--rounds N]
+ * Usage: npm run suite uploads [-- --scenario NAME] [--disks N] [--rounds N]
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,11 +12,11 @@ import { parseArgs } from 'node:util';
 import { systemRandom } from '@azimuth/common';
 import { runProgram } from '@azimuth/testkit';
 
-import { containsName, namedChoices } from '../../scripts/named-choices';
-import { wholeNumberOption } from '../../scripts/number-option';
 import { pause } from '../chaos/eventually';
-import { Site, ZONES } from '../slips/site';
-import type { Zone } from '../slips/site';
+import { Site, ZONES } from '../operator-errors/site';
+import type { Zone } from '../operator-errors/site';
+import { containsName, namedChoices } from '../options/named-choices';
+import { wholeNumberOption } from '../options/number-option';
 import { probe } from './probe';
 import { beginUploads, Bucket } from './uploads';
 import type { Uploads } from './uploads';

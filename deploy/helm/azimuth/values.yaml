@@ -1,4 +1,4 @@
-# `npm run chart:gen` writes README.md and values.schema.json from this file.
+# `npm run generate chart` writes README.md and values.schema.json from this file.
 
 # One StatefulSet for each zone: one zone, or three and more. Each has `name`, `replicas` and optionally `storageClassName` and `nodeSelector`. Without a selector, the name is the value of the node label `topology.kubernetes.io/zone`.
 zones:

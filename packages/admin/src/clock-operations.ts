@@ -1,6 +1,6 @@
 /** The clock of the cluster. See docs/operations/clocks.md. */
-import { replicationOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf, readReplicationBacklog } from '@azimuth/clients';
+import { indexGroupsOf, readReplicationBacklog } from '@azimuth/cluster-client';
+import { replicationOf } from '@azimuth/s3-protocol';
 
 import { listBuckets } from './buckets/bucket-records';
 import { flag, writes } from './operation';

@@ -1,7 +1,11 @@
-import type { ClusterView, IdentitySnapshot, MetadataAdministration } from '@azimuth/clients';
+import { RootKey } from '@azimuth/cluster-client';
+import type {
+  ClusterView,
+  IdentitySnapshot,
+  MetadataAdministration,
+} from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { Clock, MetadataPeer, Network, Random } from '@azimuth/common';
-import { RootKey } from '@azimuth/encryption';
 import type { ClusterMap } from '@azimuth/placement';
 
 import type { StorageInspector } from './storage-inspector';

@@ -1,5 +1,5 @@
 /** Background jobs. See docs/operations/jobs.md. */
-import { isDeletionHeld, PAUSABLE_JOBS, pausedJobs } from '@azimuth/jobs';
+import { isDeletionHeld, PAUSABLE_JOBS, pausedJobs } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { reads, writes } from './operation';

@@ -1,4 +1,4 @@
-import type { BackupStore } from '@azimuth/backup';
+import type { BackupStore } from '@azimuth/cluster-client';
 import * as z from 'zod';
 
 import type { ClusterAccess } from './cluster-access';

@@ -1,11 +1,16 @@
-import { openDisks } from '@azimuth/backup';
-import type { DiskStore } from '@azimuth/backup';
-import { StorageStubs } from '@azimuth/clients';
+import { openDisks, StorageStubs } from '@azimuth/cluster-client';
+import type { DiskStore } from '@azimuth/cluster-client';
 import { lookUp } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import type { ListGroupsResponse, ListShardsResponse, storageService } from '@azimuth/proto';
-import type { RequestOf, ResponseOf, RpcAccess } from '@azimuth/rpc';
+import type {
+  ListGroupsResponse,
+  ListShardsResponse,
+  RequestOf,
+  ResponseOf,
+  RpcAccess,
+  storageService,
+} from '@azimuth/rpc';
 
 import type { ScrubAnswer } from './status/scrub-status';
 

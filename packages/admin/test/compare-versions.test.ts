@@ -1,6 +1,6 @@
 import { decodeReplicaHeader, encodeReplicaHeader, plainAttributes } from '@azimuth/records';
 import type { ReplicationState, VersionHead } from '@azimuth/records';
-import type { ListedVersion } from '@azimuth/s3-client';
+import type { ListedVersion } from '@azimuth/s3-protocol';
 
 import { compareContents, compareVersions } from '../src/regions/compare-versions';
 import type { VersionVerdict } from '../src/regions/compare-versions';

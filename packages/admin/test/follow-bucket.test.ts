@@ -1,4 +1,4 @@
-import type { EventHandler } from '@azimuth/clients';
+import type { EventHandler } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { VersionEvent } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';

@@ -1,8 +1,8 @@
-import { changeIdentities, readIdentities } from '@azimuth/identity';
-import { ImportDocuments, SOURCE } from '@azimuth/import';
-import type { SourceRecord, SourceStore } from '@azimuth/import';
+import { changeIdentities, readIdentities } from '@azimuth/iam';
+import { ImportDocuments, SOURCE } from '@azimuth/jobs';
+import type { SourceRecord, SourceStore } from '@azimuth/jobs';
 
-import { serviceAccount, USER, zipExport } from '../../identity/test/minio-source';
+import { serviceAccount, USER, zipExport } from '../../iam/test/identity/minio-source';
 import { followIdentities } from '../src/imports/follow-identities';
 import type { Call } from '../src/operation';
 import { makeCluster } from './memory-cluster';

@@ -1,6 +1,6 @@
+import { ObjectKeys, RootKey } from '@azimuth/cluster-client';
 import { seededRandom, systemFiles, systemNetwork, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { ObjectKeys, RootKey } from '@azimuth/encryption';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
 import type { ClusterAccess } from '../src/cluster-access';

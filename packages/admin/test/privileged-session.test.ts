@@ -1,5 +1,5 @@
 import { silentLogger } from '@azimuth/common';
-import { trailDocuments } from '@azimuth/reports';
+import { trailDocuments } from '@azimuth/jobs';
 
 import { PrivilegedSession } from '../src/api/privileged-session';
 import { makeCluster } from './memory-cluster';

@@ -1,5 +1,5 @@
-import { bucketConfiguration, targetSecretPurpose } from '@azimuth/bucket-rules';
 import { openSealedText, StoreError } from '@azimuth/common';
+import { bucketConfiguration, targetSecretPurpose } from '@azimuth/s3-protocol';
 import { TEST_ROOT_KEY as rootKey } from '@azimuth/testkit';
 
 import type { ClusterAccess } from '../src/cluster-access';

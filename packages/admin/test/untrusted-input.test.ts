@@ -1,6 +1,5 @@
-import { signKeyring } from '@azimuth/backup';
-import { Keyring } from '@azimuth/encryption';
-import type { KeyRecord } from '@azimuth/encryption';
+import { Keyring, signKeyring } from '@azimuth/cluster-client';
+import type { KeyRecord } from '@azimuth/cluster-client';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import type { ClusterAccess } from '../src/cluster-access';

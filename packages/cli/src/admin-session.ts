@@ -7,8 +7,8 @@ import type {
   ResultOf,
   StepOf,
 } from '@azimuth/admin';
+import { rootKeysOf } from '@azimuth/cluster-client';
 import { getOrAdd, required } from '@azimuth/common';
-import { rootKeysOf } from '@azimuth/encryption';
 
 import type { CliContext } from './cli-context';
 import { connect, settingsAt } from './cluster-location';

@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 
 import { invalidArgument, lookUp } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { CliContext } from './cli-context';
 

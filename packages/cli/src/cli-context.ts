@@ -1,4 +1,4 @@
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 /** The parts of the process environment that commands use. */
 export interface CliContext extends Host {

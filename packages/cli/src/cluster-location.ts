@@ -2,8 +2,8 @@ import { AdminClient } from '@azimuth/admin';
 import type { AdminCaller } from '@azimuth/admin';
 import { hasCode, required } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { clusterDocumentPath, readClusterDocument, serverSourcesOf } from '@azimuth/dev-cluster';
-import type { RegionDocument } from '@azimuth/dev-cluster';
+import { clusterDocumentPath, readClusterDocument, serverSourcesOf } from '@azimuth/game-day';
+import type { RegionDocument } from '@azimuth/game-day';
 import {
   adminSettingsOf,
   connectAdmin,

@@ -2,7 +2,7 @@ import { StringDecoder } from 'node:string_decoder';
 
 import { invalidArgument } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
-import { KEY_BYTES_MAX } from '@azimuth/messages';
+import { KEY_BYTES_MAX } from '@azimuth/s3-protocol';
 
 /** No key with its bucket is this long. */
 const LINE_LENGTH_MAX = 2 * KEY_BYTES_MAX;

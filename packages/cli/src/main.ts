@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { join } from 'node:path';
 
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { exitAfterOutput } from './exit';
 import { runCommand } from './run-command';

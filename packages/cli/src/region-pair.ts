@@ -1,6 +1,6 @@
 import type { NetworkContext } from '@azimuth/common';
-import type { RegionDocument } from '@azimuth/dev-cluster';
-import { Provisioner } from '@azimuth/s3-client';
+import type { RegionDocument } from '@azimuth/game-day';
+import { Provisioner } from '@azimuth/s3-protocol';
 
 import type { AdminSession } from './admin-session';
 

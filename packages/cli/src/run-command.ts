@@ -1,5 +1,5 @@
 import { isSystemError, StoreError } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 import { CommanderError } from 'commander';
 import type { Command, OutputConfiguration } from 'commander';
 

@@ -1,4 +1,4 @@
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import type { Command } from 'commander';
 
 import { createProgram } from '../src/program';

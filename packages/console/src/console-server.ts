@@ -1,17 +1,24 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
+import { invalidArgument, StoreError } from '@azimuth/common';
+import type { FileSystem, Logger, NetworkContext } from '@azimuth/common';
 import {
   clusterRootPrincipal,
   parseBucketPolicy,
   parsePolicyDocument,
   requireSuppliedKeys,
-} from '@azimuth/access';
-import type { CredentialName, Principal } from '@azimuth/access';
-import { invalidArgument, StoreError } from '@azimuth/common';
-import type { FileSystem, Logger, NetworkContext } from '@azimuth/common';
-import { AT_HEADER, parseStrictJson, S3Error } from '@azimuth/messages';
-import { encodeKey, encodeValue, S3RequestSigner, textOf } from '@azimuth/s3-client';
+} from '@azimuth/iam';
+import type { CredentialName, Principal } from '@azimuth/iam';
+import {
+  AT_HEADER,
+  encodeKey,
+  encodeValue,
+  parseStrictJson,
+  S3Error,
+  S3RequestSigner,
+  textOf,
+} from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { AppFiles } from './app-files';

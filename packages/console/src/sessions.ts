@@ -10,12 +10,12 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
-import type { Credential, CredentialName, CredentialStore, Principal } from '@azimuth/access';
-import { ChangePace, Documents } from '@azimuth/clients';
-import type { ClusterView, DocumentAccess } from '@azimuth/clients';
+import { ChangePace, Documents } from '@azimuth/cluster-client';
+import type { ClusterView, DocumentAccess } from '@azimuth/cluster-client';
 import { required, sealText, tryOpenText } from '@azimuth/common';
 import type { Clock, Random, Siblings } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import type { Credential, CredentialName, CredentialStore, Principal } from '@azimuth/iam';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import type { ConsoleConfig } from './console-config';
 

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 
-import { clusterRootPrincipal } from '@azimuth/access';
-import type { Credential } from '@azimuth/access';
 import { seededRandom } from '@azimuth/common';
+import { clusterRootPrincipal } from '@azimuth/iam';
+import type { Credential } from '@azimuth/iam';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { makeCluster } from '../../admin/test/memory-cluster';

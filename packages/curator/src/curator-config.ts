@@ -1,5 +1,5 @@
+import { KEY_SERVER_SHAPE } from '@azimuth/cluster-client';
 import { NODE_CONFIG_SHAPE } from '@azimuth/common';
-import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import { BLOB_COMMIT_AGE_MAX_MS, ORPHAN_AGE_MIN_MS } from '@azimuth/records';
 import * as z from 'zod';
 

@@ -1,13 +1,18 @@
-import type { BackupContext, DiskOpener } from '@azimuth/backup';
-import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
+import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
+import type {
+  BackupContext,
+  ClusterView,
+  DataPath,
+  DiskOpener,
+  MetadataClient,
+  ObjectKeys,
+  StorageClient,
+} from '@azimuth/cluster-client';
 import { tryAll } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
-import type { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
-import type { WorkShare } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
+import type { WorkShare } from '@azimuth/runtime';
 
 import type { BackupHolds } from './backups/backup-holds';
 import type { CuratorConfig } from './curator-config';

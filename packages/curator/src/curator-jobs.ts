@@ -1,17 +1,16 @@
-import { replicationOf, windowMsOf } from '@azimuth/bucket-rules';
-import { abandonedConsumersJob, requireRecentView } from '@azimuth/clients';
+import { abandonedConsumersJob, lockEndOfKey, requireRecentView } from '@azimuth/cluster-client';
 import { sumOf } from '@azimuth/common';
-import { lockEndOfKey } from '@azimuth/encryption';
+import { isListenerConsumer, OUTBOX_KIND_NAMES } from '@azimuth/records';
+import type { IndexQueries } from '@azimuth/records';
 import {
   BucketSchedule,
   isPaused,
   runningScans,
   scanPartitions,
   selectBuckets,
-} from '@azimuth/jobs';
-import type { Job, Partition } from '@azimuth/jobs';
-import { isListenerConsumer, OUTBOX_KIND_NAMES } from '@azimuth/records';
-import type { IndexQueries } from '@azimuth/records';
+} from '@azimuth/runtime';
+import type { Job, Partition } from '@azimuth/runtime';
+import { replicationOf, windowMsOf } from '@azimuth/s3-protocol';
 
 import { runBackups } from './backups/run-backups';
 import { watchBackups } from './backups/watch-backups';

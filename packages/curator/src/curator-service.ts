@@ -1,12 +1,15 @@
-import { awaitedView } from '@azimuth/clients';
-import type { NodeHost } from '@azimuth/clients';
+import {
+  awaitedRootKey,
+  awaitedView,
+  createDataPath,
+  ObjectKeys,
+  watchRootKey,
+} from '@azimuth/cluster-client';
 import { BEAT_MS, FairSemaphore, Pace, Throttle } from '@azimuth/common';
 import type { FileSystem, NetworkContext, Service } from '@azimuth/common';
-import { createDataPath } from '@azimuth/data-path';
-import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
-import { createJobMetrics, JobRunner, Lease, OnCallGroup } from '@azimuth/jobs';
-import type { Job, JobHost } from '@azimuth/jobs';
+import { createJobMetrics, JobRunner, Lease, OnCallGroup } from '@azimuth/runtime';
+import type { Job, JobHost, NodeHost } from '@azimuth/runtime';
 import type { Registry } from 'prom-client';
 
 import { BackupHolds } from './backups/backup-holds';

@@ -1,8 +1,8 @@
-import { openDisks } from '@azimuth/backup';
-import { connectCluster, runNode, StorageStubs } from '@azimuth/clients';
-import type { NodeHost } from '@azimuth/clients';
+import { openDisks, StorageStubs } from '@azimuth/cluster-client';
 import { parseConfig } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { connectCluster, runNode } from '@azimuth/runtime';
+import type { NodeHost } from '@azimuth/runtime';
 
 import { curatorConfigSchema } from './curator-config';
 import type { CuratorContext } from './curator-context';

@@ -1,5 +1,8 @@
-import { indexGroupOfBlob as groupByCount, resolveBlobs as resolveByReads } from '@azimuth/clients';
-import type { Resolution } from '@azimuth/clients';
+import {
+  indexGroupOfBlob as groupByCount,
+  resolveBlobs as resolveByReads,
+} from '@azimuth/cluster-client';
+import type { Resolution } from '@azimuth/cluster-client';
 import type { OutboxEntry, OutboxKind } from '@azimuth/records';
 
 import type { CuratorContext } from './curator-context';

@@ -1,5 +1,5 @@
-import { StorageStubs } from '@azimuth/clients';
-import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/clients';
+import { StorageStubs } from '@azimuth/cluster-client';
+import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/cluster-client';
 import { lookUp } from '@azimuth/common';
 import { currentHostOf } from '@azimuth/placement';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';

@@ -1,7 +1,12 @@
-import { BackupCatalog, BACKUPS_MAX, MINUTE_MS, newestOnDisks } from '@azimuth/backup';
-import type { DiskStore } from '@azimuth/backup';
+import {
+  BackupCatalog,
+  BACKUPS_MAX,
+  MINUTE_MS,
+  newestOnDisks,
+  ObjectKeys,
+} from '@azimuth/cluster-client';
+import type { DiskStore } from '@azimuth/cluster-client';
 import { seededRandom, StoreError, systemFiles, systemNetwork } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
 import {
   fieldsExcept,
   indexGroupOfKey,

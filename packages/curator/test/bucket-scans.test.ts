@@ -1,4 +1,4 @@
-import { indexGroupsOf, scanVersions } from '@azimuth/clients';
+import { indexGroupsOf, scanVersions } from '@azimuth/cluster-client';
 import { seededRandom, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { compareKeys } from '@azimuth/records';

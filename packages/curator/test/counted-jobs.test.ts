@@ -1,6 +1,6 @@
 import { countIdleHours, countRollingUpgrade } from './counted-jobs';
 
-// The short forms of `npm run bench:scale`.
+// The short forms of `npm run bench scale`.
 describe('background work is in proportion to what changed', () => {
   it('a rolling upgrade reads only what was written meanwhile, and lists little more', async () => {
     const size = { servers: 12, disksPerServer: 2, groups: 24, blobsPerGroup: 1_000 };

@@ -1,11 +1,11 @@
-import { IdentityTable } from '@azimuth/clients';
+import { createDataPath, IdentityTable, ObjectKeys } from '@azimuth/cluster-client';
 import type {
   ClusterView,
   MetadataClient,
   ShardAddress,
   ShardAttributes,
   StorageClient,
-} from '@azimuth/clients';
+} from '@azimuth/cluster-client';
 import {
   FairSemaphore,
   Pace,
@@ -18,8 +18,6 @@ import {
   Throttle,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { createDataPath } from '@azimuth/data-path';
-import { ObjectKeys } from '@azimuth/encryption';
 import { createCodec, encodeShards, reconstructShards } from '@azimuth/erasure';
 import { indexGroupOfSlot, isDiskReadable, stripeLayout } from '@azimuth/placement';
 import type { ClusterMap, DiskState, NodeState, PlacementGroup, Profile } from '@azimuth/placement';

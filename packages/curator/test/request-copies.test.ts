@@ -1,7 +1,7 @@
-import type { ReplicationConfiguration, ReplicationRule } from '@azimuth/bucket-rules';
-import { EventConsumer } from '@azimuth/clients';
+import { EventConsumer } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/records';
+import type { ReplicationConfiguration, ReplicationRule } from '@azimuth/s3-protocol';
 
 import { measureReplication } from '../src/buckets/measure-replication';
 import { BUCKET, giveTurns, ScanStory } from './scan-story';

@@ -1,19 +1,19 @@
-import { findScan } from '@azimuth/clients';
-import { runningScans } from '@azimuth/jobs';
+import { findScan } from '@azimuth/cluster-client';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type {
+  BucketScan,
   IndexQueries,
+  ScanPurpose,
   VersionAttributes,
   VersionHead,
   VersioningState,
-  ScanPurpose,
-  BucketScan,
 } from '@azimuth/records';
+import { runningScans } from '@azimuth/runtime';
 import { MemoryMetadataClient } from '@azimuth/testkit';
 
-import { REQUESTED_SCANS } from '../src/curator-jobs';
 import type { CuratorContext } from '../src/curator-context';
+import { REQUESTED_SCANS } from '../src/curator-jobs';
 import { FakeCluster } from './fake-cluster';
 
 export const BUCKET = { bucket: 'photos', bucketId: '00112233445566778899aabbccddeeff' };

@@ -4,7 +4,7 @@
  * (Plank, Greenan, Miller: "Screaming Fast Galois Field Arithmetic Using Intel SIMD Instructions",
  * FAST '13).
  *
- * Compiled by `npm run build:kernel` into `src/gen/kernel-wasm.ts`. No allocation, no static data:
+ * Compiled by `npm run generate kernel` into `src/gen/kernel-wasm.ts`. No allocation, no static data:
  * every address comes from the caller, who has checked it.
  */
 

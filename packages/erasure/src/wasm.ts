@@ -21,7 +21,7 @@ export const HAS_SIMD = WebAssembly.validate(decodeBase64(KERNEL_WASM_BASE64));
 const modules = new Map<string, object>();
 
 /**
- * Instantiates any module of `npm run build:kernel` with `pages` pages of memory. The memory never
+ * Instantiates any module of `npm run generate kernel` with `pages` pages of memory. The memory never
  * grows, so views of it stay valid.
  */
 export function instantiateWasm(

@@ -13,16 +13,14 @@ import { join } from 'node:path';
 import type { ClusterStatus } from '@azimuth/admin';
 import { assert, NO_FAULTS, required, StoreError } from '@azimuth/common';
 import type { Faults, Random } from '@azimuth/common';
-import { liveNodes, readClusterDocument, sendControl } from '@azimuth/dev-cluster';
-import type {
-  ControlAction,
-  PlacedRule,
-  ProcessDocument,
-  RegionDocument,
-} from '@azimuth/dev-cluster';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
+import { liveNodes, readClusterDocument } from './dev-cluster/cluster-document';
+import type { ProcessDocument, RegionDocument } from './dev-cluster/cluster-document';
+import { sendControl } from './dev-cluster/control-socket';
+import type { ControlAction } from './dev-cluster/control-socket';
+import type { PlacedRule } from './dev-cluster/links/link-rule';
 import type { GameDayContext } from './game-day-context';
 import { STATUS_PAUSE_MS, waitUntilProtected } from './tested-cluster';
 import type { TestedCluster } from './tested-cluster';

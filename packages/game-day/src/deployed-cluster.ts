@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import { runScenarios } from './game-day';
 import type { GameDayContext, GameDayPlan } from './game-day-context';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 
 import { invalidArgument, required, StoreError, sumOf, systemNetwork } from '@azimuth/common';
-import { elementsOf, S3Session } from '@azimuth/s3-client';
+import { elementsOf, S3Session } from '@azimuth/s3-protocol';
 
 import type { Scenario } from './scenario';
 import { plainResult } from './scenario-result';

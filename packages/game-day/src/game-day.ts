@@ -3,16 +3,16 @@ import { join } from 'node:path';
 
 import { counted, seededRandom, StoreError, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { Provisioner } from '@azimuth/s3-client';
+import { Provisioner } from '@azimuth/s3-protocol';
 
 import { ClusterUnderTest } from './cluster-under-test';
 import type { ClusterInspector, GameDayContext, GameDayPlan } from './game-day-context';
 import { hasPassed, problemsOf, renderMarkdown, renderTimeline, seconds } from './report';
 import type { GameDayReport } from './report';
 import { brokenOffResult, runScenario } from './run-scenario';
-import type { RunOptions, ScenarioResult } from './scenario-result';
 import type { Scenario } from './scenario';
 import { chooseScenarios, missingFlags } from './scenario-choice';
+import type { RunOptions, ScenarioResult } from './scenario-result';
 import { rounds } from './scenarios';
 import type { Progress } from './scenarios';
 import type { TestedCluster } from './tested-cluster';

@@ -1,6 +1,6 @@
-import { HEALTHY_LINK } from '@azimuth/dev-cluster';
-import type { LinkRule, PlacedRule } from '@azimuth/dev-cluster';
 import type { ClusterUnderTest } from './cluster-under-test';
+import { HEALTHY_LINK } from './dev-cluster/links/link-rule';
+import type { LinkRule, PlacedRule } from './dev-cluster/links/link-rule';
 import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 
 import { required, StoreError, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { RegionDocument } from '@azimuth/dev-cluster';
-import { elementsOf, encodeKey, S3Session, textOf } from '@azimuth/s3-client';
+import { elementsOf, encodeKey, S3Session, textOf } from '@azimuth/s3-protocol';
 
 import { endpointOf } from './cluster-under-test';
+import type { RegionDocument } from './dev-cluster/cluster-document';
 import type { Scenario } from './scenario';
 import { plainResult } from './scenario-result';
 import type { RunOptions, ScenarioResult } from './scenario-result';

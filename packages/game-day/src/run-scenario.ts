@@ -1,6 +1,6 @@
 import { countEach, required, systemNetwork } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { S3Session } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
 
 import { History } from './checkers/history';
 import { outageOf } from './outage';

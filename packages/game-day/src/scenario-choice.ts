@@ -1,6 +1,6 @@
 import { invalidArgument, required } from '@azimuth/common';
-import type { RegionDocument } from '@azimuth/dev-cluster';
 
+import type { RegionDocument } from './dev-cluster/cluster-document';
 import type { Scenario, ScenarioNeed } from './scenario';
 import { pairOf, PAIRS, SCENARIOS } from './scenarios';
 

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { ClusterInspector } from './game-day-context';
 

@@ -1,8 +1,9 @@
 import { StorageInspector } from '@azimuth/admin';
 import type { ClusterAccess } from '@azimuth/admin';
-import { createMetadataClient } from '@azimuth/clients';
-import type { ClusterView, NodeRuntime } from '@azimuth/clients';
+import { createMetadataClient } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
 import { loadTlsMaterial } from '@azimuth/rpc';
+import type { NodeRuntime } from '@azimuth/runtime';
 
 import type { GatewayConfig } from './gateway-config';
 

@@ -1,4 +1,4 @@
-import { indexGroupOfBlob } from '@azimuth/clients';
+import { indexGroupOfBlob } from '@azimuth/cluster-client';
 import { groupBy } from '@azimuth/common';
 import type { BlobRef } from '@azimuth/records';
 

@@ -1,9 +1,9 @@
-import { clusterRootPrincipal } from '@azimuth/access';
-import { DEFAULT_CONFIGURATIONS } from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { hasCode, StoreError } from '@azimuth/common';
 import type { Logger, Random } from '@azimuth/common';
-import type { Job } from '@azimuth/jobs';
+import { clusterRootPrincipal } from '@azimuth/iam';
+import type { Job } from '@azimuth/runtime';
+import { DEFAULT_CONFIGURATIONS } from '@azimuth/s3-protocol';
 
 import type { GatewayConfig } from './gateway-config';
 import { newBucketOf } from './s3/bucket/new-bucket';

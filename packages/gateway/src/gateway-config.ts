@@ -1,11 +1,10 @@
-import { parseIpRange } from '@azimuth/access';
+import { KEY_SERVER_SHAPE } from '@azimuth/cluster-client';
 import { jsonOf, listOf, NODE_CONFIG_SHAPE, parseConfig, portSchema } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { CONSOLE_SHAPE } from '@azimuth/console';
-import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
-import type { Host } from '@azimuth/host';
-import { tokenIssuersSchema } from '@azimuth/identity';
-import { isBucketName } from '@azimuth/messages';
+import { parseIpRange, tokenIssuersSchema } from '@azimuth/iam';
+import type { Host } from '@azimuth/runtime';
+import { isBucketName } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { defaultBodyMemoryBytes, defaultConnectionsMax } from './machine-limits';

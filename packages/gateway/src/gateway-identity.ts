@@ -1,26 +1,23 @@
+import { Documents, ObjectKeys, watchRootKey } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
+import { requireStrongCredentials } from '@azimuth/common';
+import type { Clock, FileSystem, Logger, Network, Random, Siblings } from '@azimuth/common';
 import {
   accountDirectory,
   Authenticator,
   clusterRootPrincipal,
-  identityCredentialStore,
-  PolicyAuthorizer,
-} from '@azimuth/access';
-import { Documents } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
-import { requireStrongCredentials } from '@azimuth/common';
-import type { Clock, FileSystem, Logger, Network, Random, Siblings } from '@azimuth/common';
-import { ObjectKeys, watchRootKey } from '@azimuth/encryption';
-import {
   fetchProviderDocument,
   iamService,
   IdentitiesFile,
   IdentityCommitter,
+  identityCredentialStore,
   IdentityProviders,
   isKmsRequest,
+  PolicyAuthorizer,
   QueryApi,
   serveKms,
   stsService,
-} from '@azimuth/identity';
+} from '@azimuth/iam';
 import { REVOCATION } from '@azimuth/records';
 
 import type { GatewayConfig } from './gateway-config';

@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 
 import { assert, required } from '@azimuth/common';
 import type { Logger, Network, OnClose } from '@azimuth/common';
-import { Importer, ReadThrough } from '@azimuth/import';
-import type { Configure } from '@azimuth/import';
-import { parseRequestHead } from '@azimuth/messages';
+import { Importer, ReadThrough } from '@azimuth/jobs';
+import type { Configure } from '@azimuth/jobs';
+import { parseRequestHead } from '@azimuth/s3-protocol';
 
 import type { ErrorBoundary } from './http/error-boundary';
 import { limitedWarnings } from './http/limited-warnings';

@@ -1,10 +1,10 @@
-import { connectCluster, runNode, watchLeaders } from '@azimuth/clients';
-import type { ClusterView, LeaderWatch, NodeHost, NodeRuntime } from '@azimuth/clients';
+import { createDataPath, watchLeaders } from '@azimuth/cluster-client';
+import type { ClusterView, ErasureDataPath, LeaderWatch } from '@azimuth/cluster-client';
 import { requireStrongCredentials, StoreError } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import { createDataPath } from '@azimuth/data-path';
-import type { ErasureDataPath } from '@azimuth/data-path';
 import { createCodec } from '@azimuth/erasure';
+import { connectCluster, runNode } from '@azimuth/runtime';
+import type { NodeHost, NodeRuntime } from '@azimuth/runtime';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 

@@ -1,4 +1,4 @@
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { silentLogger, StoreError } from '@azimuth/common';
 import type { BlobRef } from '@azimuth/records';
 

@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 
-import { IdentityTable } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { IdentityTable } from '@azimuth/cluster-client';
+import type { ClusterView, DataPath, MetadataClient } from '@azimuth/cluster-client';
 import {
   NO_SIBLINGS,
   seededRandom,
@@ -10,9 +10,8 @@ import {
   systemNetwork,
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
-import { systemHost } from '@azimuth/host';
 import type { RegionState } from '@azimuth/placement';
+import { systemHost } from '@azimuth/runtime';
 import { testNodeHost } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 

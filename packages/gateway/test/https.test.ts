@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { TLSSocket } from 'node:tls';
 
-import { formatTimestamp } from '@azimuth/access';
 import { systemClock } from '@azimuth/common';
+import { formatTimestamp } from '@azimuth/iam';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
 import type { AuthorityMaterial } from '@azimuth/rpc';
 

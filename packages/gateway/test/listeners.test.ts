@@ -1,17 +1,17 @@
 /** The rules of "Listeners" in docs/operations/bucket-events.md. */
 import { createInterface } from 'node:readline';
 
-import { ANONYMOUS, Authenticator, singleCredentialStore } from '@azimuth/access';
-import type { Principal } from '@azimuth/access';
-import { parseRequestHead } from '@azimuth/messages';
-import type { S3Error } from '@azimuth/messages';
+import { ANONYMOUS, Authenticator, singleCredentialStore } from '@azimuth/iam';
+import type { Principal } from '@azimuth/iam';
+import { parseRequestHead } from '@azimuth/s3-protocol';
+import type { S3Error } from '@azimuth/s3-protocol';
 
-import { policyText } from '../../access/test/policy/policy-fixture';
+import { policyText } from '../../iam/test/access/policy/policy-fixture';
+import { AccountGateway, BOB_ARN, OWNER } from '../../iam/test/api/access/account-gateway';
+import type { Caller } from '../../iam/test/api/access/account-gateway';
 import { Listeners } from '../src/http/limits/listeners';
 import { requireSameAccess } from '../src/http/request-access';
 import type { OperationContext } from '../src/s3/operation';
-import { AccountGateway, BOB_ARN, OWNER } from './auth/account-gateway';
-import type { Caller } from './auth/account-gateway';
 import { presign, sha256, signHeaders } from './support/sigv4-signer';
 
 const LISTEN = '/photos?events=s3:ObjectCreated:*&events=s3:ObjectAccessed:*';

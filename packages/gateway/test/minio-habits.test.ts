@@ -1,6 +1,6 @@
 /** The rules of docs/from-minio.md. The requests are those of mc 2025-08-13. */
 import { S3 } from '@aws-sdk/client-s3';
-import { parseRequestHead } from '@azimuth/messages';
+import { parseRequestHead } from '@azimuth/s3-protocol';
 
 import { answerMinioRequest } from '../src/http/minio-requests';
 import { ClusterGateway, refusalOf, ROOT } from './support/cluster-gateway';

@@ -6,7 +6,7 @@ import {
 } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, ListBucketsCommand } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { openTokenKey } from '@azimuth/access';
+import { openTokenKey } from '@azimuth/iam';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { allow, ClusterGateway, refusalOf, ROOT, trust } from './support/cluster-gateway';

@@ -1,5 +1,3 @@
-import { runNode } from '@azimuth/clients';
-import type { NodeHost, NodeRuntime } from '@azimuth/clients';
 import {
   hasCode,
   isResourceExhaustion,
@@ -8,16 +6,17 @@ import {
   waitForDescriptors,
 } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { openFileVolume, VolumeReserve } from '@azimuth/raft';
+import { runNode } from '@azimuth/runtime';
+import type { NodeHost, NodeRuntime } from '@azimuth/runtime';
 
-import { openFileVolume } from './disk/file-volume';
-import { VolumeReserve } from './disk/volume-reserve';
-import { FindingsLog } from './server/integrity/findings-log';
-import { handOver } from './server/membership/hand-over';
-import { clusterSettingsOf, metadataConfigSchema } from './server/metadata-config';
-import type { MetadataConfig } from './server/metadata-config';
-import { createMetadataMetrics } from './server/metadata-metrics';
-import { MetadataNode } from './server/metadata-node';
-import type { MetadataNodeOptions } from './server/metadata-node';
+import { FindingsLog } from './integrity/findings-log';
+import { handOver } from './membership/hand-over';
+import { clusterSettingsOf, metadataConfigSchema } from './metadata-config';
+import type { MetadataConfig } from './metadata-config';
+import { createMetadataMetrics } from './metadata-metrics';
+import { MetadataNode } from './metadata-node';
+import type { MetadataNodeOptions } from './metadata-node';
 
 const WAITS_FOR_LEADERS = 'a leader of every Raft group, which takes most of the metadata nodes';
 const REOPEN_PAUSE_MS = 1_000;

@@ -1,8 +1,7 @@
-import { bucketConfiguration } from '@azimuth/bucket-rules';
-import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
 import { hasCode, lookUp } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
 import type { BucketRecord, RootCommands } from '@azimuth/records';
+import { bucketConfiguration, S3Error } from '@azimuth/s3-protocol';
+import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from './object-context';
 import { requireFreshView } from './require-writes';

@@ -1,11 +1,15 @@
-import { ownershipOf, requestedCopies } from '@azimuth/bucket-rules';
-import { preconditionFailed, wholeSeconds } from '@azimuth/messages';
 import type {
   IndexCommands,
   ReplicaAttributes,
   VersionHead,
   WritePrecondition,
 } from '@azimuth/records';
+import {
+  ownershipOf,
+  preconditionFailed,
+  requestedCopies,
+  wholeSeconds,
+} from '@azimuth/s3-protocol';
 
 import { findVersion, requireReading, writeDecided } from './find-version';
 import { budgetOf, metadataQuotaExceeded } from './limits/quota';

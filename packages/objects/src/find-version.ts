@@ -1,8 +1,8 @@
-import { VersionDecision } from '@azimuth/access';
-import type { DecisionCondition } from '@azimuth/access';
 import { hasCode } from '@azimuth/common';
-import { httpDate, S3Error } from '@azimuth/messages';
+import { VersionDecision } from '@azimuth/iam';
+import type { DecisionCondition } from '@azimuth/iam';
 import type { IndexQueries, VersionHead } from '@azimuth/records';
+import { httpDate, S3Error } from '@azimuth/s3-protocol';
 
 import { sourceOf } from './import-source';
 import type { ImportSource, SourceVersion } from './import-source';

@@ -1,6 +1,6 @@
-import { isImporting } from '@azimuth/bucket-rules';
-import type { RangeReader } from '@azimuth/data-path';
+import type { RangeReader } from '@azimuth/cluster-client';
 import type { BucketRecord, IndexQueries, ListObjectsResult, VersionHead } from '@azimuth/records';
+import { isImporting } from '@azimuth/s3-protocol';
 
 /** A key in a bucket. */
 interface BucketKey {

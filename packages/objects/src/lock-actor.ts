@@ -1,6 +1,6 @@
-import type { Principal } from '@azimuth/access';
-import { objectLockOf, trackingOf } from '@azimuth/bucket-rules';
+import type { Principal } from '@azimuth/iam';
 import type { Actor, BucketRecord } from '@azimuth/records';
+import { objectLockOf, trackingOf } from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from './object-context';
 

@@ -1,11 +1,9 @@
-import type { Principal, RequestAccess, VersionDecision } from '@azimuth/access';
-import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
-import type { Quota } from '@azimuth/bucket-rules';
-import { ChangePace, Documents } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { ChangePace, Documents } from '@azimuth/cluster-client';
+import type { ClusterView, DataPath, MetadataClient, ObjectKeys } from '@azimuth/cluster-client';
 import type { Clock, Random, Siblings } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
-import type { ObjectKeys } from '@azimuth/encryption';
+import type { Principal, RequestAccess, VersionDecision } from '@azimuth/iam';
+import { ACCOUNT_QUOTAS } from '@azimuth/s3-protocol';
+import type { Quota } from '@azimuth/s3-protocol';
 
 import type { ImportSource } from './import-source';
 import { AccountUsage } from './limits/account-usage';

@@ -1,4 +1,4 @@
-import type { AccessTarget, AccountDirectory } from '@azimuth/access';
+import type { AccessTarget, AccountDirectory } from '@azimuth/iam';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BucketRecord, PastTime, VersionHead } from '@azimuth/records';

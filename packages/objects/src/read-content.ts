@@ -1,9 +1,8 @@
-import { dayMsOf, idleSinceMs, isMonitored } from '@azimuth/bucket-rules';
-import { resolveBlobs } from '@azimuth/clients';
+import { resolveBlobs } from '@azimuth/cluster-client';
+import type { RangeReader } from '@azimuth/cluster-client';
 import { hasCode, required, StoreError } from '@azimuth/common';
-import type { RangeReader } from '@azimuth/data-path';
-import { S3Error } from '@azimuth/messages';
 import type { VersionHead } from '@azimuth/records';
+import { dayMsOf, idleSinceMs, isMonitored, S3Error } from '@azimuth/s3-protocol';
 
 import type { FoundVersion } from './find-version';
 import type { Caller, ObjectContext } from './object-context';

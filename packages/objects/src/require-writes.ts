@@ -1,8 +1,8 @@
-import { isReplicationUser } from '@azimuth/access';
-import { WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
 import { noQuorum, StoreError } from '@azimuth/common';
-import { toS3Error } from '@azimuth/messages';
+import { isReplicationUser } from '@azimuth/iam';
 import { regionStateOf } from '@azimuth/placement';
+import { toS3Error } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 

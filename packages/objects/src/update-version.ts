@@ -1,8 +1,7 @@
-import type { DecisionCondition } from '@azimuth/access';
-import { requestedChangeCopies } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import type { DecisionCondition } from '@azimuth/iam';
 import type { BucketRecord, IndexCommands, ReplicaAttributes, VersionHead } from '@azimuth/records';
+import { requestedChangeCopies, S3Error } from '@azimuth/s3-protocol';
 
 import { requireVersion, writeDecided } from './find-version';
 import { budgetOf, refuseChangeOverQuota } from './limits/quota';

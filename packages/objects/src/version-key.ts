@@ -1,12 +1,11 @@
 /** Gets the data keys of versions and uploads with the permissions of the caller. */
-import { requireKeyAccess } from '@azimuth/access';
-import { encryptionOf } from '@azimuth/bucket-rules';
-import type { BucketEncryption } from '@azimuth/bucket-rules';
+import { kmsContextOf, newEtagKey } from '@azimuth/cluster-client';
+import type { DataKey, EncryptionContext, KeyRecord, ObjectKeys } from '@azimuth/cluster-client';
 import { hasCode } from '@azimuth/common';
-import { kmsContextOf, newEtagKey } from '@azimuth/encryption';
-import type { DataKey, EncryptionContext, KeyRecord, ObjectKeys } from '@azimuth/encryption';
-import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
+import { requireKeyAccess } from '@azimuth/iam';
 import type { VersionAttributes, VersionEncryption } from '@azimuth/records';
+import { encryptionOf, invalidArgument, invalidRequest, S3Error } from '@azimuth/s3-protocol';
+import type { BucketEncryption } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';

@@ -1,4 +1,4 @@
-import type { ClusterView } from '@azimuth/clients';
+import type { ClusterView } from '@azimuth/cluster-client';
 import { changeConfiguration, changeVersioning } from '@azimuth/objects';
 
 import type { ObjectContext } from '../src/object-context';

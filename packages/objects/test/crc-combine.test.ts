@@ -1,4 +1,4 @@
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
 import fc from 'fast-check';
 
 import { combineCrcs } from '../src/write/crc-combine';

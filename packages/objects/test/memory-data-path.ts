@@ -1,7 +1,7 @@
+import { digestBytes } from '@azimuth/cluster-client';
+import type { DataPath, WriteOptions, WrittenBody } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource, Random } from '@azimuth/common';
-import { digestBytes } from '@azimuth/data-path';
-import type { DataPath, WriteOptions, WrittenBody } from '@azimuth/data-path';
 import { newBlobId } from '@azimuth/records';
 import type { BlobRef, VersionBody } from '@azimuth/records';
 

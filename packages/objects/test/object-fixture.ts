@@ -1,10 +1,10 @@
-import { accessOf, rootOfAccount } from '@azimuth/access';
+import { ObjectKeys } from '@azimuth/cluster-client';
 import { seededRandom, systemClock, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
-import { toS3Error } from '@azimuth/messages';
+import { accessOf, rootOfAccount } from '@azimuth/iam';
 import { plainAttributes } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
+import { toS3Error } from '@azimuth/s3-protocol';
 import { MemoryMetadataClient, TEST_ROOT_KEY, VirtualClock } from '@azimuth/testkit';
 
 import { deleteVersion } from '../src/delete-version';

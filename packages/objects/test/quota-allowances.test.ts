@@ -1,4 +1,4 @@
-import { readUsage, startMeters } from '@azimuth/clients';
+import { readUsage, startMeters } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 
 import { objectContextOf } from '../src/object-context';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 
 import { StoreError } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { contentOf } from '../src/write/store-content';
 import { codeOf, ObjectFixture } from './object-fixture';

@@ -1,6 +1,4 @@
-import { hasLock, isArchived, needsRestore } from '@azimuth/bucket-rules';
-import type { ReplicationRule } from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { hasCode, lookUp, sumOf } from '@azimuth/common';
 import type { FairSemaphore } from '@azimuth/common';
 import { BUCKET_OWNER } from '@azimuth/records';
@@ -11,6 +9,8 @@ import type {
   VersionHead,
   VersionPosition,
 } from '@azimuth/records';
+import { hasLock, isArchived, needsRestore } from '@azimuth/s3-protocol';
+import type { ReplicationRule } from '@azimuth/s3-protocol';
 
 import type { CopyTask } from './copy-queue';
 import { DestinationError } from './destination/destination';

@@ -1,5 +1,5 @@
-import { readEventLogs } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
+import { readEventLogs } from '@azimuth/cluster-client';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { AssertionError, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';

@@ -1,12 +1,16 @@
-import { awaitedView, connectCluster, runNode } from '@azimuth/clients';
-import type { ClusterView, NodeHost } from '@azimuth/clients';
+import {
+  awaitedRootKey,
+  awaitedView,
+  createDataPath,
+  ObjectKeys,
+  watchRootKey,
+} from '@azimuth/cluster-client';
+import type { ClusterView, DecryptGuard } from '@azimuth/cluster-client';
 import { FairSemaphore, parseConfig, StoreError } from '@azimuth/common';
 import type { Clock, ConfigSources, Service } from '@azimuth/common';
-import { createDataPath } from '@azimuth/data-path';
-import { awaitedRootKey, ObjectKeys, watchRootKey } from '@azimuth/encryption';
-import type { DecryptGuard } from '@azimuth/encryption';
 import { createCodec } from '@azimuth/erasure';
-import { createJobMetrics, WorkerGroup } from '@azimuth/jobs';
+import { connectCluster, createJobMetrics, runNode, WorkerGroup } from '@azimuth/runtime';
+import type { NodeHost } from '@azimuth/runtime';
 
 import { bandwidthPace } from './bandwidth';
 import { replicationConfigSchema } from './replication-config';

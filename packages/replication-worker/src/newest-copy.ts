@@ -1,4 +1,4 @@
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { lookUp } from '@azimuth/common';
 import type { ReplicationState, VersionHead, VersionPosition } from '@azimuth/records';
 

@@ -1,5 +1,5 @@
+import { KEY_SERVER_SHAPE } from '@azimuth/cluster-client';
 import { listOf, NODE_CONFIG_SHAPE } from '@azimuth/common';
-import { KEY_SERVER_SHAPE } from '@azimuth/encryption';
 import * as z from 'zod';
 
 import { parseBandwidthPeriod } from './bandwidth';

@@ -1,15 +1,15 @@
-import type { ReplicationRule } from '@azimuth/bucket-rules';
 import {
   EventConsumer,
   findScan,
   neededHorizons,
   readReplicationBacklog,
   recoveryPointOf,
-} from '@azimuth/clients';
-import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/clients';
+} from '@azimuth/cluster-client';
+import type { CallOptions, EventCursor, MetadataClient } from '@azimuth/cluster-client';
 import { AssertionError, backoffMs, hasCode, isNoQuorum } from '@azimuth/common';
 import type { Clock, FairSemaphore, Logger, Random } from '@azimuth/common';
 import { isFutureDated, REPLICATION_CONSUMER } from '@azimuth/records';
+import type { ReplicationRule } from '@azimuth/s3-protocol';
 
 import { CongestionWindow } from './congestion-window';
 import { CopyQueue } from './copy-queue';

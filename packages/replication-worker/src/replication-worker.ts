@@ -1,9 +1,9 @@
-import { abandonedConsumersJob, indexGroupsOf } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
+import { abandonedConsumersJob, indexGroupsOf } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
 import { getOrAdd, hasCode, onAbort } from '@azimuth/common';
-import { JobRunner, memoized, RENEW_INTERVAL_MS, selectBuckets } from '@azimuth/jobs';
-import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/jobs';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
+import { JobRunner, memoized, RENEW_INTERVAL_MS, selectBuckets } from '@azimuth/runtime';
+import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/runtime';
 
 import type { Destination } from './destination/destination';
 import { EventLogWatch } from './event-log-watch';

@@ -1,6 +1,6 @@
-import { targetSecretPurpose } from '@azimuth/bucket-rules';
 import { invalidArgument, openSealedText, StoreError } from '@azimuth/common';
 import type { Logger, NetworkContext } from '@azimuth/common';
+import { targetSecretPurpose } from '@azimuth/s3-protocol';
 
 import { DestinationError } from './destination/destination';
 import type { Destination } from './destination/destination';

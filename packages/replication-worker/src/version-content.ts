@@ -1,11 +1,10 @@
-import { SSE_ALGORITHMS } from '@azimuth/bucket-rules';
+import { ciphertextOf } from '@azimuth/cluster-client';
+import type { DataPath, DecryptGuard, ObjectKeys } from '@azimuth/cluster-client';
 import { hasCode, required, StoreError } from '@azimuth/common';
 import type { Pace } from '@azimuth/common';
-import { ciphertextOf } from '@azimuth/data-path';
-import type { DataPath } from '@azimuth/data-path';
-import type { DecryptGuard, ObjectKeys } from '@azimuth/encryption';
 import { openDataKey } from '@azimuth/objects';
 import type { BucketRecord, VersionBody, VersionEncryption, VersionHead } from '@azimuth/records';
+import { SSE_ALGORITHMS } from '@azimuth/s3-protocol';
 
 import { DestinationError } from './destination/destination';
 import type { VersionContent } from './destination/destination';

@@ -1,8 +1,8 @@
-import { replicationOf, replicationTargetsOf } from '@azimuth/bucket-rules';
-import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { lookUp } from '@azimuth/common';
 import { indexSlotOfKey } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
+import { replicationOf, replicationTargetsOf } from '@azimuth/s3-protocol';
+import type { ReplicationTarget } from '@azimuth/s3-protocol';
 
 import type { StreamSource } from './replication-stream';
 

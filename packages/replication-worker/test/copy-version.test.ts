@@ -1,8 +1,8 @@
-import type { ReplicationDestination } from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { FairSemaphore } from '@azimuth/common';
 import { BUCKET_OWNER, plainAttributes } from '@azimuth/records';
 import type { SentHead, VersionHead } from '@azimuth/records';
+import type { ReplicationDestination } from '@azimuth/s3-protocol';
 
 import { copyVersion } from '../src/copy-version';
 import type { Destination } from '../src/destination/destination';

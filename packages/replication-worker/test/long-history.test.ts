@@ -1,4 +1,4 @@
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { FairSemaphore } from '@azimuth/common';
 import { plainAttributes } from '@azimuth/records';
 import type { IndexCommands, ReplicationState, VersionHead } from '@azimuth/records';

@@ -1,4 +1,4 @@
-import { S3Session } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
 
 import { BUCKET } from './destination/region';
 import { PlainTarget } from './plain-target';

@@ -3,10 +3,10 @@ import {
   PutObjectLockConfigurationCommand,
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
-import { coversRetention, isHeld, isLocked, lifecycleStamp } from '@azimuth/bucket-rules';
 import { hasCode, seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/records';
+import { coversRetention, isHeld, isLocked, lifecycleStamp } from '@azimuth/s3-protocol';
 
 import { BUCKET } from './destination/region';
 import type { Region } from './destination/region';

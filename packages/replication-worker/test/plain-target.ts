@@ -6,10 +6,10 @@ import {
   PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3';
 import type { PutObjectCommandInput } from '@aws-sdk/client-s3';
-import { requestedCopies, targetSecretPurpose } from '@azimuth/bucket-rules';
-import type { RequestedCopies } from '@azimuth/bucket-rules';
 import { FairSemaphore, required, sealText, systemClock, systemNetwork } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/records';
+import { requestedCopies, targetSecretPurpose } from '@azimuth/s3-protocol';
+import type { RequestedCopies } from '@azimuth/s3-protocol';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { CopyRepair } from '../../admin/src/regions/repair-copies';

@@ -1,7 +1,5 @@
-import { requestedCopies } from '@azimuth/bucket-rules';
-import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
-import { horizonReason } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { horizonReason } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import {
   FairSemaphore,
   noQuorum,
@@ -11,9 +9,11 @@ import {
   systemClock,
 } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { WorkerGroup } from '@azimuth/jobs';
 import { indexGroupOfKey, plainAttributes } from '@azimuth/records';
 import type { BucketRecord, SentHead, VersionHead } from '@azimuth/records';
+import { WorkerGroup } from '@azimuth/runtime';
+import { requestedCopies } from '@azimuth/s3-protocol';
+import type { ReplicationConfiguration } from '@azimuth/s3-protocol';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 

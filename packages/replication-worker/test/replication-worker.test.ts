@@ -1,4 +1,4 @@
-import { EventConsumer, listEventConsumers } from '@azimuth/clients';
+import { EventConsumer, listEventConsumers } from '@azimuth/cluster-client';
 import type { VersionEvent } from '@azimuth/records';
 
 import { BUCKET_ID, Region } from './region-story';

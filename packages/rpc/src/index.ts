@@ -1,5 +1,3 @@
-export { dialedAddress } from './address-map';
-export type { AddressMap } from './address-map';
 export {
   createAuthority,
   issueCertificate,
@@ -7,7 +5,22 @@ export {
 } from './adapters/certificate-authority';
 export { secureContextOf } from './adapters/credentials';
 export { systemRpc } from './adapters/system-rpc';
+export { dialedAddress } from './address-map';
+export type { Address } from './address-map';
+export { askIdentity } from './ask-identity';
+export { FRAMES_BYTES_MAX } from './frame-writer';
+export type { Frames__Output as Frames } from './gen/azimuth/metadata/v1/Frames';
+export type { Message__Output as WireMessage } from './gen/azimuth/raft/v1/Message';
+export type { MessageBatch__Output as MessageBatch } from './gen/azimuth/raft/v1/MessageBatch';
+export type { SnapshotResult__Output as SnapshotResult } from './gen/azimuth/raft/v1/SnapshotResult';
+export type { SnapshotStep__Output as SnapshotStep } from './gen/azimuth/raft/v1/SnapshotStep';
+export type { ListGroupsResponse__Output as ListGroupsResponse } from './gen/azimuth/storage/v1/ListGroupsResponse';
+export type { ListShardsResponse__Output as ListShardsResponse } from './gen/azimuth/storage/v1/ListShardsResponse';
+export type { RebuildShardRequest__Output as RebuildShardMessage } from './gen/azimuth/storage/v1/RebuildShardRequest';
+export type { StorageHandlers } from './gen/azimuth/storage/v1/Storage';
 export { HandshakeTimer } from './handshake-timer';
+export { checkPeerIdentity, identityOfCertificate, identityUri, loadTlsMaterial } from './identity';
+export type { Certificate, PeerIdentity, Role, TlsMaterial } from './identity';
 export {
   AUTHORITY_LIFETIME_MS,
   CERTIFICATE_LIFETIME_MS,
@@ -19,12 +32,24 @@ export {
   RECEIVE_WINDOW_BYTES,
   SERVER_KEEPALIVE_INTERVAL_MS,
 } from './limits';
+export type { RequestOf, ResponseOf } from './method';
+export { probePort } from './probe-port';
+export type { PortState } from './probe-port';
+export { RpcClient } from './rpc-client';
+export type { PeerAddress, RpcAccess } from './rpc-client';
+export { startRpcServer, unaryHandler } from './rpc-server';
+export type { Handler, Registration, ServerCall } from './rpc-server';
+export { prefaceOf, serveSession } from './serve-session';
+export type { SessionHandler } from './serve-session';
+export { loadDefinition, metadataService, raftService, storageService } from './services';
+export { SessionClient } from './session-client';
+export type { SessionClientOptions } from './session-client';
+export { STATUS } from './status';
 export type {
   AuthorityMaterial,
   CallMetadata,
   CallOptions,
   CallStatus,
-  CertificateRequest,
   Channel,
   ChannelOptions,
   ClientCall,
@@ -34,20 +59,3 @@ export type {
   RpcTransport,
   TransportHandler,
 } from './transport';
-export { checkPeerIdentity, identityOfCertificate, identityUri, loadTlsMaterial } from './identity';
-export type { Certificate, ExpectedPeer, PeerIdentity, Role, TlsMaterial } from './identity';
-export { RpcClient } from './rpc-client';
-export type { PeerAddress, RpcAccess, UnaryOptions } from './rpc-client';
-export { startRpcServer, unaryHandler } from './rpc-server';
-export type { Handler, Registration, ServerCall, ServerOptions } from './rpc-server';
-export { prefaceOf, serveSession } from './serve-session';
-export type { SessionHandler } from './serve-session';
-export { FRAMES_BYTES_MAX } from './frame-writer';
-export { SessionClient } from './session-client';
-export type { SessionClientOptions } from './session-client';
-export type { RequestOf, ResponseOf } from './method';
-export { STATUS } from './status';
-export { probePort } from './probe-port';
-export type { PortState } from './probe-port';
-export type { Address } from './address-map';
-export { askIdentity } from './ask-identity';

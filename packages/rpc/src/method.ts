@@ -1,4 +1,4 @@
-/** One method of a service in `@azimuth/proto`, with its protobuf serializers. */
+/** One method of a service in `services.ts`, with its protobuf serializers. */
 export interface Method {
   readonly path: string;
   requestSerialize(request: unknown): Buffer;

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from '@azimuth/common';
-import type { Frames } from '@azimuth/proto';
 
 import { FrameWriter } from './frame-writer';
+import type { Frames__Output as Frames } from './gen/azimuth/metadata/v1/Frames';
 import type { PeerIdentity } from './identity';
 import type { ServerCall } from './rpc-server';
 import { PING_ID, PREFACE_HEADER } from './session-client';

@@ -1,13 +1,13 @@
 import { backoffMs, formatAddress, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { metadataService } from '@azimuth/proto';
-import type { Frames } from '@azimuth/proto';
 
 import { FRAMES_BYTES_MAX, FrameWriter } from './frame-writer';
+import type { Frames__Output as Frames } from './gen/azimuth/metadata/v1/Frames';
 import { HandshakeTimer } from './handshake-timer';
 import { KEEPALIVE_INTERVAL_MS, KEEPALIVE_TIMEOUT_MS } from './limits';
 import { RpcClient } from './rpc-client';
 import type { PeerAddress } from './rpc-client';
+import { metadataService } from './services';
 import type { ClientCall } from './transport';
 
 const IN_FLIGHT_CALLS_MAX = 8_192;

@@ -1,8 +1,8 @@
 import { connect } from 'node:tls';
 
-import { Client, credentials } from '@grpc/grpc-js';
 import { silentLogger } from '@azimuth/common';
-import { storageService } from '@azimuth/proto';
+import { storageService } from '@azimuth/rpc';
+import { Client, credentials } from '@grpc/grpc-js';
 
 import { RpcClient, startRpcServer, systemRpc, unaryHandler } from '../src';
 import type { AuthorityMaterial, RpcServer, TlsMaterial } from '../src';

@@ -3,7 +3,7 @@ import { connect } from 'node:http2';
 import type { ClientHttp2Session } from 'node:http2';
 
 import { silentLogger } from '@azimuth/common';
-import { storageService } from '@azimuth/proto';
+import { storageService } from '@azimuth/rpc';
 
 import { startRpcServer, systemRpc, unaryHandler } from '../src';
 import type { RpcServer, TlsMaterial } from '../src';

@@ -5,8 +5,8 @@ import { pipeline } from 'node:stream';
 
 import { silentLogger, systemClock, systemRandom } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { metadataService } from '@azimuth/proto';
-import type { Frames } from '@azimuth/proto';
+import { metadataService } from '@azimuth/rpc';
+import type { Frames } from '@azimuth/rpc';
 
 import { FRAMES_BYTES_MAX, serveSession, SessionClient, startRpcServer, systemRpc } from '../src';
 import type {

@@ -1,6 +1,5 @@
 import { relative, sep } from 'node:path';
 
-import type { NodeHost } from '@azimuth/clients';
 import {
   invalidArgument,
   NODE_CONFIG_SHAPE,
@@ -9,9 +8,9 @@ import {
   StoreError,
 } from '@azimuth/common';
 import type { ConfigSources, FileSystem, HostPort } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import { loadTlsMaterial } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
+import type { Host, NodeHost } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { credentialsHash, requireKeys, secretsOf } from './cluster-secret';

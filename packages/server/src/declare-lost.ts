@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path';
 
-import { HISTORY_FILE_NAME, HistoryFile } from '@azimuth/clients';
+import { HISTORY_FILE_NAME, HistoryFile } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, silentLogger, writeDurably } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import { recoveryEpochOf } from '@azimuth/records';
+import type { Host } from '@azimuth/runtime';
 
 import { metadataDirectory, setAside } from './joining/replica-directory';
 import { askServers, requireStopped } from './recovery/ask-servers';

@@ -1,8 +1,7 @@
-import { LocalNodes } from '@azimuth/clients';
-import type { NodeEndpoints, NodeHost } from '@azimuth/clients';
+import { LocalNodes } from '@azimuth/cluster-client';
 import { listenHostOf, startAdminServer } from '@azimuth/common';
 import type { AdminEndpoints, Service } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host, NodeEndpoints, NodeHost } from '@azimuth/runtime';
 import { AggregatorRegistry, Registry } from 'prom-client';
 
 import { ROLES } from './roles';

@@ -1,5 +1,5 @@
-import type { NodeHost } from '@azimuth/clients';
 import type { ConfigSources, Service } from '@azimuth/common';
+import type { NodeHost } from '@azimuth/runtime';
 
 /** The roles of nodes, in the order of their start. Each role uses the roles before it. */
 export const ROLES = ['metadata', 'storage', 'gateway', 'curator', 'replication'] as const;
@@ -24,7 +24,7 @@ export async function startRole(
       return (await import('@azimuth/replication-worker')).runReplication(
         sources,
         host,
-        (await import('@azimuth/access')).replicationKeyGuard,
+        (await import('@azimuth/iam')).replicationKeyGuard,
       );
   }
 }

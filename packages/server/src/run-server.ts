@@ -6,7 +6,7 @@ import {
   StoreError,
 } from '@azimuth/common';
 import type { ConfigSources, Network, Service } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import { adminIdentityOf } from './admin-settings';
 import { AdminTunnels } from './admin/admin-tunnels';
@@ -69,7 +69,7 @@ export async function runServer(
   await requireBucketNames(files, sources);
   await requireFreePorts(host.network, config);
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
-  const { requireApplyVersion } = await import('@azimuth/metadata-raft');
+  const { requireApplyVersion } = await import('@azimuth/catalog');
   requireApplyVersion(readState(files, config.data)?.applyVersion);
   const paths = diskPaths(config);
   const disks = withUnmounted(await readDisks(paths, host), paths, readState(files, config.data));

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 
-import type { FileSystem } from '@azimuth/common';
 import { required, sealText, StoreError, tryOpenText, writeDurably } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { FileSystem } from '@azimuth/common';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
+import type { Host } from '@azimuth/runtime';
 
 import { credentialsHash } from './cluster-secret';
 import type { ClusterKeys } from './cluster-secret';

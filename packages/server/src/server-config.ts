@@ -11,7 +11,7 @@ import {
   secretSchema,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { ROLES } from './roles';

@@ -1,5 +1,5 @@
 import type { ConfigSources, Logger, MetadataPeer } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import type { ClusterKeys } from './cluster-secret';
 import type { NodeSet } from './node-set';

@@ -1,9 +1,9 @@
 import { join, resolve } from 'node:path';
 
-import type { FileSystem } from '@azimuth/common';
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { FileSystem } from '@azimuth/common';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
+import type { Host } from '@azimuth/runtime';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
 import type { ServerConfig } from './server-config';

@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 
-import { createMetadataClient, LocalNodes } from '@azimuth/clients';
-import type { Staleness } from '@azimuth/clients';
+import { createMetadataClient, LocalNodes } from '@azimuth/cluster-client';
+import type { Staleness } from '@azimuth/cluster-client';
 import { StoreError, waitForDescriptors, withAnySignal } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { contactsOf } from './joining/first-step';
 import { HistoryFiles } from './joining/history-files';
-import { giveUpReplica, followMembership, startReplica } from './joining/metadata-membership';
+import { followMembership, giveUpReplica, startReplica } from './joining/metadata-membership';
 import { requireNoMissedRecovery } from './joining/missed-recovery';
 import { hasLog } from './joining/replica-directory';
 import { ServerContacts } from './joining/server-contacts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { parentPort, workerData } from 'node:worker_threads';
 
 import { findFreePorts, required, StoreError, systemClock, systemRandom } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { runServer } from './run-server';
 import { PORT_OFFSETS } from './server-config';

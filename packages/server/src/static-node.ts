@@ -5,7 +5,7 @@
  */
 import { listOf, parseConfig, required } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { checkProcessor } from './check-processor';

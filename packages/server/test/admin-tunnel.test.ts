@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 
 import type { AdminCaller } from '@azimuth/admin';
 import { silentLogger, startAdminServer, StoreError } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { VirtualClock } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 

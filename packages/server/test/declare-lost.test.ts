@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 import { listenOn, portOf, SET_ASIDE, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { declareLost } from '../src/declare-lost';
 import { claimDirectory, hasLog, readReplicaOwner } from '../src/joining/replica-directory';

@@ -10,7 +10,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { HistoryFile, LocalNodes } from '@azimuth/clients';
+import { HistoryFile, LocalNodes } from '@azimuth/cluster-client';
 import { silentLogger, systemFiles } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 

@@ -4,11 +4,11 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
-import { HistoryFile, SeenHistory } from '@azimuth/clients';
+import { HistoryFile, SeenHistory } from '@azimuth/cluster-client';
 import { seededRandom, SET_ASIDE, silentLogger, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
+import { systemHost } from '@azimuth/runtime';
 import { Disk, openDiskIdentity } from '@azimuth/storage-node';
 
 import { requireKeys } from '../src/cluster-secret';

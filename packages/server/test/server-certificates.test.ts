@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { seededRandom, systemClock, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/admin-settings';
 import { requireKeys } from '../src/cluster-secret';

@@ -1,4 +1,4 @@
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { chooseHost, parseServerConfig } from '../src/server-config';
 

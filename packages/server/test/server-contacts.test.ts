@@ -1,4 +1,4 @@
-import { LocalNodes } from '@azimuth/clients';
+import { LocalNodes } from '@azimuth/cluster-client';
 import { silentLogger, systemClock } from '@azimuth/common';
 import { createAuthority, issueCertificate, startRpcServer, systemRpc } from '@azimuth/rpc';
 import type { RpcServer } from '@azimuth/rpc';

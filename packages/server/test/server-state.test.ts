@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { systemFiles, systemRandom } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { freePort } from '@azimuth/testkit';
 
 import { declareLost } from '../src/declare-lost';

@@ -1,4 +1,4 @@
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 /** Settings of `azimuth server`, by their names in a settings file. */
 export type Settings = Readonly<Record<string, unknown>>;

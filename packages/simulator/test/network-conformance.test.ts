@@ -5,7 +5,7 @@ import { buffer, text } from 'node:stream/consumers';
 
 import { isPortFree, seededRandom, sendHttp } from '@azimuth/common';
 import type { NetworkContext } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import { Fabric } from '../src/host/fabric';
 import { Scheduler } from '../src/host/scheduler';

@@ -1,7 +1,7 @@
-import type { NodeRuntime } from '@azimuth/clients';
 import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { isLockedError } from '@azimuth/kv';
+import type { NodeRuntime } from '@azimuth/runtime';
 import type { Registry } from 'prom-client';
 
 import { DiskKeeper } from './disk-keeper';

@@ -1,7 +1,7 @@
-import { connectMetadata, runNode } from '@azimuth/clients';
-import type { NodeHost } from '@azimuth/clients';
 import { parseConfig } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
+import { connectMetadata, runNode } from '@azimuth/runtime';
+import type { NodeHost } from '@azimuth/runtime';
 
 import { openDiskGroup } from './disk-group';
 import type { DiskGroup } from './disk-group';

@@ -1,8 +1,9 @@
-import type { MetadataClient, NodeHost } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import type { NodeHeartbeat } from '@azimuth/records';
+import type { NodeHost } from '@azimuth/runtime';
 
 import type { DiskReport } from './disk-keeper';
 import type { StorageConfig } from './storage-config';

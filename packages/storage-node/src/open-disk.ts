@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 
-import type { NodeRuntime } from '@azimuth/clients';
 import { CrashLoopDetector, startService } from '@azimuth/common';
-import { JobRunner } from '@azimuth/jobs';
+import { JobRunner } from '@azimuth/runtime';
+import type { NodeRuntime } from '@azimuth/runtime';
 
 import { BackupDisk } from './backups/backup-disk';
 import type { OpenDisk, Opening } from './disk-keeper';

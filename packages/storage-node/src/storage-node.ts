@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { listenHostOf, startService } from '@azimuth/common';
 import { startRpcServer } from '@azimuth/rpc';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 
 import { seededRandom, silentLogger, systemFiles } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { DiskKeeper } from '../src/disk-keeper';

@@ -13,7 +13,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { createStorageClient } from '@azimuth/clients';
+import { createStorageClient } from '@azimuth/cluster-client';
 import {
   NO_SIBLINGS,
   seededRandom,
@@ -21,12 +21,17 @@ import {
   systemClock,
   systemNetwork,
 } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import type { StorageNodeEntry } from '@azimuth/placement';
-import { storageService } from '@azimuth/proto';
 import type { NodeHeartbeat } from '@azimuth/records';
-import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
+import {
+  createAuthority,
+  issueCertificate,
+  RpcClient,
+  storageService,
+  systemRpc,
+} from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
+import { systemHost } from '@azimuth/runtime';
 import { makeShard, testNodeHost } from '@azimuth/testkit';
 
 import { openDiskGroup } from '../src/disk-group';

@@ -10,7 +10,7 @@ import {
   systemClock,
   systemFiles,
 } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { MemoryIndexBackend, TestDisk } from '@azimuth/testkit';
 import type { ShardStoreHarness } from '@azimuth/testkit';
 

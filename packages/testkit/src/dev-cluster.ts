@@ -1,4 +1,3 @@
-import type { ClusterStatus, Explanation } from '@azimuth/admin';
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -6,16 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
+import type { ClusterStatus, Explanation } from '@azimuth/admin';
 import { runCommand } from '@azimuth/cli';
 import { required, systemClock } from '@azimuth/common';
-import {
-  liveNodes,
-  readClusterDocument,
-  REGION_PORT_STEP,
-  sendControl,
-} from '@azimuth/dev-cluster';
-import type { ControlAction, RegionDocument } from '@azimuth/dev-cluster';
-import { systemHost } from '@azimuth/host';
+import { liveNodes, readClusterDocument, REGION_PORT_STEP, sendControl } from '@azimuth/game-day';
+import type { ControlAction, RegionDocument } from '@azimuth/game-day';
+import { systemHost } from '@azimuth/runtime';
 
 import { freePort } from './free-port';
 

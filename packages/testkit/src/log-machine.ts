@@ -1,5 +1,5 @@
 import type { Random } from '@azimuth/common';
-import { LogDisk } from '@azimuth/metadata-raft';
+import { LogDisk } from '@azimuth/raft';
 import { MachineFiles } from '@azimuth/simulator';
 import type { Volume } from '@azimuth/simulator';
 

@@ -1,13 +1,3 @@
-import { IdentityTable, SuspectDisks } from '@azimuth/clients';
-import type {
-  CallOptions,
-  ClusterView,
-  IdentitySnapshot,
-  MetadataAdministration,
-  MetadataClient,
-} from '@azimuth/clients';
-import { offAbort, onAbort, refusalError, required, StoreError } from '@azimuth/common';
-import type { Clock, Random } from '@azimuth/common';
 import {
   encodeEntry,
   GroupStateMachine,
@@ -18,8 +8,18 @@ import {
   queryRoot,
   RootCommandSet,
   watchResult,
-} from '@azimuth/metadata-raft';
-import type { CommandSetFactory } from '@azimuth/metadata-raft';
+} from '@azimuth/catalog';
+import type { CommandSetFactory } from '@azimuth/catalog';
+import { IdentityTable, SuspectDisks } from '@azimuth/cluster-client';
+import type {
+  CallOptions,
+  ClusterView,
+  IdentitySnapshot,
+  MetadataAdministration,
+  MetadataClient,
+} from '@azimuth/cluster-client';
+import { offAbort, onAbort, refusalError, required, StoreError } from '@azimuth/common';
+import type { Clock, Random } from '@azimuth/common';
 import type { ClusterMap, ClusterSettings } from '@azimuth/placement';
 import { checkCommand, COMMAND_VERSION, decodeRecord, encodeRecord } from '@azimuth/records';
 import type {

@@ -1,7 +1,7 @@
-import { LocalNodes } from '@azimuth/clients';
-import type { NodeHost } from '@azimuth/clients';
+import { LocalNodes } from '@azimuth/cluster-client';
 import { listenHostOf, startAdminServer } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
+import type { NodeHost } from '@azimuth/runtime';
 
 /** A stand-in for the server, for tests of one role. */
 export function testNodeHost(): NodeHost {

@@ -1,4 +1,4 @@
-// The client of `npm run bench:peers`: minio-go with its default settings, which most Go programs
+// The client of `npm run bench peers`: minio-go with its default settings, which most Go programs
 // use for S3. Over plain HTTP it signs every 64 KiB of an upload. Here it never retries.
 //
 //	load PUT|GET|HEAD BYTES CLIENTS HOST:PORT...

@@ -1,9 +1,9 @@
-/** What `npm run bench:scale` counts about placement. The tests count the same on fewer disks. */
+/** What `npm run bench scale` counts about placement. The tests count the same on fewer disks. */
 import { countEach, seededRandom, sumOf } from '@azimuth/common';
 import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap, DiskEntry, GroupKind, WriteGroupChoice } from '@azimuth/placement';
 
-import { planPlacement } from '../../../packages/metadata-raft/src/server/control/control-plan';
+import { planPlacement } from '../../../packages/metadata-raft/src/control/control-plan';
 import type { SimulatedCluster } from './simulated-cluster';
 
 export const FACTS = { isSettled: true, nowMs: 0, nodeGraceMs: 900_000 };

@@ -4,8 +4,8 @@ import { seededRandom, silentLogger } from '@azimuth/common';
 import { chooseWriteGroup, forecastTopology } from '@azimuth/placement';
 import type { ClusterMap, TopologyChange } from '@azimuth/placement';
 
-import { planPlacement } from '../../../packages/metadata-raft/src/server/control/control-plan';
-import { Planner } from '../../../packages/metadata-raft/src/server/control/planner';
+import { planPlacement } from '../../../packages/metadata-raft/src/control/control-plan';
+import { Planner } from '../../../packages/metadata-raft/src/control/planner';
 import {
   cutOffChoice,
   disksInOutage,

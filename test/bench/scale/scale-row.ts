@@ -1,4 +1,4 @@
-/** One line of the table of `npm run bench:scale`. */
+/** One line of the table of `npm run bench scale`. */
 export interface ScaleRow {
   readonly name: string;
   /** `-` for a figure without a target. */

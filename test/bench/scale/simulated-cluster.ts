@@ -4,14 +4,11 @@ import type { ClusterMap, DiskId, GroupKind, PlacementGroup } from '@azimuth/pla
 import { checkCommand } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';
 
+import { commandOf } from '../../../packages/catalog/test/index-fixture';
+import { RootDriver, SETTINGS } from '../../../packages/catalog/test/root-fixture';
 import { reportUsage } from '../../../packages/curator/src/moves/report-usage';
-import { planPlacement } from '../../../packages/metadata-raft/src/server/control/control-plan';
-import { PlacementControl } from '../../../packages/metadata-raft/src/server/control/placement-control';
-import { commandOf } from '../../../packages/metadata-raft/test/state-machine/index-fixture';
-import {
-  RootDriver,
-  SETTINGS,
-} from '../../../packages/metadata-raft/test/state-machine/root-fixture';
+import { planPlacement } from '../../../packages/metadata-raft/src/control/control-plan';
+import { PlacementControl } from '../../../packages/metadata-raft/src/control/placement-control';
 
 const DISKS_PER_SERVER = 12;
 const DISK_BYTES = 16e12;

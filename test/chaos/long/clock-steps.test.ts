@@ -12,7 +12,7 @@ import { S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';
 import { freePort, PROGRAM, runProgram, ServerProcess } from '@azimuth/testkit';
 
-import { CLOCK_READINGS_SINCE } from '../../../packages/metadata-raft/src/state-machine/log-time';
+import { CLOCK_READINGS_SINCE } from '../../../packages/catalog/src/log-time';
 import { otherBuild } from '../../formats/other-build';
 import { pause, soon } from '../eventually';
 

@@ -10,7 +10,7 @@ import { S3 } from '@aws-sdk/client-s3';
 import { mapLimited, seededRandom, systemClock } from '@azimuth/common';
 import { freePort, PROGRAM, runProgram, ServerProcess } from '@azimuth/testkit';
 
-import { credentials } from '../../slips/site';
+import { credentials } from '../../operator-errors/site';
 import { soon } from '../eventually';
 
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 56);

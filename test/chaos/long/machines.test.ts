@@ -6,8 +6,8 @@ import { join } from 'node:path';
 
 import { sendHttp, systemClock, systemNetwork, systemRandom } from '@azimuth/common';
 
-import { Site, ZONES } from '../../slips/site';
-import type { Zone } from '../../slips/site';
+import { Site, ZONES } from '../../operator-errors/site';
+import type { Zone } from '../../operator-errors/site';
 import { soon } from '../eventually';
 
 const PATIENCE_MS = 60_000;

@@ -2,10 +2,10 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { MetadataAdministration } from '@azimuth/clients';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
 
-import { soon } from '../eventually';
 import { MetadataCluster } from '../../integration/metadata-nodes';
+import { soon } from '../eventually';
 
 const [A, B, C] = ['a-metadata-1', 'b-metadata-1', 'c-metadata-1'];
 const SETTINGS = { reserveBytes: 0 };

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 
-import { APPLY_VERSION } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
+import { APPLY_VERSION } from '../../../packages/catalog/src/group-state-machine';
 import { otherBuild } from '../../formats/other-build';
 import { eventually, pause, soon } from '../eventually';
 

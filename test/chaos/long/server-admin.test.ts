@@ -8,9 +8,9 @@ import { promisify } from 'node:util';
 
 import { S3 } from '@aws-sdk/client-s3';
 import { systemClock } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
-import { Provisioner } from '@azimuth/s3-client';
+import { systemHost } from '@azimuth/runtime';
+import { Provisioner } from '@azimuth/s3-protocol';
 import { freePort, PROGRAM, ServerProcess } from '@azimuth/testkit';
 
 import { soon } from '../eventually';

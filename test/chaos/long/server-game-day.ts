@@ -1,12 +1,12 @@
 /** The game day's clients and checkers, for real servers whose faults a test brings about. */
 import { required, systemClock } from '@azimuth/common';
 import type { GameDayContext } from '@azimuth/game-day';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { freePort, PROGRAM } from '@azimuth/testkit';
 import type { ServerProcess } from '@azimuth/testkit';
 
 import { withGameDayContext } from '../../../packages/cli/src/commands/game-day';
-import { openFrontDoor } from '../../../packages/dev-cluster/src/front-door';
+import { openFrontDoor } from '../../../packages/game-day/src/dev-cluster/front-door';
 import { runScenarios } from '../../../packages/game-day/src/game-day';
 import type { Outage } from '../../../packages/game-day/src/outage';
 import { waitUntilProtected } from '../../../packages/game-day/src/tested-cluster';

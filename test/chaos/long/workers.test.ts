@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { seededRandom } from '@azimuth/common';
 
 import { ZONE_LOSS } from '../../../packages/game-day/src/scenario';
-import { Site, ZONES } from '../../slips/site';
-import type { Zone } from '../../slips/site';
+import { Site, ZONES } from '../../operator-errors/site';
+import type { Zone } from '../../operator-errors/site';
 import { runServerGameDay } from './server-game-day';
 import type { ServerScenario } from './server-game-day';
 

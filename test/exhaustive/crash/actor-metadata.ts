@@ -1,4 +1,4 @@
-import type { MetadataClient } from '@azimuth/clients';
+import type { MetadataClient } from '@azimuth/cluster-client';
 
 import type { Actor } from './actor';
 

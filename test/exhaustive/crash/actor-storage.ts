@@ -1,12 +1,16 @@
-import { PageChecksums } from '@azimuth/clients';
-import type { ShardAddress, ShardAttributes, ShardWriter, StorageClient } from '@azimuth/clients';
+import { PageChecksums } from '@azimuth/cluster-client';
+import type {
+  ShardAddress,
+  ShardAttributes,
+  ShardWriter,
+  StorageClient,
+} from '@azimuth/cluster-client';
 import { hasCode, StoreError } from '@azimuth/common';
 import { createCodec, reconstructShards } from '@azimuth/erasure';
 import { shardCount } from '@azimuth/placement';
 import type { SegmentStore, ShardUpload } from '@azimuth/storage-node';
 
 import type { StorageControl } from '../../../packages/curator/src/storage-control';
-
 import type { Actor } from './actor';
 import type { StorageMachine } from './storage-machine';
 

@@ -29,7 +29,7 @@ export class CrashScheduleError extends Error {
 
   constructor(story: string, schedule: Schedule, trace: readonly string[], cause: unknown) {
     const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-    const replay = `npm run explore -- --story ${story} --schedule '${JSON.stringify(schedule)}'`;
+    const replay = `npm run suite explore -- --story ${story} --schedule '${JSON.stringify(schedule)}'`;
     super(
       `${story} ${JSON.stringify(schedule)} · replay: ${replay}\n${trace.join('\n')}\n${what}`,
       {

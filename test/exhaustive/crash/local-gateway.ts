@@ -1,24 +1,26 @@
-import { EventTails } from '@azimuth/clients';
-import type { ClusterView, MetadataClient, StorageClient } from '@azimuth/clients';
+import { createDataPath, EventTails, ObjectKeys } from '@azimuth/cluster-client';
+import type {
+  ClusterView,
+  ErasureDataPath,
+  MetadataClient,
+  StorageClient,
+} from '@azimuth/cluster-client';
 import { silentLogger, StoreError, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import { createDataPath } from '@azimuth/data-path';
-import type { ErasureDataPath } from '@azimuth/data-path';
-import { ObjectKeys } from '@azimuth/encryption';
 import type { Codec } from '@azimuth/erasure';
 import { isRefused, OPERATIONS } from '@azimuth/gateway';
-import { Targets } from '@azimuth/notifications';
+import { Targets } from '@azimuth/jobs';
 import { objectContextOf } from '@azimuth/objects';
 
-import { accountDirectory } from '../../../packages/access/src/principals/accounts';
-import { ANONYMOUS, rootOfAccount } from '../../../packages/access/src/principals/principal';
-import { VersionDecision } from '../../../packages/access/src/version-decision';
 import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete/delete-objects';
 import { formUploadSlots } from '../../../packages/gateway/src/s3/object/form/post-object';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
-import { IdentityCommitter } from '../../../packages/identity/src/iam/identity-committer';
-import { S3Error } from '../../../packages/messages/src/s3-error';
+import { accountDirectory } from '../../../packages/iam/src/access/principals/accounts';
+import { ANONYMOUS, rootOfAccount } from '../../../packages/iam/src/access/principals/principal';
+import { VersionDecision } from '../../../packages/iam/src/access/version-decision';
+import { IdentityCommitter } from '../../../packages/iam/src/identity/iam/identity-committer';
+import { S3Error } from '../../../packages/s3-protocol/src/messages/s3-error';
 
 const OWNER = rootOfAccount({
   accountId: '000000000001',

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import type { LifecycleStep } from '@azimuth/bucket-rules';
+import type { LifecycleStep } from '@azimuth/s3-protocol';
 
 import { collectGarbage } from '../../../packages/curator/src/garbage/collect-garbage';
 import {
@@ -272,7 +272,7 @@ export const STORIES: readonly Story[] = [
   { name: 'compaction', prepare: deadSegments, act: compact },
 ];
 
-/** Only `npm run explore` runs these, because each takes minutes. */
+/** Only `npm run suite explore` runs these, because each takes minutes. */
 export const LONG_STORIES: readonly Story[] = [
   { name: 'put-moved', prepare: nothing, act: putWithMove },
 ];

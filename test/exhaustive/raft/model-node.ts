@@ -1,18 +1,18 @@
 import { assert } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
-import { DEFAULT_RAFT_CONFIG } from '../../../packages/metadata-raft/src/core/config';
-import type { RaftConfig } from '../../../packages/metadata-raft/src/core/config';
+import { DEFAULT_RAFT_CONFIG } from '../../../packages/raft/src/core/config';
+import type { RaftConfig } from '../../../packages/raft/src/core/config';
 import {
   decodeConfiguration,
   isConfigurationEntry,
-} from '../../../packages/metadata-raft/src/core/configuration-entry';
-import { staticConfiguration } from '../../../packages/metadata-raft/src/core/membership';
-import type { MembershipTarget } from '../../../packages/metadata-raft/src/core/membership';
-import type { Entry, Message } from '../../../packages/metadata-raft/src/core/message';
-import { RaftNode } from '../../../packages/metadata-raft/src/core/raft-node';
-import type { Ready, ReadState } from '../../../packages/metadata-raft/src/core/ready';
-import { MemoryGroupLog } from '../../../packages/metadata-raft/src/log/memory-log';
+} from '../../../packages/raft/src/core/configuration-entry';
+import { staticConfiguration } from '../../../packages/raft/src/core/membership';
+import type { MembershipTarget } from '../../../packages/raft/src/core/membership';
+import type { Entry, Message } from '../../../packages/raft/src/core/message';
+import { RaftNode } from '../../../packages/raft/src/core/raft-node';
+import type { ReadState, Ready } from '../../../packages/raft/src/core/ready';
+import { MemoryGroupLog } from '../../../packages/raft/src/log/memory-log';
 
 /** The founding members of the group, and the settings of its nodes. */
 export interface ModelSettings {

@@ -1,9 +1,8 @@
 import { assert } from '@azimuth/common';
 
-import type { Entry, Message } from '../../../packages/metadata-raft/src/core/message';
-import type { Role } from '../../../packages/metadata-raft/src/core/raft-state';
-import type { ReadState } from '../../../packages/metadata-raft/src/core/ready';
-
+import type { Entry, Message } from '../../../packages/raft/src/core/message';
+import type { Role } from '../../../packages/raft/src/core/raft-state';
+import type { ReadState } from '../../../packages/raft/src/core/ready';
 import { AS_IS, ModelNode, nameOf, textsOf } from './model-node';
 import type { AfterDelivery, ModelSettings, NodeInput, Renaming } from './model-node';
 import { fingerprintOf } from './symmetry';

@@ -1,5 +1,4 @@
-import type { Entry } from '../../../packages/metadata-raft/src/core/message';
-
+import type { Entry } from '../../../packages/raft/src/core/message';
 import { AS_IS, textOf } from './model-node';
 import type { Renaming } from './model-node';
 import type { NodeState, NodeStep } from './node-states';

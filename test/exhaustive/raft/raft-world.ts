@@ -1,6 +1,5 @@
-import type { MembershipTarget } from '../../../packages/metadata-raft/src/core/membership';
-import type { Entry } from '../../../packages/metadata-raft/src/core/message';
-
+import type { MembershipTarget } from '../../../packages/raft/src/core/membership';
+import type { Entry } from '../../../packages/raft/src/core/message';
 import { AS_IS, textOf } from './model-node';
 import type { ModelSettings, Renaming } from './model-node';
 import { NodeStates } from './node-states';

@@ -1,8 +1,7 @@
 import { seededRandom } from '@azimuth/common';
-import { PERFECT_NETWORK, LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
+import { LogMachine, PERFECT_NETWORK, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
-import type { TransportReceiver } from '../../../packages/metadata-raft/src/transport/transport';
-
+import type { TransportReceiver } from '../../../packages/raft/src/transport/transport';
 import { SafetyChecker } from '../../simulation/raft/safety-checker';
 import { SimNode } from '../../simulation/raft/sim-node';
 import { Workload } from '../../simulation/raft/workload';

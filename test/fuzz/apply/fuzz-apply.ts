@@ -9,10 +9,11 @@ import {
 import { CreateBucketCommand, PutBucketVersioningCommand } from '@aws-sdk/client-s3';
 import { seededRandom } from '@azimuth/common';
 import { REPLICA_HEADER } from '@azimuth/records';
-import { encodeValue } from '@azimuth/s3-client';
+import { encodeValue } from '@azimuth/s3-protocol';
 import type { AppliedEntry } from '@azimuth/testkit';
 import { Client } from 'undici';
 
+import { decodeEntry } from '../../../packages/catalog/src/entry-codec';
 import {
   allow,
   CLUSTER_REGION,
@@ -21,7 +22,6 @@ import {
 } from '../../../packages/gateway/test/support/cluster-gateway';
 import type { Keys } from '../../../packages/gateway/test/support/cluster-gateway';
 import { signHeaders } from '../../../packages/gateway/test/support/sigv4-signer';
-import { decodeEntry } from '../../../packages/metadata-raft/src/state-machine/entry-codec';
 import { mutate } from '../mutator';
 import { BUCKETS, HostileRequests } from './hostile-requests';
 import type { FuzzRequest, Seen } from './hostile-requests';

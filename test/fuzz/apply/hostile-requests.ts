@@ -2,7 +2,7 @@ import { deflateRawSync } from 'node:zlib';
 
 import { CIPHERTEXT_HEADER, REPLICA_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/records';
 
-import { encodeVersionId } from '../../../packages/metadata-raft/src/state-machine/index/versions/version-id';
+import { encodeVersionId } from '../../../packages/catalog/src/index-group/versions/version-id';
 import type { HostileValues } from './hostile-values';
 
 export interface FuzzRequest {

@@ -1,14 +1,11 @@
 import { strictEqual } from 'node:assert';
 
+import { GroupStateMachine, IndexCommandSet, RootCommandSet } from '@azimuth/catalog';
+import type { CommandSetFactory } from '@azimuth/catalog';
 import type { Random } from '@azimuth/common';
-import { GroupStateMachine, IndexCommandSet, RootCommandSet } from '@azimuth/metadata-raft';
-import type { CommandSetFactory } from '@azimuth/metadata-raft';
 import type { AppliedEntry } from '@azimuth/testkit';
 
-import {
-  snapshotOf,
-  TableStore,
-} from '../../../packages/metadata-raft/test/state-machine/table-store';
+import { snapshotOf, TableStore } from '../../../packages/catalog/test/table-store';
 
 type Machine = GroupStateMachine<RootCommandSet | IndexCommandSet>;
 

@@ -1,18 +1,18 @@
 import { strictEqual } from 'node:assert';
 
-import { dueAction, isHeld, LifecyclePlanner, lifecycleStamp } from '@azimuth/bucket-rules';
-import type { LifecycleAction, LifecycleRule } from '@azimuth/bucket-rules';
+import { HybridClock, IndexCommandSet, MemoryKeyValueStore } from '@azimuth/catalog';
 import { hasCode, seededRandom, systemClock } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { HybridClock, IndexCommandSet, MemoryKeyValueStore } from '@azimuth/metadata-raft';
 import { plainAttributes, RETENTION_MODES } from '@azimuth/records';
 import type { BucketRecord, Command, Retention, VersionHead } from '@azimuth/records';
+import { dueAction, isHeld, LifecyclePlanner, lifecycleStamp } from '@azimuth/s3-protocol';
+import type { LifecycleAction, LifecycleRule } from '@azimuth/s3-protocol';
 
-import { MajorityClock } from '../../../packages/metadata-raft/src/server/majority-clock';
-import { countersOf } from '../../../packages/metadata-raft/src/state-machine/counters';
-import { CheckedStore } from '../../../packages/metadata-raft/src/state-machine/engine/checked-store';
-import { addressOf } from '../../../packages/metadata-raft/src/state-machine/index/index-state';
-import { plainLogTime } from '../../../packages/metadata-raft/src/state-machine/log-time';
+import { countersOf } from '../../../packages/catalog/src/counters';
+import { CheckedStore } from '../../../packages/catalog/src/engine/checked-store';
+import { addressOf } from '../../../packages/catalog/src/index-group/index-state';
+import { plainLogTime } from '../../../packages/catalog/src/log-time';
+import { MajorityClock } from '../../../packages/metadata-raft/src/majority-clock';
 import { CLASSES, DAY, LifecycleModel } from './lifecycle-model';
 import type { ModelRule, ModelVersion } from './lifecycle-model';
 
@@ -32,7 +32,7 @@ export function checkHistory(seed: number, outcomes: Map<string, number>): void 
     const history = new History(seededRandom(seed), outcomes);
     for (let step = 0; step < STEPS; step += 1) history.step();
   } catch (cause) {
-    throw new Error(`replay: npm run simulate:lifecycle -- --seed ${seed} --histories 1`, {
+    throw new Error(`replay: npm run suite lifecycle -- --seed ${seed} --histories 1`, {
       cause,
     });
   }

@@ -1,7 +1,7 @@
-import { DAY_MS } from '@azimuth/bucket-rules';
-import type { LifecycleRule } from '@azimuth/bucket-rules';
 import { silentLogger } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+import { DAY_MS } from '@azimuth/s3-protocol';
+import type { LifecycleRule } from '@azimuth/s3-protocol';
 
 import type { CuratorContext } from '../../../packages/curator/src/curator-context';
 import { LifecyclePasses } from '../../../packages/curator/src/lifecycle/lifecycle-passes';

@@ -1,14 +1,12 @@
+import type { GroupStateMachine, IndexCommandSet, RootCommandSet } from '@azimuth/catalog';
 import { decodeRecord } from '@azimuth/records';
 
 import type {
   CommittedEntry,
   ResultListener,
   StateMachine,
-} from '../../../packages/metadata-raft/src/driver/state-machine';
-import type { KeptFile, StateFile } from '../../../packages/metadata-raft/src/snapshot/state-files';
-import type { GroupStateMachine } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
-import type { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
-import type { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
+} from '../../../packages/raft/src/driver/state-machine';
+import type { KeptFile, StateFile } from '../../../packages/raft/src/snapshot/state-files';
 import type { SafetyChecker } from './safety-checker';
 
 export type SimCommandSet = IndexCommandSet | RootCommandSet;

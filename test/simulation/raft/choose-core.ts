@@ -1,8 +1,8 @@
 import type { Random } from '@azimuth/common';
 
-import { configurationOf } from '../../../packages/metadata-raft/src/core/configuration-entry';
-import type { ConfigurationRecord } from '../../../packages/metadata-raft/src/core/message';
-import { isQuorum } from '../../../packages/metadata-raft/src/core/quorum';
+import { configurationOf } from '../../../packages/raft/src/core/configuration-entry';
+import type { ConfigurationRecord } from '../../../packages/raft/src/core/message';
+import { isQuorum } from '../../../packages/raft/src/core/quorum';
 
 /**
  * Chooses a minimal set of nodes that is a quorum of every configuration that any node uses. This

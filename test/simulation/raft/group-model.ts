@@ -1,14 +1,8 @@
 import type { BucketRecord, Command, IdentityEntry } from '@azimuth/records';
 
-import {
-  IndexModel,
-  listVersionsOf,
-} from '../../../packages/metadata-raft/test/state-machine/index-model';
-import type {
-  ModelCommand,
-  ModelVersion,
-} from '../../../packages/metadata-raft/test/state-machine/index-model';
-import { RootModel } from '../../../packages/metadata-raft/test/state-machine/root-model';
+import { IndexModel, listVersionsOf } from '../../../packages/catalog/test/index-model';
+import type { ModelCommand, ModelVersion } from '../../../packages/catalog/test/index-model';
+import { RootModel } from '../../../packages/catalog/test/root-model';
 import type { IndexQuestion, Question, RootQuestion } from './question';
 import { Timeline, Timelines } from './timeline';
 

@@ -2,8 +2,7 @@ import type { Random } from '@azimuth/common';
 import { PERFECT_NETWORK } from '@azimuth/testkit';
 import type { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
-import { decodeRecord } from '../../../packages/metadata-raft/src/log/wal-segment';
-
+import { decodeRecord } from '../../../packages/raft/src/log/wal-segment';
 import type { SimNode } from './sim-node';
 import type { Swarm } from './swarm';
 

@@ -1,7 +1,5 @@
-import type { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
-import { queryIndex } from '../../../packages/metadata-raft/src/state-machine/index/index-queries';
-import type { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
-import { queryRoot } from '../../../packages/metadata-raft/src/state-machine/root/root-queries';
+import { queryIndex, queryRoot } from '@azimuth/catalog';
+import type { IndexCommandSet, RootCommandSet } from '@azimuth/catalog';
 
 export const BUCKET_ID = '00112233445566778899aabbccddeeff';
 

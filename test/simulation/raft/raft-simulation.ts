@@ -3,8 +3,7 @@ import type { Random } from '@azimuth/common';
 import { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 import { crc32c } from '@node-rs/crc32';
 
-import type { Message } from '../../../packages/metadata-raft/src/core/message';
-
+import type { Message } from '../../../packages/raft/src/core/message';
 import { chooseCore } from './choose-core';
 import { Clients } from './clients';
 import { Nemesis } from './nemesis';
@@ -57,7 +56,7 @@ export class RaftSimulationError extends Error {
   constructor(seed: number, steps: number, cause: unknown, flags = '') {
     const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     super(
-      `seed=${String(seed)} steps=${String(steps)} · replay: npm run simulate:raft -- --seed ` +
+      `seed=${String(seed)} steps=${String(steps)} · replay: npm run suite raft -- --seed ` +
         `${String(seed)}${flags}\n${what}`,
       { cause },
     );

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 
 import type { SessionResponse } from '@azimuth/records';
 
-import type { GroupWrite } from '../../../packages/metadata-raft/src/log/log-storage';
+import type { GroupWrite } from '../../../packages/raft/src/log/log-storage';
 import { CommittedHistory } from './committed-history';
 
 interface CommittedRecord {

@@ -1,14 +1,14 @@
 import { StoreError } from '@azimuth/common';
 import type { SimNetwork, VirtualClock } from '@azimuth/testkit';
 
-import type { Message } from '../../../packages/metadata-raft/src/core/message';
+import type { Message } from '../../../packages/raft/src/core/message';
 import type {
   GroupMessage,
   RaftTransport,
   SnapshotAnswer,
   SnapshotRequest,
   TransportReceiver,
-} from '../../../packages/metadata-raft/src/transport/transport';
+} from '../../../packages/raft/src/transport/transport';
 
 /** For one step of a transfer. */
 const SNAPSHOT_TIMEOUT_MS = 300;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 
-import { indexGroupOfBlob, indexGroupsOf } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
+import { indexGroupOfBlob, indexGroupsOf } from '@azimuth/cluster-client';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { hasCode, sumOf } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { ClusterSettings } from '@azimuth/placement';
@@ -12,7 +12,7 @@ import {
   blobOf,
   BUCKET_ID as bucketId,
   draftOf,
-} from '../../../packages/metadata-raft/test/state-machine/index-fixture';
+} from '../../../packages/catalog/test/index-fixture';
 
 const CLIENTS = 3;
 const KEYS = 24;

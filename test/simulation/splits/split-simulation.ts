@@ -3,6 +3,7 @@
  * causes faults. Client, service,
  * reconciler, driver and state machines are the real ones.
  */
+import type { IndexCommandSet, RootCommandSet } from '@azimuth/catalog';
 import { seededRandom, silentLogger, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { groupsOfSplit, indexGroupNames } from '@azimuth/placement';
@@ -12,14 +13,12 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 import { LogMachine, SimNetwork, VirtualClock } from '@azimuth/testkit';
 
-import { SessionMetadataClient } from '../../../packages/clients/src/metadata/session-metadata-client';
-import type { MetadataSession } from '../../../packages/clients/src/metadata/session-table';
-import { MembershipReconciler } from '../../../packages/metadata-raft/src/server/membership/membership-reconciler';
-import { SessionService } from '../../../packages/metadata-raft/src/server/sessions/session-service';
-import { APPLY_VERSION } from '../../../packages/metadata-raft/src/state-machine/group-state-machine';
-import type { IndexCommandSet } from '../../../packages/metadata-raft/src/state-machine/index/index-commands';
-import type { RootCommandSet } from '../../../packages/metadata-raft/src/state-machine/root/root-commands';
-import { serviceOptions } from '../../../packages/metadata-raft/test/server/session-fixture';
+import { APPLY_VERSION } from '../../../packages/catalog/src/group-state-machine';
+import { SessionMetadataClient } from '../../../packages/cluster-client/src/metadata/session-metadata-client';
+import type { MetadataSession } from '../../../packages/cluster-client/src/metadata/session-table';
+import { MembershipReconciler } from '../../../packages/metadata-raft/src/membership/membership-reconciler';
+import { SessionService } from '../../../packages/metadata-raft/src/sessions/session-service';
+import { serviceOptions } from '../../../packages/metadata-raft/test/session-fixture';
 import { Nemesis } from '../raft/nemesis';
 import { RaftSimulationError } from '../raft/raft-simulation';
 import { SafetyChecker } from '../raft/safety-checker';

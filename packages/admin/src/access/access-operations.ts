@@ -1,14 +1,14 @@
 /** Ends and restores the access of principals. See docs/operations/revocation.md. */
+import { Documents, IdentityTable } from '@azimuth/cluster-client';
+import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import {
   clusterRootPrincipal,
   isRevoked,
   lineageOfKey,
+  readIdentities,
   revokedKeyIds,
   roleArn,
-} from '@azimuth/access';
-import { Documents, IdentityTable } from '@azimuth/clients';
-import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
-import { readIdentities } from '@azimuth/identity';
+} from '@azimuth/iam';
 import { hasApplyVersion, LINEAGE_APPLY_VERSION, REVOCATION } from '@azimuth/records';
 import type { RevocationRecord } from '@azimuth/records';
 

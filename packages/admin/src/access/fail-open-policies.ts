@@ -1,8 +1,8 @@
-import { failOpenKeys, PolicyCache, Turns } from '@azimuth/access';
-import type { PolicyDocument } from '@azimuth/access';
-import { bucketConfiguration } from '@azimuth/bucket-rules';
-import { Keyring } from '@azimuth/encryption';
+import { Keyring } from '@azimuth/cluster-client';
+import { failOpenKeys, PolicyCache, Turns } from '@azimuth/iam';
+import type { PolicyDocument } from '@azimuth/iam';
 import type { IdentityEntry } from '@azimuth/records';
+import { bucketConfiguration } from '@azimuth/s3-protocol';
 
 import type { Call } from '../operation';
 

@@ -1,6 +1,6 @@
-import { principalIds, rootArn, webIdentityId } from '@azimuth/access';
-import type { IdentitySnapshot } from '@azimuth/clients';
+import type { IdentitySnapshot } from '@azimuth/cluster-client';
 import { invalidArgument, StoreError } from '@azimuth/common';
+import { principalIds, rootArn, webIdentityId } from '@azimuth/iam';
 import { identityName } from '@azimuth/records';
 import type { AccessKeyRecord } from '@azimuth/records';
 

@@ -1,7 +1,5 @@
-import { controlSenderOf, NO_BUCKET } from '@azimuth/access';
-import type { Authenticator, Authorizer, Principal } from '@azimuth/access';
-import { requireRecentView } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
+import { requireRecentView } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
 import {
   invalidArgument,
   isBug,
@@ -12,10 +10,10 @@ import {
   TimeSlicer,
 } from '@azimuth/common';
 import type { ByteSink, Clock, Siblings, StoreErrorCode } from '@azimuth/common';
-import { readForm, toQueryError } from '@azimuth/identity';
-import type { QueryRequest } from '@azimuth/identity';
-import { parseStrictJson } from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
+import { controlSenderOf, NO_BUCKET, readForm, toQueryError } from '@azimuth/iam';
+import type { Authenticator, Authorizer, Principal, QueryRequest } from '@azimuth/iam';
+import { parseStrictJson } from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 import type { ClusterAccess } from '../cluster-access';
 import { answerPeer, PEER_PATH } from '../gateways/gateway-peers';

@@ -3,8 +3,8 @@ import { StringDecoder } from 'node:string_decoder';
 
 import { invalidArgument, refusalError, StoreError } from '@azimuth/common';
 import type { NetworkContext } from '@azimuth/common';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
 import type { AdminCaller } from './admin-caller';

@@ -1,7 +1,7 @@
 import { StoreError, withTimeout } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { TRAIL_NAME, trailDocuments } from '@azimuth/reports';
-import type { PrivilegedCall } from '@azimuth/reports';
+import { TRAIL_NAME, trailDocuments } from '@azimuth/jobs';
+import type { PrivilegedCall } from '@azimuth/jobs';
 
 import { ANSWER_TIMEOUT_MS } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';

@@ -1,15 +1,10 @@
 /** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
-import { indexGroupOfKey } from '@azimuth/records';
-import { indexGroupsOf, parseIndexGroup } from '@azimuth/clients';
+import { indexGroupsOf, parseIndexGroup } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
+import { AUDIT_SCHEDULE_NAME, auditBuckets, auditSchedules, baselineSchema } from '@azimuth/jobs';
+import type { AuditedBucket } from '@azimuth/jobs';
+import { indexGroupOfKey } from '@azimuth/records';
 import type { LockDecision, LockTrailRecovery } from '@azimuth/records';
-import {
-  AUDIT_SCHEDULE_NAME,
-  auditBuckets,
-  auditSchedules,
-  baselineSchema,
-} from '@azimuth/reports';
-import type { AuditedBucket } from '@azimuth/reports';
 import * as z from 'zod';
 
 import { bucketNamed } from '../buckets/bucket-records';

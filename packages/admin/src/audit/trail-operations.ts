@@ -2,8 +2,8 @@
 import { isAbsolute } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
-import { findStops, TRAIL_NAME, trailDocuments } from '@azimuth/reports';
-import type { ChainAnchor, TrailSettings } from '@azimuth/reports';
+import { findStops, TRAIL_NAME, trailDocuments } from '@azimuth/jobs';
+import type { ChainAnchor, TrailSettings } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { bucketNamed } from '../buckets/bucket-records';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
-import type { FileSystem } from '@azimuth/common';
 import { StoreError } from '@azimuth/common';
-import { verifyTrail } from '@azimuth/reports';
+import type { FileSystem } from '@azimuth/common';
+import { verifyTrail } from '@azimuth/jobs';
 
 import type { AdminCaller } from '../api/admin-caller';
 

@@ -1,8 +1,13 @@
-import { BackupCatalog, findBackups, pruneStore, takeBackup } from '@azimuth/backup';
-import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/backup';
+import {
+  BackupCatalog,
+  findBackups,
+  pruneStore,
+  RootKey,
+  takeBackup,
+} from '@azimuth/cluster-client';
+import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/cluster-client';
 import { invalidArgument, silentLogger, Throttle, withAnySignal } from '@azimuth/common';
-import { RootKey } from '@azimuth/encryption';
-import { isDeletionHeld, Lease } from '@azimuth/jobs';
+import { isDeletionHeld, Lease } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { requireRootKey } from '../cluster-access';

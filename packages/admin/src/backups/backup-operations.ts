@@ -6,14 +6,14 @@ import {
   findDisks,
   keptBytesMax,
   newestOnDisks,
+  RootKey,
   StoredBackup,
   zonesWithoutCopy,
-} from '@azimuth/backup';
-import type { DiskOpener, DiskStore } from '@azimuth/backup';
+} from '@azimuth/cluster-client';
+import type { DiskOpener, DiskStore } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, StoreError, Throttle } from '@azimuth/common';
-import { RootKey } from '@azimuth/encryption';
-import { isPaused } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
+import { isPaused } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { requireRootKey, VIEW_POLL_MS } from '../cluster-access';

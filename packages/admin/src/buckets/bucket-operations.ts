@@ -1,5 +1,10 @@
 /** What an operator does with a bucket that S3 has no operation for. */
-import { EventConsumer, indexGroupsOf, listEventConsumers, readUsage } from '@azimuth/clients';
+import {
+  EventConsumer,
+  indexGroupsOf,
+  listEventConsumers,
+  readUsage,
+} from '@azimuth/cluster-client';
 import { sumUsages } from '@azimuth/records';
 import * as z from 'zod';
 

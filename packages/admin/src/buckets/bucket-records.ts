@@ -1,8 +1,8 @@
-import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
-import { indexGroupsOf, scanVersions } from '@azimuth/clients';
-import type { MetadataClient, VersionPage } from '@azimuth/clients';
+import { indexGroupsOf, scanVersions } from '@azimuth/cluster-client';
+import type { MetadataClient, VersionPage } from '@azimuth/cluster-client';
 import { mapLimited, StoreError, sumOf, TimeSlicer } from '@azimuth/common';
 import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
+import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-protocol';
 
 import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';

@@ -1,4 +1,4 @@
-import type { EventConsumer } from '@azimuth/clients';
+import type { EventConsumer } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { VersionEvent } from '@azimuth/records';
 

@@ -1,7 +1,7 @@
 /** Bucket owners configure inventories through S3. */
 import { invalidArgument } from '@azimuth/common';
-import { isPaused } from '@azimuth/jobs';
-import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/reports';
+import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/jobs';
+import { isPaused } from '@azimuth/runtime';
 
 import { reads, text, writes } from '../operation';
 import { mapBuckets } from './bucket-records';

@@ -1,3 +1,6 @@
+import { indexGroupsOf, scanUploads } from '@azimuth/cluster-client';
+import { mapLimited, TimeSlicer } from '@azimuth/common';
+import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
 import {
   abortDateOf,
   addToProgress,
@@ -7,11 +10,8 @@ import {
   LifecyclePlanner,
   mayTransition,
   NO_PROGRESS,
-} from '@azimuth/bucket-rules';
-import type { PlannedVersion } from '@azimuth/bucket-rules';
-import { indexGroupsOf, scanUploads } from '@azimuth/clients';
-import { mapLimited, TimeSlicer } from '@azimuth/common';
-import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { PlannedVersion } from '@azimuth/s3-protocol';
 
 import type { Call } from '../operation';
 import { bucketNamed, versionPages } from './bucket-records';

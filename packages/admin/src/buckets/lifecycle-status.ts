@@ -1,12 +1,12 @@
+import { findScans } from '@azimuth/cluster-client';
+import type { BucketScan } from '@azimuth/records';
 import {
   DAY_MS,
   dayMsOf,
   isMassExpiry,
   lifecycleLagSeconds,
   NO_PROGRESS,
-} from '@azimuth/bucket-rules';
-import { findScans } from '@azimuth/clients';
-import type { BucketScan } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
 
 import type { ViewedCluster } from './bucket-records';
 

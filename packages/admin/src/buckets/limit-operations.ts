@@ -1,10 +1,10 @@
 /** Quotas and rate limits (docs/operations/rate-limits.md) of buckets and accounts. */
-import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS, bucketConfiguration } from '@azimuth/bucket-rules';
-import type { Quota, RateLimit } from '@azimuth/bucket-rules';
-import { Documents, readUsage, recountUsage, startMeters } from '@azimuth/clients';
+import { Documents, readUsage, recountUsage, startMeters } from '@azimuth/cluster-client';
 import { groupBy, invalidArgument, required } from '@azimuth/common';
+import { readAccounts } from '@azimuth/jobs';
 import { sumUsages } from '@azimuth/records';
-import { readAccounts } from '@azimuth/reports';
+import { ACCOUNT_QUOTAS, ACCOUNT_RATE_LIMITS, bucketConfiguration } from '@azimuth/s3-protocol';
+import type { Quota, RateLimit } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { flag, reads, text, writes } from '../operation';

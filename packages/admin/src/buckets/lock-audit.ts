@@ -1,14 +1,14 @@
+import type { MetadataClient } from '@azimuth/cluster-client';
+import type { Clock } from '@azimuth/common';
+import { lockTrailHash } from '@azimuth/records';
+import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/records';
 import {
   activeEventHold,
   coversRetention,
   isLocked,
   mayChangeRetention,
   retainUntilMs,
-} from '@azimuth/bucket-rules';
-import type { MetadataClient } from '@azimuth/clients';
-import type { Clock } from '@azimuth/common';
-import { lockTrailHash } from '@azimuth/records';
-import type { LockDecision, LockTrailEntry, LockTrailRecovery } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
 
 const PAGE_ENTRIES = 250;
 /** The most entries that a check keeps in memory. With more, it reads ahead in the trail. */

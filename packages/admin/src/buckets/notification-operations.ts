@@ -1,17 +1,17 @@
 /** The receivers of events. Bucket owners choose among them through S3. */
-import { notificationOf, notificationTargetsOf, targetOfArn } from '@azimuth/bucket-rules';
-import { indexGroupsOf, readEventLogs } from '@azimuth/clients';
+import { indexGroupsOf, readEventLogs } from '@azimuth/cluster-client';
 import { addTo, getOrAdd, invalidArgument, sealText } from '@azimuth/common';
 import {
   describeFailure,
   notificationConsumer,
   PROTOCOLS,
+  readAccounts,
   targetPurpose,
   Targets,
   testMessage,
-} from '@azimuth/notifications';
-import type { TargetRecord } from '@azimuth/notifications';
-import { readAccounts } from '@azimuth/reports';
+} from '@azimuth/jobs';
+import type { TargetRecord } from '@azimuth/jobs';
+import { notificationOf, notificationTargetsOf, targetOfArn } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { requireRootKey } from '../cluster-access';

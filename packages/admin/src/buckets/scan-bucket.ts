@@ -1,4 +1,4 @@
-import { findScan } from '@azimuth/clients';
+import { findScan } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { BucketScan, ScanPurpose, ScanResult } from '@azimuth/records';
 

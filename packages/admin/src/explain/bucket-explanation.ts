@@ -1,7 +1,7 @@
-import { outagePolicyOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import type { BlobRef, BucketRecord, ListVersionEntry } from '@azimuth/records';
+import { outagePolicyOf } from '@azimuth/s3-protocol';
 
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';

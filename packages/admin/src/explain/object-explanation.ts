@@ -1,4 +1,4 @@
-import { listingGroupOf } from '@azimuth/clients';
+import { listingGroupOf } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import { describeReason, groupDurability, isDiskReadable } from '@azimuth/placement';
 import { indexGroupOfKey } from '@azimuth/records';

@@ -2,8 +2,8 @@
  * Each gateway knows only its own requests. So each one lists its address in `root`, and answers
  * questions about them on its S3 port. The root key seals both questions and answers.
  */
-import { Documents } from '@azimuth/clients';
-import type { DocumentAccess } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
+import type { DocumentAccess } from '@azimuth/cluster-client';
 import {
   formatAddress,
   getOrAdd,
@@ -14,7 +14,7 @@ import {
   StoreError,
   tryOpenText,
 } from '@azimuth/common';
-import type { Job } from '@azimuth/jobs';
+import type { Job } from '@azimuth/runtime';
 
 import type { ClusterAccess } from '../cluster-access';
 import type { Answers, AskWorkers, Question } from './request-questions';

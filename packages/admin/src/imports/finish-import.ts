@@ -1,7 +1,6 @@
 /** The proof at the end of an import, and its end. */
-import { isImporting } from '@azimuth/bucket-rules';
 import { hasCode, mapLimited, StoreError, sumOf } from '@azimuth/common';
-import type { ImportNote } from '@azimuth/identity';
+import type { ImportNote } from '@azimuth/iam';
 import {
   bucketNote,
   closeBucket,
@@ -10,11 +9,11 @@ import {
   openSource,
   SOURCE,
   UNSEEN,
-} from '@azimuth/import';
-import type { BucketImport, PassRequest, SourceRecord } from '@azimuth/import';
-import { isPaused } from '@azimuth/jobs';
-import { KEY_BYTES_MAX } from '@azimuth/messages';
+} from '@azimuth/jobs';
+import type { BucketImport, PassRequest, SourceRecord } from '@azimuth/jobs';
 import { indexGroupOfKey } from '@azimuth/records';
+import { isPaused } from '@azimuth/runtime';
+import { isImporting, KEY_BYTES_MAX } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { listBuckets } from '../buckets/bucket-records';

@@ -1,11 +1,15 @@
 /** The users of a MinIO. They are followed only while that cannot undo what an operator did. */
-import { clusterRootPrincipal } from '@azimuth/access';
-import { isImporting } from '@azimuth/bucket-rules';
 import { counted, invalidArgument } from '@azimuth/common';
-import { importMinioIdentities, readIdentities, readMinioIdentities } from '@azimuth/identity';
-import type { IdentityImport, ImportNote } from '@azimuth/identity';
-import { ImportDocuments, SOURCE, SourceError } from '@azimuth/import';
-import type { SourceRecord, SourceStore } from '@azimuth/import';
+import {
+  clusterRootPrincipal,
+  importMinioIdentities,
+  readIdentities,
+  readMinioIdentities,
+} from '@azimuth/iam';
+import type { IdentityImport, ImportNote } from '@azimuth/iam';
+import { ImportDocuments, SOURCE, SourceError } from '@azimuth/jobs';
+import type { SourceRecord, SourceStore } from '@azimuth/jobs';
+import { isImporting } from '@azimuth/s3-protocol';
 
 import { listBuckets } from '../buckets/bucket-records';
 import { requireRootKey } from '../cluster-access';

@@ -1,7 +1,7 @@
-import type { ImportNote } from '@azimuth/identity';
-import { bucketNote, hasShrunk, ImportDocuments, importedKeys, SOURCE } from '@azimuth/import';
-import type { BucketImport } from '@azimuth/import';
-import { isPaused } from '@azimuth/jobs';
+import type { ImportNote } from '@azimuth/iam';
+import { bucketNote, hasShrunk, ImportDocuments, importedKeys, SOURCE } from '@azimuth/jobs';
+import type { BucketImport } from '@azimuth/jobs';
+import { isPaused } from '@azimuth/runtime';
 
 import type { Call } from '../operation';
 import { blindSpotsOf } from './stated-source';

@@ -1,4 +1,4 @@
-import type { ImportNote } from '@azimuth/identity';
+import type { ImportNote } from '@azimuth/iam';
 
 /** What `minioCompatibility` does not change. Keep it in step with docs/from-minio.md. */
 const DIFFERENCES = [

@@ -1,5 +1,5 @@
 import { invalidArgument, mapLimited, sealText, sumOf } from '@azimuth/common';
-import type { ImportNote } from '@azimuth/identity';
+import type { ImportNote } from '@azimuth/iam';
 import {
   bucketNote,
   ImportDocuments,
@@ -12,8 +12,8 @@ import {
   planKey,
   SOURCE,
   sourceSecretPurpose,
-} from '@azimuth/import';
-import type { SourceRecord, SourceStore } from '@azimuth/import';
+} from '@azimuth/jobs';
+import type { SourceRecord, SourceStore } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { PARALLEL_MAX, requireRootKey } from '../cluster-access';

@@ -1,8 +1,8 @@
 /** The source as an operator names it, and what belongs to it as a whole. */
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { ImportNote } from '@azimuth/identity';
-import { headerOf, SourceError, SourceStore } from '@azimuth/import';
-import type { SourceRecord } from '@azimuth/import';
+import type { ImportNote } from '@azimuth/iam';
+import { headerOf, SourceError, SourceStore } from '@azimuth/jobs';
+import type { SourceRecord } from '@azimuth/jobs';
 import * as z from 'zod';
 
 import { text } from '../operation';

@@ -1,7 +1,7 @@
 /** Forged records that release 1.0 let into the keyring. See docs/operations/encryption.md. */
+import { isValidKey, Keyring, lockEndOfKey } from '@azimuth/cluster-client';
+import type { KeyRecord } from '@azimuth/cluster-client';
 import { counted, getOrAdd, invalidArgument } from '@azimuth/common';
-import { isValidKey, Keyring, lockEndOfKey } from '@azimuth/encryption';
-import type { KeyRecord } from '@azimuth/encryption';
 
 import type { Call } from '../operation';
 import { keyImpact } from './key-impact';

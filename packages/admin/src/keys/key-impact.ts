@@ -1,7 +1,7 @@
-import { bucketKeysOf, isLocked } from '@azimuth/bucket-rules';
+import { keyIdOfCiphertext } from '@azimuth/cluster-client';
+import type { KeyRecord } from '@azimuth/cluster-client';
 import { required } from '@azimuth/common';
-import { keyIdOfCiphertext } from '@azimuth/encryption';
-import type { KeyRecord } from '@azimuth/encryption';
+import { bucketKeysOf, isLocked } from '@azimuth/s3-protocol';
 
 import { versionPages } from '../buckets/bucket-records';
 import type { Call } from '../operation';

@@ -1,11 +1,17 @@
 /** The operator's side of the keyring. Clients use `aws kms`. */
-import { isSignedKeyring, restoreKeyring } from '@azimuth/backup';
-import { HELD_UNTIL_MS } from '@azimuth/bucket-rules';
+import {
+  isSignedKeyring,
+  isValidKey,
+  keyNotFound,
+  Keyring,
+  lockEndOfKey,
+  restoreKeyring,
+} from '@azimuth/cluster-client';
+import type { KeyRecord } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument } from '@azimuth/common';
-import { isValidKey, keyNotFound, Keyring, lockEndOfKey } from '@azimuth/encryption';
-import type { KeyRecord } from '@azimuth/encryption';
-import { changeIdentities, defaultKeyPolicy } from '@azimuth/identity';
+import { changeIdentities, defaultKeyPolicy } from '@azimuth/iam';
 import type { EncryptionProgress } from '@azimuth/records';
+import { HELD_UNTIL_MS } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { openOnDisks } from '../backups/backup-operations';

@@ -1,5 +1,5 @@
-import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
-import { requireRecentView, WATCH_AGE_MAX_MS } from '@azimuth/clients';
+import { Keyring, requireRecentView, WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
+import type { RootKey } from '@azimuth/cluster-client';
 import {
   inBatches,
   invalidArgument,
@@ -11,13 +11,17 @@ import {
   tryOpenText,
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { Keyring } from '@azimuth/encryption';
-import type { RootKey } from '@azimuth/encryption';
-import { readIdentities } from '@azimuth/identity';
-import { ImportDocuments, SOURCE, sourceSecretPurpose } from '@azimuth/import';
-import { targetPurpose, Targets } from '@azimuth/notifications';
+import { readIdentities } from '@azimuth/iam';
+import {
+  ImportDocuments,
+  SOURCE,
+  sourceSecretPurpose,
+  targetPurpose,
+  Targets,
+} from '@azimuth/jobs';
 import { accessKeyPurpose } from '@azimuth/records';
 import type { RootCommands } from '@azimuth/records';
+import { replicationTargetsOf, targetSecretPurpose } from '@azimuth/s3-protocol';
 
 import { requireRootKey } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';

@@ -1,5 +1,5 @@
-import type { DocumentAccess } from '@azimuth/clients';
-import { ROOT_KEY_REPORT_MS, RootKey } from '@azimuth/encryption';
+import { ROOT_KEY_REPORT_MS, RootKey } from '@azimuth/cluster-client';
+import type { DocumentAccess } from '@azimuth/cluster-client';
 
 /** Returns a sentence for each running node that lacks a root key which the cluster needs. */
 export function rootKeyFaults(cluster: DocumentAccess, nowMs: number): readonly string[] {

@@ -1,5 +1,5 @@
-import { resolveBlobs, scanBlobs } from '@azimuth/clients';
-import type { Resolution } from '@azimuth/clients';
+import { resolveBlobs, scanBlobs } from '@azimuth/cluster-client';
+import type { Resolution } from '@azimuth/cluster-client';
 import type { ClusterMap } from '@azimuth/placement';
 import type { IndexQueries } from '@azimuth/records';
 

@@ -1,5 +1,5 @@
 /** A loss beyond the parity. See docs/operations/data-loss.md. */
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { mapLimited, StoreError } from '@azimuth/common';
 import {
   hasSources,

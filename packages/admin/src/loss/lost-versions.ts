@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-import { isLocked } from '@azimuth/bucket-rules';
+import { isLocked } from '@azimuth/s3-protocol';
 
 import { listBuckets } from '../buckets/bucket-records';
 import type { Call } from '../operation';

@@ -1,8 +1,8 @@
-import { DAY_MS, windowDaysOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { getOrAdd, invalidArgument } from '@azimuth/common';
 import { CHANGE_COUNT_MS } from '@azimuth/records';
 import type { BucketRecord, ChangeCount, DeletedBucket, IndexQueries } from '@azimuth/records';
+import { DAY_MS, windowDaysOf } from '@azimuth/s3-protocol';
 
 import type { Call } from '../operation';
 

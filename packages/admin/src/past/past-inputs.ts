@@ -1,6 +1,6 @@
 import { invalidArgument, StoreError } from '@azimuth/common';
-import { KEY_BYTES_MAX, parseIsoDate } from '@azimuth/messages';
 import type { BucketRecord, DeletedBucket } from '@azimuth/records';
+import { KEY_BYTES_MAX, parseIsoDate } from '@azimuth/s3-protocol';
 
 import type { WithMetadata } from '../buckets/bucket-records';
 import { text } from '../operation';

@@ -1,13 +1,12 @@
 /** See docs/operations/rewind.md. */
-import { defaultRetentionOf, isImporting, refusalOfTime } from '@azimuth/bucket-rules';
-import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/clients';
+import { addSteps, findScan, planRewind, stepsOf } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, required, StoreError } from '@azimuth/common';
-import { ImportDocuments } from '@azimuth/import';
-import { isPaused } from '@azimuth/jobs';
-import { exactDate } from '@azimuth/messages';
+import { ImportDocuments } from '@azimuth/jobs';
 import { regionStateOf } from '@azimuth/placement';
 import { newRewind } from '@azimuth/records';
 import type { BucketRecord, BucketScan } from '@azimuth/records';
+import { isPaused } from '@azimuth/runtime';
+import { defaultRetentionOf, exactDate, isImporting, refusalOfTime } from '@azimuth/s3-protocol';
 
 import { askIndexGroups, bucketNamed } from '../buckets/bucket-records';
 import { followScan } from '../buckets/scan-bucket';

@@ -1,8 +1,7 @@
 /** Recovery windows. See docs/operations/rewind.md. */
-import { windowDaysOf, windowMsOf } from '@azimuth/bucket-rules';
-import { Documents, overIndexGroups, readUsage } from '@azimuth/clients';
+import { Documents, overIndexGroups, readUsage } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
-import { isBucketName } from '@azimuth/messages';
+import { readAccounts } from '@azimuth/jobs';
 import {
   DEFAULT_WINDOW,
   hasApplyVersion,
@@ -13,7 +12,7 @@ import {
   WINDOW_DAYS_MAX,
 } from '@azimuth/records';
 import type { IndexQueries, PendingWindow, RootCommands } from '@azimuth/records';
-import { readAccounts } from '@azimuth/reports';
+import { isBucketName, windowDaysOf, windowMsOf } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { bucketNamed, listBuckets } from '../buckets/bucket-records';

@@ -1,4 +1,4 @@
-import { indexGroupOfBlob, isUnreferenced, resolveBlobs } from '@azimuth/clients';
+import { indexGroupOfBlob, isUnreferenced, resolveBlobs } from '@azimuth/cluster-client';
 import { groupBy, mapLimited } from '@azimuth/common';
 import { INDEX_SLOT_COUNT, isDiskReadable } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';

@@ -1,9 +1,9 @@
 /** What follows a recovery or a restore. See docs/operations/recovery.md. */
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import { ImportDocuments, SOURCE } from '@azimuth/import';
-import { isDeletionHeld } from '@azimuth/jobs';
+import { ImportDocuments, SOURCE } from '@azimuth/jobs';
 import { RECOVERY } from '@azimuth/records';
+import { isDeletionHeld } from '@azimuth/runtime';
 
 import { flag, reads, writes } from '../operation';
 import { findLostBlobs } from './lost-blobs';

@@ -1,10 +1,10 @@
-import { replicationTargetsOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { invalidArgument, mapLimited, sumOf, tryAll } from '@azimuth/common';
 import { regionStateOf } from '@azimuth/placement';
 import type { RegionState } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
+import { replicationTargetsOf } from '@azimuth/s3-protocol';
 
 import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
 import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, requireMap } from '../cluster-access';

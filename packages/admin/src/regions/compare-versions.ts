@@ -1,7 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { coversRetention } from '@azimuth/bucket-rules';
-import type { ReplicationRule } from '@azimuth/bucket-rules';
 import { lookUp, required } from '@azimuth/common';
 import {
   BUCKET_OWNER,
@@ -16,7 +14,8 @@ import type {
   ReplicationState,
   VersionHead,
 } from '@azimuth/records';
-import type { ListedVersion } from '@azimuth/s3-client';
+import { coversRetention } from '@azimuth/s3-protocol';
+import type { ListedVersion, ReplicationRule } from '@azimuth/s3-protocol';
 
 import type { PlainStore, RemoteVersion } from './remote-versions';
 

@@ -1,13 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { coversRetention, isHeld, lockEndMs } from '@azimuth/bucket-rules';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { EVENT_HOLD, EVENT_HOLD_PERIOD, eventHoldIn } from '@azimuth/messages';
 import { decodeReplicaHeader, REPLICA_HEADER, RETENTION_MODES } from '@azimuth/records';
 import type { ReplicaAttributes, VersionHead } from '@azimuth/records';
-import { encodeKey, encodeValue, listBucket, parseTagSet, textOf } from '@azimuth/s3-client';
-import type { ListedVersion, S3Answer, S3Call } from '@azimuth/s3-client';
+import {
+  coversRetention,
+  encodeKey,
+  encodeValue,
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  eventHoldIn,
+  isHeld,
+  listBucket,
+  lockEndMs,
+  parseTaggingResponse,
+  textOf,
+} from '@azimuth/s3-protocol';
+import type { ListedVersion, S3Answer, S3Call } from '@azimuth/s3-protocol';
 
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
@@ -96,7 +106,7 @@ async function hasTagsOf(remote: RemoteBucket, head: VersionHead, copyId: string
   const query = `tagging=&versionId=${encodeValue(copyId)}`;
   const { status, body } = await ask(remote, { method: 'GET', path, query }, [403, 404, 501]);
   if (status === 403) return null;
-  return isDeepStrictEqual(ours, new Map(Object.entries(parseTagSet(body) ?? {})));
+  return isDeepStrictEqual(ours, new Map(Object.entries(parseTaggingResponse(body) ?? {})));
 }
 
 /**

@@ -1,4 +1,4 @@
-import { findScan } from '@azimuth/clients';
+import { findScan } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, lookUp, mapLimited } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, ReplicationState } from '@azimuth/records';

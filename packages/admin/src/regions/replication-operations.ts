@@ -1,8 +1,8 @@
 /** The copies of buckets in other regions. */
-import { replicationOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
 import { hasApplyVersion } from '@azimuth/records';
+import { replicationOf } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { bucketNamed, configureBucket } from '../buckets/bucket-records';

@@ -1,7 +1,7 @@
-import { replicationOf } from '@azimuth/bucket-rules';
-import { readReplicationBacklog } from '@azimuth/clients';
+import { readReplicationBacklog } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+import { replicationOf } from '@azimuth/s3-protocol';
 
 import { bucketNamed, listBuckets } from '../buckets/bucket-records';
 import type { WithMetadata } from '../buckets/bucket-records';

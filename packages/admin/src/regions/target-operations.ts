@@ -1,9 +1,9 @@
 /** The buckets in other regions that the rules of a bucket may copy to. */
-import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
-import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { invalidArgument, lookUp, sealText, StoreError } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
+import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/s3-protocol';
+import type { ReplicationTarget } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { bucketNamed, configureBucket } from '../buckets/bucket-records';

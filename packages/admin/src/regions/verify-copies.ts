@@ -1,8 +1,12 @@
-import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/bucket-rules';
 import { invalidArgument, lookUp, openSealedText, required } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Call } from '@azimuth/s3-client';
+import {
+  replicationOf,
+  replicationTargetsOf,
+  S3Session,
+  targetSecretPurpose,
+} from '@azimuth/s3-protocol';
+import type { S3Call } from '@azimuth/s3-protocol';
 
 import { versionPages } from '../buckets/bucket-records';
 import type { ViewedCluster } from '../buckets/bucket-records';

@@ -1,5 +1,5 @@
-import { Documents, NEEDED_HORIZONS } from '@azimuth/clients';
-import { isDeletionHeld } from '@azimuth/jobs';
+import { Documents, NEEDED_HORIZONS } from '@azimuth/cluster-client';
+import { isDeletionHeld } from '@azimuth/runtime';
 
 import { listRevocations } from '../access/access-operations';
 import { trailFaults } from '../audit/trail-operations';

@@ -1,4 +1,4 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { mapLimited, required, sumOf } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';

@@ -1,4 +1,4 @@
-import { needsProtection, resolveBlobs } from '@azimuth/clients';
+import { needsProtection, resolveBlobs } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';

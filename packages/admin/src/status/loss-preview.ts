@@ -1,4 +1,4 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { sumOf } from '@azimuth/common';
 import { describeSurvival, survivalClasses } from '@azimuth/placement';
 import type { ClusterMap, IntentScope, PlacementGroup } from '@azimuth/placement';

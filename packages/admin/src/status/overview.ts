@@ -1,8 +1,8 @@
-import { replicationOf } from '@azimuth/bucket-rules';
-import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
+import { indexGroupsOf, WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
 import { getOrAdd, sumOf, withTimeout } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
+import { replicationOf } from '@azimuth/s3-protocol';
 
 import { readActivity } from '../gateways/gateway-operations';
 import type { Call } from '../operation';

@@ -1,4 +1,4 @@
-import { indexGroupsOf } from '@azimuth/clients';
+import { indexGroupsOf } from '@azimuth/cluster-client';
 import { isFutureDated } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 

@@ -1,11 +1,11 @@
 /** The erasure profile of the cluster. */
 import { isDeepStrictEqual } from 'node:util';
 
-import { measureUsage } from '@azimuth/clients';
+import { measureUsage } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
-import { isPaused } from '@azimuth/jobs';
 import { conversionObstacle, forecastProfile, unconvertedGroups } from '@azimuth/placement';
 import type { ClusterMap, Profile } from '@azimuth/placement';
+import { isPaused } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { flag, reads, writes } from '../operation';

@@ -1,6 +1,6 @@
-import { dayMsOf, restoreSecondsOf, STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { mapOfClass } from '@azimuth/placement';
 import { RESTORE_TIERS } from '@azimuth/records';
+import { dayMsOf, restoreSecondsOf, STORAGE_CLASSES } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { reads, text, writes } from '../operation';

@@ -1,9 +1,9 @@
-import { runBench, WORKLOADS } from '@azimuth/bench';
-import type { BenchOptions, WorkloadResult } from '@azimuth/bench';
-import { S3Session } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
 import { Argument } from 'commander';
 
 import { readAwsSettings } from '../aws-settings';
+import { runBench, WORKLOADS } from '../bench/run-bench';
+import type { BenchOptions, WorkloadResult } from '../bench/run-bench';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { bytesOf, numberWhere, positive } from '../option-parsers';

@@ -9,7 +9,6 @@ import type {
   GameDayPlan,
   RegionSwitch,
 } from '@azimuth/game-day';
-import { podApi, PodFaults } from '@azimuth/kubernetes';
 import { openCluster, rootCredentialsOf } from '@azimuth/server';
 import { InvalidArgumentError } from 'commander';
 
@@ -17,6 +16,8 @@ import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { regionsIn, settingsAt } from '../cluster-location';
+import { podApi } from '../kubernetes/kubernetes-api';
+import { PodFaults } from '../kubernetes/pod-faults';
 import { positive } from '../option-parsers';
 import { PAIRED_BUCKET } from '../region-pair';
 

@@ -1,8 +1,6 @@
 import { hasCode, parseConfig, StoreError } from '@azimuth/common';
 import type { Service } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
-import { planRelease, podApi, runController, startCosiDriver } from '@azimuth/kubernetes';
-import type { StoreControl } from '@azimuth/kubernetes';
+import { systemHost } from '@azimuth/runtime';
 import { runServer } from '@azimuth/server';
 import { Command } from 'commander';
 import * as z from 'zod';
@@ -10,6 +8,10 @@ import * as z from 'zod';
 import { AdminSession } from '../admin-session';
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
+import { startCosiDriver } from '../kubernetes/cosi-driver';
+import { podApi } from '../kubernetes/kubernetes-api';
+import { planRelease, runController } from '../kubernetes/rollout-controller';
+import type { StoreControl } from '../kubernetes/rollout-controller';
 import { positive } from '../option-parsers';
 import { runServiceProcess } from '../service-process';
 

@@ -1,6 +1,6 @@
 import { DEFAULT_CONDITIONS, planLayouts, planRequest } from '@azimuth/admin';
 import type { PlanInput } from '@azimuth/admin';
-import { liveNodes } from '@azimuth/dev-cluster';
+import { liveNodes } from '@azimuth/game-day';
 
 import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';

@@ -1,7 +1,7 @@
+import { selectRootKeys } from '@azimuth/cluster-client';
 import { formatRootKey } from '@azimuth/common';
 import type { ConfigSources, Service } from '@azimuth/common';
-import { selectRootKeys } from '@azimuth/encryption';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import {
   clusterSecretOf,
   declareLost,

@@ -1,8 +1,8 @@
 import { DEFAULT_POOL } from '@azimuth/admin';
 import type { ResultOf } from '@azimuth/admin';
-import { STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { counted } from '@azimuth/common';
 import { RESTORE_TIERS } from '@azimuth/records';
+import { STORAGE_CLASSES } from '@azimuth/s3-protocol';
 import { Argument, InvalidArgumentError } from 'commander';
 
 import { CliCommand } from '../cli-command';

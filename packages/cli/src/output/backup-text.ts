@@ -1,5 +1,10 @@
 import type { BackupStatus } from '@azimuth/admin';
-import type { BackupEntry, BackupSettings, CompleteBackup, Verification } from '@azimuth/backup';
+import type {
+  BackupEntry,
+  BackupSettings,
+  CompleteBackup,
+  Verification,
+} from '@azimuth/cluster-client';
 import { counted } from '@azimuth/common';
 import { isFutureDated } from '@azimuth/records';
 

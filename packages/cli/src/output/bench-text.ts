@@ -1,6 +1,6 @@
-import type { WorkloadResult } from '@azimuth/bench';
 import { counted, inBatches, sumOf } from '@azimuth/common';
 
+import type { WorkloadResult } from '../bench/run-bench';
 import { renderBytes, renderColumns } from './table';
 
 const CHART = { rows: 6, columnsMax: 60 };

@@ -1,6 +1,6 @@
 import { counted } from '@azimuth/common';
-import { SEVERITIES } from '@azimuth/reports';
-import type { AuditedBucket } from '@azimuth/reports';
+import { SEVERITIES } from '@azimuth/jobs';
+import type { AuditedBucket } from '@azimuth/jobs';
 
 import { renderBytes, renderColumns, renderTime } from './table';
 import type { Columns } from './table';

@@ -1,5 +1,5 @@
 import type { ReplicationReport, StepOf, Verdict } from '@azimuth/admin';
-import { neededHorizons } from '@azimuth/clients';
+import { neededHorizons } from '@azimuth/cluster-client';
 import { counted } from '@azimuth/common';
 import type { RuleBacklog } from '@azimuth/records';
 

@@ -1,7 +1,7 @@
 import type { ResultOf, StepOf } from '@azimuth/admin';
-import { DAY_MS } from '@azimuth/bucket-rules';
 import { counted, sumOf } from '@azimuth/common';
 import type { Amount, ChangeCount, DefaultRetention, RewindProgress } from '@azimuth/records';
+import { DAY_MS } from '@azimuth/s3-protocol';
 
 import { renderBytes, renderColumns, renderTime } from './table';
 

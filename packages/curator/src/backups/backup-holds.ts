@@ -1,6 +1,5 @@
-import { BackupCatalog, BLOB_SKEW_MS, MINUTE_MS } from '@azimuth/backup';
-import type { BackupEntry } from '@azimuth/backup';
-import type { DocumentAccess } from '@azimuth/clients';
+import { BackupCatalog, BLOB_SKEW_MS, MINUTE_MS } from '@azimuth/cluster-client';
+import type { BackupEntry, DocumentAccess } from '@azimuth/cluster-client';
 import { sumOf } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';

@@ -1,6 +1,6 @@
 /** When backups are taken and removed. Pure. */
-import { BACKUPS_MAX, MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/backup';
-import type { BackupEntry, Catalog } from '@azimuth/backup';
+import { BACKUPS_MAX, MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/cluster-client';
+import type { BackupEntry, Catalog } from '@azimuth/cluster-client';
 import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';

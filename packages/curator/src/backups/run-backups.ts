@@ -9,11 +9,11 @@ import {
   stateHashOf,
   StoredBackup,
   takeBackup,
-} from '@azimuth/backup';
-import type { BackupContext, Catalog, CompleteBackup, DiskStore } from '@azimuth/backup';
+} from '@azimuth/cluster-client';
+import type { BackupContext, Catalog, CompleteBackup, DiskStore } from '@azimuth/cluster-client';
 import { hasCode, StoreError, Throttle } from '@azimuth/common';
-import { isDeletionHeld } from '@azimuth/jobs';
 import { isDiskReadable } from '@azimuth/placement';
+import { isDeletionHeld } from '@azimuth/runtime';
 
 import type { CuratorContext } from '../curator-context';
 import { isBackupDue, retainedBackups } from './backup-plan';

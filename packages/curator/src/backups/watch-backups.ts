@@ -2,16 +2,16 @@ import { isDeepStrictEqual } from 'node:util';
 
 import {
   BackupCatalog,
+  Documents,
   findDisks,
   keptBytesMax,
   newestOnDisks,
   zonesWithoutCopy,
-} from '@azimuth/backup';
-import type { BackupEntry } from '@azimuth/backup';
-import { Documents } from '@azimuth/clients';
-import { isDeletionHeld } from '@azimuth/jobs';
+} from '@azimuth/cluster-client';
+import type { BackupEntry } from '@azimuth/cluster-client';
 import { isDiskReadable } from '@azimuth/placement';
 import { PENDING_WINDOW } from '@azimuth/records';
+import { isDeletionHeld } from '@azimuth/runtime';
 
 import type { CuratorContext } from '../curator-context';
 import { elapsedMsOf, markSuspectDates } from './backup-plan';

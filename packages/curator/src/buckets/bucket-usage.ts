@@ -1,4 +1,4 @@
-import type { ScanJob } from '@azimuth/jobs';
+import type { ScanJob } from '@azimuth/runtime';
 
 const EMPTY = { objects: 0, objectBytes: 0, olderVersions: 0, olderBytes: 0, deleteMarkers: 0 };
 

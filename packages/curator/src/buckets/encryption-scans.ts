@@ -1,18 +1,18 @@
-import { bucketKeysOf, lifecycleStamp } from '@azimuth/bucket-rules';
+import { rewriteBody } from '@azimuth/cluster-client';
+import type { Wrapping } from '@azimuth/cluster-client';
 import { hasCode, mapLimited, required, StoreError } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import { rewriteBody } from '@azimuth/data-path';
-import type { Wrapping } from '@azimuth/encryption';
-import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey, usesKms } from '@azimuth/records';
 import type {
   BucketRecord,
+  BucketScan,
   EncryptionProgress,
   IndexCommands,
   IndexQueries,
   VersionHead,
-  BucketScan,
 } from '@azimuth/records';
+import type { ScanJob } from '@azimuth/runtime';
+import { bucketKeysOf, lifecycleStamp } from '@azimuth/s3-protocol';
 
 import type { CuratorContext } from '../curator-context';
 import { placementOf } from '../lifecycle/transition-copy';

@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { replicationOf } from '@azimuth/bucket-rules';
 import {
   Documents,
   NEEDED_HORIZONS,
   neededHorizons,
   readEventLogs,
   readReplicationBacklog,
-} from '@azimuth/clients';
+} from '@azimuth/cluster-client';
 import { sumOf } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
+import { replicationOf } from '@azimuth/s3-protocol';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

@@ -1,6 +1,6 @@
-import { startMeters } from '@azimuth/clients';
+import { startMeters } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
-import type { BucketSchedule } from '@azimuth/jobs';
+import type { BucketSchedule } from '@azimuth/runtime';
 
 import type { CuratorContext } from '../curator-context';
 

@@ -1,4 +1,4 @@
-import { EventConsumer, readEventLogs } from '@azimuth/clients';
+import { EventConsumer, readEventLogs } from '@azimuth/cluster-client';
 import type { EventLogSummary } from '@azimuth/records';
 
 import { indexGroups } from '../curator-context';

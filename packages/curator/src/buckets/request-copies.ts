@@ -1,11 +1,10 @@
-import { listingGroupOf } from '@azimuth/clients';
-import { matchingRules, replicationOf } from '@azimuth/bucket-rules';
-import type { VersionPage } from '@azimuth/clients';
+import { listingGroupOf } from '@azimuth/cluster-client';
+import type { VersionPage } from '@azimuth/cluster-client';
 import { groupBy, hasCode, lookUp, mapLimited, required, TimeSlicer } from '@azimuth/common';
-import type { ScanJob } from '@azimuth/jobs';
 import { indexGroupOfKey, REPLICATION_CONSUMER } from '@azimuth/records';
 import type {
   BucketRecord,
+  BucketScan,
   CopyRequests,
   ListVersionEntry,
   ListVersionsResult,
@@ -13,8 +12,9 @@ import type {
   ReplicationState,
   VersionHead,
   VersionPosition,
-  BucketScan,
 } from '@azimuth/records';
+import type { ScanJob } from '@azimuth/runtime';
+import { matchingRules, replicationOf } from '@azimuth/s3-protocol';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

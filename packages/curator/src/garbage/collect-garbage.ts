@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/cluster-client';
 import { mapLimited, sumOf } from '@azimuth/common';
 import { isDiskReadable, isGivenUp } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';

@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/cluster-client';
 import { groupBy, mapLimited } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 import { BLOB_COMMIT_AGE_MAX_MS, createdMsOfBlob } from '@azimuth/records';

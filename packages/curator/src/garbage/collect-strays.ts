@@ -1,10 +1,10 @@
-import { isUnreferenced } from '@azimuth/clients';
-import type { Resolution } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/cluster-client';
+import type { Resolution } from '@azimuth/cluster-client';
 import { required, StoreError } from '@azimuth/common';
-import { isDeletionHeld, isPaused } from '@azimuth/jobs';
 import { leavingIntent } from '@azimuth/placement';
 import type { BlobId, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';
+import { isDeletionHeld, isPaused } from '@azimuth/runtime';
 
 import { isCurrent } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

@@ -1,17 +1,17 @@
+import { findScan } from '@azimuth/cluster-client';
+import { getOrAdd } from '@azimuth/common';
+import { isFutureDated } from '@azimuth/records';
+import type { BucketRecord, BucketScan, LifecycleProgress } from '@azimuth/records';
+import { BucketSchedule, takeTurn } from '@azimuth/runtime';
+import type { Partition } from '@azimuth/runtime';
 import {
-  isImporting,
   dayMsOf,
+  isImporting,
   isMassExpiry,
   lifecycleLagSeconds,
   lifecycleOf,
   midnightAfter,
-} from '@azimuth/bucket-rules';
-import { findScan } from '@azimuth/clients';
-import { getOrAdd } from '@azimuth/common';
-import { BucketSchedule, takeTurn } from '@azimuth/jobs';
-import type { Partition } from '@azimuth/jobs';
-import { isFutureDated } from '@azimuth/records';
-import type { BucketRecord, LifecycleProgress, BucketScan } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

@@ -1,12 +1,17 @@
 import { createHash } from 'node:crypto';
 
+import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
+import { groupBy, hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
+import { indexGroupOfKey, isFutureDated } from '@azimuth/records';
+import type { BucketRecord, VersionHead } from '@azimuth/records';
+import type { ScanJob } from '@azimuth/runtime';
 import {
-  isImporting,
   abandonedCopies,
   abortDateOf,
   addToProgress,
   dayMsOf,
   dueAction,
+  isImporting,
   lifecycleOf,
   LifecyclePlanner,
   lifecycleStamp,
@@ -14,13 +19,8 @@ import {
   replicationOf,
   tierRulesOf,
   trackingOf,
-} from '@azimuth/bucket-rules';
-import type { LifecycleAction, PlannedVersion } from '@azimuth/bucket-rules';
-import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/clients';
-import { groupBy, hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
-import type { ScanJob } from '@azimuth/jobs';
-import { indexGroupOfKey, isFutureDated } from '@azimuth/records';
-import type { BucketRecord, VersionHead } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { LifecycleAction, PlannedVersion } from '@azimuth/s3-protocol';
 
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

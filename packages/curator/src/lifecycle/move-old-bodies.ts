@@ -1,5 +1,5 @@
+import { rewriteBody } from '@azimuth/cluster-client';
 import { getOrAdd, hasCode, mapLimited, StoreError } from '@azimuth/common';
-import { rewriteBody } from '@azimuth/data-path';
 import { awaitsZones, hasWholeGroup } from '@azimuth/placement';
 import { indexGroupOfKey, indexSlotOfKey, inlineDigest } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';

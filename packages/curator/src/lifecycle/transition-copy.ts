@@ -1,15 +1,15 @@
+import { ciphertextOf, rewriteBody } from '@azimuth/cluster-client';
+import { required, StoreError } from '@azimuth/common';
+import { groupClassOf } from '@azimuth/placement';
+import { encryptedSize, indexGroupOfKey, indexSlotOfKey } from '@azimuth/records';
+import type { BlobRef, BucketRecord, CommittedData, VersionHead } from '@azimuth/records';
 import {
   isArchived,
   lifecycleStamp,
   outagePolicyOf,
   spreadOf,
   storageClassOf,
-} from '@azimuth/bucket-rules';
-import { required, StoreError } from '@azimuth/common';
-import { ciphertextOf, rewriteBody } from '@azimuth/data-path';
-import { groupClassOf } from '@azimuth/placement';
-import { encryptedSize, indexGroupOfKey, indexSlotOfKey } from '@azimuth/records';
-import type { BlobRef, BucketRecord, CommittedData, VersionHead } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
 
 import type { CuratorContext } from '../curator-context';
 

@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/cluster-client';
 import { inBatches, mapLimited, StoreError } from '@azimuth/common';
 import { canMove, isDiskGone, isDiskReadable, isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';

@@ -3,7 +3,7 @@
  * move, so it may later commit a blob that the move has not seen. The fence is therefore recorded
  * as owed. Once it is set, a comparison of the slots turns any such blob into repair work.
  */
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
 
 import { ownsGroup } from '../curator-context';

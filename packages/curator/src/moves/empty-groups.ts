@@ -1,4 +1,4 @@
-import { needsProtection } from '@azimuth/clients';
+import { needsProtection } from '@azimuth/cluster-client';
 import { addTo, mapLimited } from '@azimuth/common';
 import { isToBeEmptied } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';

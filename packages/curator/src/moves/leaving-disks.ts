@@ -1,5 +1,4 @@
-import { BLOB_SKEW_MS } from '@azimuth/backup';
-import { isUnreferenced } from '@azimuth/clients';
+import { BLOB_SKEW_MS, isUnreferenced } from '@azimuth/cluster-client';
 import { leavingIntent } from '@azimuth/placement';
 import type { ClusterMap, DiskEntry, DiskId, PlacementGroup } from '@azimuth/placement';
 import { createdMsOfBlob } from '@azimuth/records';

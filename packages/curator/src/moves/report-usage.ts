@@ -1,4 +1,4 @@
-import { measureUsage } from '@azimuth/clients';
+import { measureUsage } from '@azimuth/cluster-client';
 import { isTooFullToConvert } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';

@@ -1,4 +1,4 @@
-import { isUnreferenced } from '@azimuth/clients';
+import { isUnreferenced } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import type { OutboxEntry } from '@azimuth/records';
 

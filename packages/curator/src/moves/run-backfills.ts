@@ -1,8 +1,8 @@
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
-import type { Partition } from '@azimuth/jobs';
 import type { PlacementGroup } from '@azimuth/placement';
 import type { DocumentKind, StuckMove } from '@azimuth/records';
+import type { Partition } from '@azimuth/runtime';
 
 import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

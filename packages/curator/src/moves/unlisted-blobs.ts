@@ -1,4 +1,4 @@
-import { scanBlobs } from '@azimuth/clients';
+import { scanBlobs } from '@azimuth/cluster-client';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 
 import { indexGroups } from '../curator-context';

@@ -1,6 +1,6 @@
-import { windowMsOf } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
 import { DEFAULT_WINDOW, PENDING_WINDOW } from '@azimuth/records';
+import { windowMsOf } from '@azimuth/s3-protocol';
 
 import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';

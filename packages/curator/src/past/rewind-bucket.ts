@@ -1,9 +1,9 @@
-import { defaultRetentionOf, requestedCopies, trackingOf } from '@azimuth/bucket-rules';
-import { addSteps, planRewind, stepsOf } from '@azimuth/clients';
-import type { RewindPage } from '@azimuth/clients';
+import { addSteps, planRewind, stepsOf } from '@azimuth/cluster-client';
+import type { RewindPage } from '@azimuth/cluster-client';
 import { hasCode, inBatches, mapLimited, required, sumOf } from '@azimuth/common';
 import { KEYS_PER_COMMAND_MAX } from '@azimuth/records';
 import type { BucketRecord, BucketScan, IndexCommands, RewindStep } from '@azimuth/records';
+import { defaultRetentionOf, requestedCopies, trackingOf } from '@azimuth/s3-protocol';
 
 import { bucketOf } from '../buckets/read-buckets';
 import type { CuratorContext } from '../curator-context';

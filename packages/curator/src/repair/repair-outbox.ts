@@ -1,4 +1,4 @@
-import { indexGroupsOf, isUnreferenced } from '@azimuth/clients';
+import { indexGroupsOf, isUnreferenced } from '@azimuth/cluster-client';
 import { groupBy, hasCode, isBug, mapLimited } from '@azimuth/common';
 import { isDiskWritable, isLostInZone, isToBeEmptied } from '@azimuth/placement';
 import type { ClusterMap, PlacementGroup } from '@azimuth/placement';

@@ -1,4 +1,4 @@
-import type { ShardAddress, ShardWriter } from '@azimuth/clients';
+import type { ShardAddress, ShardWriter } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import { shardCount, stripeLayout } from '@azimuth/placement';
 import type { PlacementGroup, StripeLayout } from '@azimuth/placement';

@@ -1,5 +1,5 @@
-import { PAGE_BYTES } from '@azimuth/clients';
-import type { ShardAddress, ShardAttributes, ShardWriter } from '@azimuth/clients';
+import { PAGE_BYTES } from '@azimuth/cluster-client';
+import type { ShardAddress, ShardAttributes, ShardWriter } from '@azimuth/cluster-client';
 import { hasCode, StoreError } from '@azimuth/common';
 import { chooseReaders, isDiskReadable, shardCount, stripeLayout } from '@azimuth/placement';
 import type {

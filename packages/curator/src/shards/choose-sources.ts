@@ -1,4 +1,4 @@
-import type { ShardAddress } from '@azimuth/clients';
+import type { ShardAddress } from '@azimuth/cluster-client';
 import { countEach } from '@azimuth/common';
 import type { ClusterMap, DiskId, PlacementGroup, ZoneId } from '@azimuth/placement';
 

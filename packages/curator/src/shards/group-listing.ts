@@ -1,5 +1,5 @@
-import { PageCursor } from '@azimuth/clients';
-import type { ShardListEntry } from '@azimuth/clients';
+import { PageCursor } from '@azimuth/cluster-client';
+import type { ShardListEntry } from '@azimuth/cluster-client';
 import { required, StoreError } from '@azimuth/common';
 import { isDiskGone, isDiskReadable } from '@azimuth/placement';
 import type { BlobId, ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';

@@ -1,4 +1,4 @@
-import type { ShardAddress } from '@azimuth/clients';
+import type { ShardAddress } from '@azimuth/cluster-client';
 import { hasCode, StoreError } from '@azimuth/common';
 import type { PlacementGroup } from '@azimuth/placement';
 

@@ -1,4 +1,4 @@
-import type { Resolution } from '@azimuth/clients';
+import type { Resolution } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import { isSuperseded, isToBeEmptied } from '@azimuth/placement';
 import type { BlobRef } from '@azimuth/records';

@@ -1,4 +1,4 @@
-import type { Resolution } from '@azimuth/clients';
+import type { Resolution } from '@azimuth/cluster-client';
 import { groupBy, inBatches } from '@azimuth/common';
 import { isDiskWritable } from '@azimuth/placement';
 import type { DiskId, PlacementGroup } from '@azimuth/placement';

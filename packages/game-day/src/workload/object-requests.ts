@@ -1,5 +1,5 @@
-import { textOf } from '@azimuth/s3-client';
-import type { S3Call, S3Session } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-protocol';
+import type { S3Call, S3Session } from '@azimuth/s3-protocol';
 
 import type { ObjectInput, ObjectOutput } from '../checkers/object-model';
 import type { UploadInput } from '../checkers/upload-model';

@@ -1,4 +1,4 @@
-import type { S3Call, S3Session } from '@azimuth/s3-client';
+import type { S3Call, S3Session } from '@azimuth/s3-protocol';
 
 import type { VersionInput, VersionOutput } from '../checkers/version-model';
 import type { KeyInUse } from './keys-in-use';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import type { Clock, Random } from '@azimuth/common';
-import { textOf } from '@azimuth/s3-client';
-import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-protocol';
+import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-protocol';
 
 import type { History, Registers } from '../checkers/history';
 import type { LogPosition } from '../checkers/witness';

@@ -1,4 +1,4 @@
-import type { S3Session } from '@azimuth/s3-client';
+import type { S3Session } from '@azimuth/s3-protocol';
 
 import { KeysInUse } from './keys-in-use';
 import { ObjectRequests } from './object-requests';

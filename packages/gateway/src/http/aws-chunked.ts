@@ -2,10 +2,10 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import type { Hash } from 'node:crypto';
 
-import { EMPTY_SHA256, sha256Hex } from '@azimuth/access';
-import type { ChunkSignatureChain } from '@azimuth/access';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { invalidRequest, S3Error } from '@azimuth/messages';
+import { EMPTY_SHA256, sha256Hex } from '@azimuth/iam';
+import type { ChunkSignatureChain } from '@azimuth/iam';
+import { invalidRequest, S3Error } from '@azimuth/s3-protocol';
 
 /** G-5: signing tiny chunks costs more than transferring them. */
 const SIGNED_CHUNK_BYTES_MIN = 8 * 1024;

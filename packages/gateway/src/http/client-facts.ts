@@ -2,10 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
-import { UNKNOWN_SOURCE_IP } from '@azimuth/access';
-import type { IpRanges, RequestFacts } from '@azimuth/access';
 import { normalizedIp, parseAddress } from '@azimuth/common';
-import type { Headers } from '@azimuth/messages';
+import { UNKNOWN_SOURCE_IP } from '@azimuth/iam';
+import type { IpRanges, RequestFacts } from '@azimuth/iam';
+import type { Headers } from '@azimuth/s3-protocol';
 
 const ANY_PORT = 1;
 

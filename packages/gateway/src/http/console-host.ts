@@ -1,9 +1,10 @@
-import { ANONYMOUS } from '@azimuth/access';
+import type { IncomingMessage } from 'node:http';
+
 import { accountOf } from '@azimuth/common';
 import type { ConsoleHost } from '@azimuth/console';
-import { parseRequestHead } from '@azimuth/messages';
-import type { RequestHead } from '@azimuth/messages';
-import type { IncomingMessage } from 'node:http';
+import { ANONYMOUS } from '@azimuth/iam';
+import { parseRequestHead } from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { clientFacts } from './client-facts';
 import { RequestPlace } from './limits/request-place';

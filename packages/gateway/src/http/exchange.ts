@@ -1,11 +1,11 @@
 /** The state of one request in the pipeline, and what follows from that state alone. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import type { CredentialName, Principal, SignatureFacts } from '@azimuth/access';
-import { notificationOf } from '@azimuth/bucket-rules';
-import type { RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
-import { namesItsEvents } from '@azimuth/notifications';
+import type { CredentialName, Principal, SignatureFacts } from '@azimuth/iam';
+import { namesItsEvents } from '@azimuth/jobs';
 import type { EventRequest } from '@azimuth/records';
+import { notificationOf } from '@azimuth/s3-protocol';
+import type { RequestHead, RequestNotes, S3Response } from '@azimuth/s3-protocol';
 
 import type { Operation, OperationContext } from '../s3/operation';
 import type { RequestBody, S3Request } from '../s3/request';

@@ -1,12 +1,12 @@
-import { accessOf, ANONYMOUS, parseTimestamp } from '@azimuth/access';
+import type { Clock } from '@azimuth/common';
+import { accessOf, ANONYMOUS, parseTimestamp } from '@azimuth/iam';
 import type {
   Authenticator,
   Authorizer,
   Principal,
   RequestFacts,
   SignatureFacts,
-} from '@azimuth/access';
-import type { Clock } from '@azimuth/common';
+} from '@azimuth/iam';
 
 import type { FormSender, SignedForm } from '../s3/request';
 

@@ -2,7 +2,7 @@ import type { Buffer } from 'node:buffer';
 
 import { assert } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 /** The slowest upload that is still served. A slower one only occupies memory and sockets. */
 export interface MinimumProgress {

@@ -1,7 +1,7 @@
 import { ADMISSION_LIMITS } from '@azimuth/admin';
 import type { RequestLog } from '@azimuth/admin';
 import type { StoreError } from '@azimuth/common';
-import type { ServedRequest } from '@azimuth/reports';
+import type { ServedRequest } from '@azimuth/jobs';
 
 import type { RequestMetrics } from './request-metrics';
 import type { RequestSpans } from './request-spans';

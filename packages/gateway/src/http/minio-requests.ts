@@ -1,5 +1,5 @@
 /** The paths beside S3 that the probes and tools of MinIO use. See docs/from-minio.md. */
-import type { RequestHead, S3Response } from '@azimuth/messages';
+import type { RequestHead, S3Response } from '@azimuth/s3-protocol';
 
 export const MINIO_PATH = '/minio/';
 

@@ -1,20 +1,21 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { accessOf, ANONYMOUS } from '@azimuth/access';
+import type { RequestLog } from '@azimuth/admin';
+import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
+import type { LeaderWatch } from '@azimuth/cluster-client';
+import { hasCode, isBug, noQuorum, Roster, StoreError } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+import { accessOf, ANONYMOUS, isQueryRequest } from '@azimuth/iam';
 import type {
   Authenticator,
   Authorizer,
   CredentialName,
   IpRanges,
   Principal,
-} from '@azimuth/access';
-import type { RequestLog } from '@azimuth/admin';
-import { CUT_OFF_AGE_MS } from '@azimuth/clients';
-import type { LeaderWatch } from '@azimuth/clients';
-import { hasCode, isBug, noQuorum, Roster, StoreError } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
-import { isQueryRequest } from '@azimuth/identity';
-import type { QueryApi } from '@azimuth/identity';
+  QueryApi,
+} from '@azimuth/iam';
+import type { ServedRequest } from '@azimuth/jobs';
+import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import {
   bucketUrlOf,
   checkHeaders,
@@ -23,10 +24,8 @@ import {
   isOwnRequest,
   parseRequestHead,
   toS3Error,
-} from '@azimuth/messages';
-import type { RequestHead, S3Error, S3Response } from '@azimuth/messages';
-import { REPLICA_HEADER, TAKES_REPLICAS_HEADER } from '@azimuth/records';
-import type { ServedRequest } from '@azimuth/reports';
+} from '@azimuth/s3-protocol';
+import type { RequestHead, S3Error, S3Response } from '@azimuth/s3-protocol';
 
 import { charged, chargedHeaders } from '../s3/bucket-access';
 import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
@@ -51,11 +50,11 @@ import { formSender } from './form-sender';
 import { IgnoredHeaders } from './ignored-headers';
 import { IncomingBody } from './incoming-body';
 import type { MinimumProgress } from './incoming-body';
+import { awaitRecentView } from './limits/await-recent-view';
+import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { Listeners } from './limits/listeners';
 import { RequestPlace } from './limits/request-place';
 import type { RequestPlaces } from './limits/request-place';
-import { awaitRecentView } from './limits/await-recent-view';
-import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { countRejection, logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';

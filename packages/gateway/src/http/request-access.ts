@@ -1,4 +1,5 @@
-import { aclRuleOf, OPERATION_ACCESS, requiredAccess } from '@azimuth/access';
+import { required } from '@azimuth/common';
+import { aclRuleOf, OPERATION_ACCESS, requiredAccess } from '@azimuth/iam';
 import type {
   AccessRequest,
   AccessTarget,
@@ -8,14 +9,12 @@ import type {
   RequestAccess,
   RequestFacts,
   RequiredAccess,
-} from '@azimuth/access';
-import { ownershipOf } from '@azimuth/bucket-rules';
-import { required } from '@azimuth/common';
-import { AT_HEADER, S3Error, toS3Error } from '@azimuth/messages';
-import type { RequestHead } from '@azimuth/messages';
+} from '@azimuth/iam';
 import { bucketTarget, decisionOn, locateObject } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, UploadRecord } from '@azimuth/records';
+import { AT_HEADER, ownershipOf, S3Error, toS3Error } from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { withoutIgnoredAcl } from '../s3/acl/ignored-acl';
 import type { OperationContext } from '../s3/operation';

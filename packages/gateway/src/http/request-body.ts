@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 
-import { EMPTY_SHA256 } from '@azimuth/access';
-import type { AuthenticatedRequest } from '@azimuth/access';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { invalidRequest, listItems, S3Error } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
+import { EMPTY_SHA256 } from '@azimuth/iam';
+import type { AuthenticatedRequest } from '@azimuth/iam';
+import { invalidRequest, listItems, S3Error } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import {
   CHECKSUM_ALGORITHMS,

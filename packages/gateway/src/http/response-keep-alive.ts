@@ -2,8 +2,8 @@ import type { ServerResponse } from 'node:http';
 
 import { assert } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { XML_DECLARATION } from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
+import { XML_DECLARATION } from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 const INTERVAL_MS = 5_000;
 /** nginx would otherwise buffer the whitespace, and its own client would time out. */

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 
 import { assert, scheduleTimeout, StoreError } from '@azimuth/common';
 import type { ByteSink, Clock } from '@azimuth/common';
-import { invalidArgument } from '@azimuth/messages';
-import type { ResponseBody, S3Response } from '@azimuth/messages';
+import { invalidArgument } from '@azimuth/s3-protocol';
+import type { ResponseBody, S3Response } from '@azimuth/s3-protocol';
 
 import { HttpConnection } from './connections/http-connection';
 import { limitTlsWrites } from './connections/limit-tls-writes';

@@ -1,6 +1,6 @@
 import { groupBy } from '@azimuth/common';
-import { COPY_SOURCE_HEADER, invalidArgument, S3Error } from '@azimuth/messages';
-import type { RequestHead } from '@azimuth/messages';
+import { COPY_SOURCE_HEADER, invalidArgument, S3Error } from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
 
 /** The kind of resource that a request addresses. */
 type Scope = 'service' | 'account' | 'tags' | 'bucket' | 'object';

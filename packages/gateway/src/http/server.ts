@@ -5,8 +5,8 @@ import { Readable } from 'node:stream';
 
 import { dropHttpConnection, lookUp, WaitingRoom } from '@azimuth/common';
 import type { Clock, Listen, Logger, Network } from '@azimuth/common';
-import { errorDocument, S3Error } from '@azimuth/messages';
-import type { S3ErrorCode } from '@azimuth/messages';
+import { errorDocument, S3Error } from '@azimuth/s3-protocol';
+import type { S3ErrorCode } from '@azimuth/s3-protocol';
 
 import { createHttpsServer, isTlsSocket, replaceCertificate } from '../adapters/https-server';
 import type { ServerCertificate } from '../adapters/https-server';

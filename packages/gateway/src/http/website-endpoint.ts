@@ -1,17 +1,17 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-import { accessOf, ANONYMOUS } from '@azimuth/access';
-import { bucketConfiguration } from '@azimuth/bucket-rules';
 import { assert, isBug, required, StoreError } from '@azimuth/common';
+import { accessOf, ANONYMOUS } from '@azimuth/iam';
 import {
+  bucketConfiguration,
   bucketOfHost,
   decodePercent,
   parseHeaders,
   resolveTarget,
   S3Error,
   toS3Error,
-} from '@azimuth/messages';
-import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/s3-protocol';
 
 import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
 import type { Operation } from '../s3/operation';

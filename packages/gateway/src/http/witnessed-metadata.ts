@@ -1,4 +1,4 @@
-import type { CallOptions, MetadataClient } from '@azimuth/clients';
+import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
 import type { EventRequest } from '@azimuth/records';
 
 /** The position in the log of an index group at which an answer of the metadata holds. */

@@ -1,12 +1,17 @@
-import { isImporting, paysForRequests } from '@azimuth/bucket-rules';
-import { overIndexGroups } from '@azimuth/clients';
+import { overIndexGroups } from '@azimuth/cluster-client';
 import { mapLimited, required } from '@azimuth/common';
-import { importUserAgent } from '@azimuth/import';
-import { AT_HEADER, checkKeyLength, S3Error } from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
+import { importUserAgent } from '@azimuth/jobs';
 import { isOwnedBy, isVersioned, locateObject, requireWrites } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import {
+  AT_HEADER,
+  checkKeyLength,
+  isImporting,
+  paysForRequests,
+  S3Error,
+} from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from './operation';
 import { atTime, requirePast } from './past-time';

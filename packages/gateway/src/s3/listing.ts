@@ -1,7 +1,7 @@
 import { jsonOf } from '@azimuth/common';
-import { encodeKey, invalidArgument } from '@azimuth/messages';
-import type { Query } from '@azimuth/messages';
 import type { ListPosition } from '@azimuth/records';
+import { encodeKey, invalidArgument } from '@azimuth/s3-protocol';
+import type { Query } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import type { OperationContext } from './operation';

@@ -1,10 +1,9 @@
-import type { EventTails } from '@azimuth/clients';
+import type { EventTails } from '@azimuth/cluster-client';
 import type { FairSemaphore } from '@azimuth/common';
-import type { IdentityCommitter } from '@azimuth/identity';
-import type { S3Response } from '@azimuth/messages';
-import type { Targets } from '@azimuth/notifications';
+import type { IdentityCommitter } from '@azimuth/iam';
+import type { DeliveryContext, Targets } from '@azimuth/jobs';
 import type { BucketRecord } from '@azimuth/records';
-import type { DeliveryContext } from '@azimuth/reports';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 import type { DestinationInspector } from './configuration/replication/destination-inspector';
 import type { S3Request } from './request';
@@ -25,8 +24,8 @@ export interface OperationContext extends DeliveryContext {
 
 /**
  * One S3 operation: how to read the body, and how to answer. `http/pipeline.ts` does the rest for
- * all operations: parsing, authentication, authorization (`access/operation-access.ts` lists the
- * permissions), rendering of errors, metrics and logs.
+ * all operations: parsing, authentication, authorization (`iam/access/operation-access.ts` lists
+ * the permissions), rendering of errors, metrics and logs.
  */
 export interface Operation {
   /** The exact API name. */

@@ -1,6 +1,6 @@
-import type { AccountDirectory } from '@azimuth/access';
-import { element, textElement } from '@azimuth/messages';
-import type { XmlFragment } from '@azimuth/messages';
+import type { AccountDirectory } from '@azimuth/iam';
+import { element, textElement } from '@azimuth/s3-protocol';
+import type { XmlFragment } from '@azimuth/s3-protocol';
 
 /** `<Owner>` or `<Initiator>`. An account that no longer exists is shown only by its id. */
 export function accountElement(

@@ -1,9 +1,14 @@
 /** Reads of a bucket as it was (V-26 to V-29). See docs/operations/rewind.md. */
-import { refusalOfTime } from '@azimuth/bucket-rules';
-import { exactDate, invalidArgument, parseTimeHeader, S3Error } from '@azimuth/messages';
-import type { TimeHeader } from '@azimuth/messages';
 import type { ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord, PastTime } from '@azimuth/records';
+import {
+  exactDate,
+  invalidArgument,
+  parseTimeHeader,
+  refusalOfTime,
+  S3Error,
+} from '@azimuth/s3-protocol';
+import type { TimeHeader } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from './operation';
 import type { S3Request } from './request';

@@ -1,5 +1,5 @@
-import { BodyDigests } from '@azimuth/data-path';
-import { invalidRequest, S3Error } from '@azimuth/messages';
+import { BodyDigests } from '@azimuth/cluster-client';
+import { invalidRequest, S3Error } from '@azimuth/s3-protocol';
 
 import { parseExpectedDigests, verifyDigests } from './checksums/checksum-headers';
 import type { ExpectedDigests } from './checksums/checksum-headers';

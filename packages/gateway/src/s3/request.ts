@@ -1,8 +1,8 @@
-import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
 import type { ByteSource } from '@azimuth/common';
-import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/messages';
+import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/iam';
 import type { Caller } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/s3-protocol';
 
 type RequestParts = Omit<RequestHead, 'rawPath' | 'receivedHeaders' | 'control'>;
 

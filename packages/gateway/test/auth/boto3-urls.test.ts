@@ -1,8 +1,8 @@
 import { createHmac } from 'node:crypto';
 
-import { Authenticator, clusterRootPrincipal } from '@azimuth/access';
-import { parseRequestHead, S3Error } from '@azimuth/messages';
-import type { RequestHead } from '@azimuth/messages';
+import { Authenticator, clusterRootPrincipal } from '@azimuth/iam';
+import { parseRequestHead, S3Error } from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { routeRequest, ROUTES } from '../../src/http/router';
 

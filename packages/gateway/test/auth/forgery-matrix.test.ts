@@ -2,8 +2,7 @@ import { Agent, request } from 'node:http';
 
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { GetSessionTokenCommand } from '@aws-sdk/client-sts';
-import { formatTimestamp } from '@azimuth/access';
-import { IAM_ACTIONS, STS_ACTIONS } from '@azimuth/identity';
+import { formatTimestamp, IAM_ACTIONS, STS_ACTIONS } from '@azimuth/iam';
 
 import { ROUTES } from '../../src/http/router';
 import { CLUSTER_REGION, ClusterGateway, ROOT } from '../support/cluster-gateway';

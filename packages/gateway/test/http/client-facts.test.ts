@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 
-import { IpRanges } from '@azimuth/access';
+import { IpRanges } from '@azimuth/iam';
 
+import { AccountGateway } from '../../../iam/test/api/access/account-gateway';
 import { gatewayConfigSchema } from '../../src/gateway-config';
 import { clientFacts } from '../../src/http/client-facts';
-import { AccountGateway } from '../auth/account-gateway';
 
 const PROXIES = new IpRanges(['10.0.0.0/8', '2001:db8::/32']);
 

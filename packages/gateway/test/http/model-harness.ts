@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 
 import { sealText } from '@azimuth/common';
-import type { XmlElement } from '@azimuth/messages';
-import { targetPurpose } from '@azimuth/notifications';
+import { targetPurpose } from '@azimuth/jobs';
+import type { XmlElement } from '@azimuth/s3-protocol';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
-import { openReports, TARGET } from '../reports/report-harness';
+import { openReports, TARGET } from '../../../jobs/test/api/reports/report-harness';
 import { BUCKET, documentOf, OWNER, text } from '../s3/harness';
 import type { Call, Harness, Reply } from '../s3/harness';
 import { CONTENT, EMAIL, KEY, sampleDocuments } from './sample-documents';

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 
 import { StoreError, systemClock } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { requireUploadSize } from '../../src/s3/object/write/request-content';
 import type { Operation } from '../../src/s3/operation';

@@ -1,8 +1,8 @@
 import { REPLICA_HEADER } from '@azimuth/records';
 
+import { AccountGateway } from '../../../iam/test/api/access/account-gateway';
+import type { Call } from '../../../iam/test/api/access/account-gateway';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
-import { AccountGateway } from '../auth/account-gateway';
-import type { Call } from '../auth/account-gateway';
 
 const DELETION = '<Delete><Object><Key>key</Key></Object></Delete>';
 const TARGET = '/some-bucket/key';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { METHODS } from 'node:http';
 import type { Socket } from 'node:net';
 
-import { canonicalPercent } from '@azimuth/messages';
+import { canonicalPercent } from '@azimuth/s3-protocol';
 
 import type { ServerCertificate } from '../../src/adapters/https-server';
 import { repairedRequest } from '../../src/http/connections/raw-target';

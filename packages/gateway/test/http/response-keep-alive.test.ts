@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 
 import { S3 } from '@aws-sdk/client-s3';
+import type { DataPath } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
 
 import type { Operation } from '../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';

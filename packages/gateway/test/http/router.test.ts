@@ -1,7 +1,7 @@
 import * as sdk from '@aws-sdk/client-s3';
-import { parseRequestHead, S3Error } from '@azimuth/messages';
+import { parseRequestHead, S3Error } from '@azimuth/s3-protocol';
 
-import { ROUTES, routeRequest } from '../../src/http/router';
+import { routeRequest, ROUTES } from '../../src/http/router';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 
 function route(

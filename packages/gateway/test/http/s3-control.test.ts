@@ -1,6 +1,6 @@
-import { policyText } from '../../../access/test/policy/policy-fixture';
-import { AccountGateway, OTHER_ACCOUNT, OWNER } from '../auth/account-gateway';
-import type { Call } from '../auth/account-gateway';
+import { policyText } from '../../../iam/test/access/policy/policy-fixture';
+import { AccountGateway, OTHER_ACCOUNT, OWNER } from '../../../iam/test/api/access/account-gateway';
+import type { Call } from '../../../iam/test/api/access/account-gateway';
 import type { Answer } from '../support/test-gateway';
 
 const NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';

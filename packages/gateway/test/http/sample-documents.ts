@@ -1,11 +1,11 @@
 /** Valid request documents. Together, those of an operation have each element that it accepts. */
 import { createHash } from 'node:crypto';
 
-import { LOG_DELIVERY_URI } from '@azimuth/bucket-rules';
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
+import { LOG_DELIVERY_URI } from '@azimuth/s3-protocol';
 
+import { TARGET } from '../../../jobs/test/api/reports/report-harness';
 import { CHECKSUM_ALGORITHMS } from '../../src/s3/checksums/checksum-headers';
-import { TARGET } from '../reports/report-harness';
 import { OWNER } from '../s3/harness';
 
 /** The children of an element by name. */

@@ -2,7 +2,7 @@
  * G-17, M-18: no write succeeds while it drops a header. Each write is paired with each header that
  * the model gives only to other operations. The pair is refused, or listed here with a reason.
  */
-import { checkHeaders } from '@azimuth/messages';
+import { checkHeaders } from '@azimuth/s3-protocol';
 
 import { renderElement } from '../../src/s3/configuration/element-shape';
 import { BUCKET, documentOf, text } from '../s3/harness';

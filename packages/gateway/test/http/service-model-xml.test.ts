@@ -3,12 +3,11 @@
  * or listed here with a reason. After `scripts/gen-s3-model.ts` has read a newer model, these tests
  * name what is new. A new element that we implement goes into `sample-documents.ts`.
  */
-import { DAY_MS } from '@azimuth/bucket-rules';
-import { digestBytes } from '@azimuth/data-path';
-import { parseXml } from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+import { digestBytes } from '@azimuth/cluster-client';
 import { locateObject } from '@azimuth/objects';
 import type { ChecksumAlgorithm } from '@azimuth/records';
+import { DAY_MS, parseXml } from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import { CHECKSUM_ALGORITHMS, checksumHeader } from '../../src/s3/checksums/checksum-headers';
 import { renderElement } from '../../src/s3/configuration/element-shape';

@@ -3,7 +3,7 @@
  * `scripts/gen-s3-model.ts` has read a newer model, these tests name what is new.
  * `service-model-xml.test.ts` does the same for elements and values.
  */
-import { checkHeaders, parseRequestHead } from '@azimuth/messages';
+import { checkHeaders, parseRequestHead } from '@azimuth/s3-protocol';
 
 import { routeRequest } from '../../src/http/router';
 import { OPERATIONS } from '../../src/s3/operations';

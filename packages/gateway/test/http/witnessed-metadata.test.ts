@@ -1,4 +1,4 @@
-import type { CallOptions, MetadataClient } from '@azimuth/clients';
+import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
 
 import { formatPositions, witnessedMetadata } from '../../src/http/witnessed-metadata';
 import type { LogPosition } from '../../src/http/witnessed-metadata';

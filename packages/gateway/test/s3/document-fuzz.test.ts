@@ -1,7 +1,6 @@
-import { accountDirectory } from '@azimuth/access';
-import { redirectOfObject } from '@azimuth/bucket-rules';
 import { seededRandom } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { accountDirectory } from '@azimuth/iam';
+import { redirectOfObject, S3Error } from '@azimuth/s3-protocol';
 import fc from 'fast-check';
 
 import { parseAclDocument } from '../../src/s3/acl/acl-document';

@@ -1,14 +1,18 @@
-import { accountDirectory, ANONYMOUS, PolicyAuthorizer, rootOfAccount } from '@azimuth/access';
-import type { Principal, RequestAccess } from '@azimuth/access';
-import { EventTails } from '@azimuth/clients';
+import { EventTails, ObjectKeys } from '@azimuth/cluster-client';
 import { seededRandom, systemFiles, systemNetwork } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
-import { IdentityCommitter } from '@azimuth/identity';
-import { checkHeaders, parseXml, toS3Error } from '@azimuth/messages';
-import type { S3Response, XmlElement } from '@azimuth/messages';
-import { Targets } from '@azimuth/notifications';
+import {
+  accountDirectory,
+  ANONYMOUS,
+  IdentityCommitter,
+  PolicyAuthorizer,
+  rootOfAccount,
+} from '@azimuth/iam';
+import type { Principal, RequestAccess } from '@azimuth/iam';
+import { Targets } from '@azimuth/jobs';
 import { decisionOn, locateObject, objectContextOf } from '@azimuth/objects';
+import { checkHeaders, parseXml, toS3Error } from '@azimuth/s3-protocol';
+import type { S3Response, XmlElement } from '@azimuth/s3-protocol';
 import { MemoryMetadataClient, TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { MemoryDataPath } from '../../../objects/test/memory-data-path';

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import * as sdk from '@aws-sdk/client-s3';
 import { AssertionError, noQuorum, STORE_ERROR_CODES, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
-import { S3_ERRORS, S3Error, toS3Error } from '@azimuth/messages';
+import { S3_ERRORS, S3Error, toS3Error } from '@azimuth/s3-protocol';
 
 import { ROUTES } from '../../src/http/router';
 import { CONFIGURATION_OPERATIONS } from '../../src/s3/configuration/configurations';

@@ -1,5 +1,5 @@
-import type { AccessTarget, Conditions, RequestAccess } from '@azimuth/access';
-import { S3Error } from '@azimuth/messages';
+import type { AccessTarget, Conditions, RequestAccess } from '@azimuth/iam';
+import { S3Error } from '@azimuth/s3-protocol';
 
 export interface AskedAccess {
   readonly action: string;

@@ -2,6 +2,7 @@ import { IAMClient } from '@aws-sdk/client-iam';
 import { S3Client } from '@aws-sdk/client-s3';
 import { STSClient } from '@aws-sdk/client-sts';
 import type { ClusterAccess } from '@azimuth/admin';
+import { ObjectKeys } from '@azimuth/cluster-client';
 import {
   formatRootKey,
   NO_SIBLINGS,
@@ -11,8 +12,7 @@ import {
   systemNetwork,
 } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import { ObjectKeys } from '@azimuth/encryption';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { MemoryMetadataClient, TEST_ROOT_KEY, testNodeHost } from '@azimuth/testkit';
 import type { AppliedEntry } from '@azimuth/testkit';
 import { Registry } from 'prom-client';

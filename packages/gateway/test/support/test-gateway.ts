@@ -2,6 +2,11 @@ import { request as httpRequest } from 'node:http';
 import type { IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
 
+import { RequestLog } from '@azimuth/admin';
+import { IdentityTable } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
+import { seededRandom, silentLogger, systemClock, systemNetwork } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import {
   accountDirectory,
   Authenticator,
@@ -9,16 +14,11 @@ import {
   formatTimestamp,
   IpRanges,
   PolicyAuthorizer,
+  QueryApi,
   singleCredentialStore,
-} from '@azimuth/access';
-import { RequestLog } from '@azimuth/admin';
-import { IdentityTable } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
-import { seededRandom, silentLogger, systemClock, systemNetwork } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import { QueryApi } from '@azimuth/identity';
-import { S3Error } from '@azimuth/messages';
+} from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
+import { S3Error } from '@azimuth/s3-protocol';
 import { Registry } from 'prom-client';
 
 import type { ServerCertificate } from '../../src/adapters/https-server';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 
-import type { PlannedCommand } from '../server/control/control-plan';
-import type { PlannerThread } from '../server/control/planner-protocol';
+import type { PlannedCommand } from '../control/control-plan';
+import type { PlannerThread } from '../control/planner-protocol';
 
 /** The built file. We run from `packages/NAME/src/…`, or from a bundle in `packages/NAME/dist`. */
 function threadPath(): string {

@@ -1,5 +1,5 @@
-import { readUsage } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { readUsage } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { sumUsages } from '@azimuth/records';
 import type { BucketRecord, DeletedBucket, MeteredUsage } from '@azimuth/records';
 

@@ -1,11 +1,11 @@
-import { exceedsQuota, metadataLoadOf } from '@azimuth/bucket-rules';
-import type { Quota } from '@azimuth/bucket-rules';
-import { readUsage } from '@azimuth/clients';
-import type { ClusterView, MetadataClient } from '@azimuth/clients';
+import { readUsage } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { getOrAdd, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { indexGroupOfKey, RESERVATION_MS, sumAmounts, sumUsages } from '@azimuth/records';
 import type { Amount, MeteredUsage } from '@azimuth/records';
+import { exceedsQuota, metadataLoadOf } from '@azimuth/s3-protocol';
+import type { Quota } from '@azimuth/s3-protocol';
 
 /** With fewer groups, a write can afford to ask them all. */
 const INDEX_GROUPS_MIN = 4;

@@ -1,15 +1,15 @@
 /** See docs/decisions/0024-scans-quotas-and-reports.md. */
+import { readUsage } from '@azimuth/cluster-client';
+import { backoffMs, hasCode } from '@azimuth/common';
+import { hasApplyVersion, METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
+import type { Amount, BucketRecord, MetadataBudget } from '@azimuth/records';
 import {
   bucketConfiguration,
   exceedsQuota,
   metadataLimitOf,
   metadataLoadOf,
-} from '@azimuth/bucket-rules';
-import { readUsage } from '@azimuth/clients';
-import { backoffMs, hasCode } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
-import { hasApplyVersion, METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
-import type { Amount, BucketRecord, MetadataBudget } from '@azimuth/records';
+  S3Error,
+} from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';

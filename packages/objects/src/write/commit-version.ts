@@ -1,8 +1,7 @@
-import { defaultRetentionOf } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
 import { checkWritePrecondition } from '@azimuth/records';
 import type { IndexCommands, VersionDraft, WritePrecondition } from '@azimuth/records';
+import { defaultRetentionOf, S3Error } from '@azimuth/s3-protocol';
 
 import { findVersion, requireReading, writeDecided } from '../find-version';
 import { budgetOf } from '../limits/quota';

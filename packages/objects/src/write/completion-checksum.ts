@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 
+import { digestBytes } from '@azimuth/cluster-client';
 import { required } from '@azimuth/common';
-import { digestBytes } from '@azimuth/data-path';
-import { invalidRequest } from '@azimuth/messages';
 import type { PartRecord, StoredChecksum, UploadRecord } from '@azimuth/records';
+import { invalidRequest } from '@azimuth/s3-protocol';
 
 import { combineCrcs, isCrc } from './crc-combine';
 

@@ -1,10 +1,8 @@
-import { outagePolicyOf, spreadOf } from '@azimuth/bucket-rules';
+import type { DataKey, DataPath, WriteOptions, WrittenBody } from '@azimuth/cluster-client';
 import { hasCode, required } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import type { DataPath, WriteOptions, WrittenBody } from '@azimuth/data-path';
-import type { DataKey } from '@azimuth/encryption';
-import { S3Error } from '@azimuth/messages';
 import type { ChecksumAlgorithm, CommittedData, StoredChecksum } from '@azimuth/records';
+import { outagePolicyOf, S3Error, spreadOf } from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';

@@ -1,11 +1,11 @@
-import { bucketConfiguration, DEFAULT_STORAGE_CLASS, requestedCopies } from '@azimuth/bucket-rules';
-import type { DataKey } from '@azimuth/encryption';
+import type { DataKey } from '@azimuth/cluster-client';
 import type {
   ChecksumAlgorithm,
   CommitVersionResult,
   VersionAttributes,
   WritePrecondition,
 } from '@azimuth/records';
+import { bucketConfiguration, DEFAULT_STORAGE_CLASS, requestedCopies } from '@azimuth/s3-protocol';
 
 import { refuseOverQuota, withinQuota } from '../limits/quota';
 import type { Caller, ObjectContext } from '../object-context';

@@ -1,6 +1,6 @@
 import { hasCode } from '@azimuth/common';
-import { invalidRequest, S3Error, toS3Error } from '@azimuth/messages';
 import type { ChecksumAlgorithm, PartRecord, UploadRecord } from '@azimuth/records';
+import { invalidRequest, S3Error, toS3Error } from '@azimuth/s3-protocol';
 
 import { budgetOf, refuseOverQuota, withinQuota } from '../limits/quota';
 import type { Caller, ObjectContext } from '../object-context';

@@ -1,5 +1,4 @@
-import { hasLock } from '@azimuth/bucket-rules';
-import { horizonReason } from '@azimuth/clients';
+import { horizonReason } from '@azimuth/cluster-client';
 import type { Clock, NetworkContext } from '@azimuth/common';
 import {
   encodeReplicaHeader,
@@ -11,6 +10,7 @@ import {
   SEQUENCES_PER_MS,
 } from '@azimuth/records';
 import type { EncryptedStream, SentHead, VersionHead } from '@azimuth/records';
+import { hasLock } from '@azimuth/s3-protocol';
 
 import { ciphertextHeader, ciphertextRequest } from './ciphertext-request';
 import { DestinationError } from './destination';

@@ -1,7 +1,7 @@
 import type { StreamedBody } from '@azimuth/common';
 import { CIPHERTEXT_HEADER } from '@azimuth/records';
 import type { CiphertextFacts } from '@azimuth/records';
-import type { S3Call } from '@azimuth/s3-client';
+import type { S3Call } from '@azimuth/s3-protocol';
 
 import { withCrc } from './digest-headers';
 

@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 import { encryptedSize } from '@azimuth/records';
 import type { EncryptedStream, VersionHead } from '@azimuth/records';
-import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
+import { elementsOf, textOf, unquoted } from '@azimuth/s3-protocol';
 
 import type { VersionContent } from './destination';
 import type { Digests } from './digest-headers';

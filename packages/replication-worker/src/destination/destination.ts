@@ -1,5 +1,5 @@
+import type { DataKey } from '@azimuth/cluster-client';
 import type { ByteSource } from '@azimuth/common';
-import type { DataKey } from '@azimuth/encryption';
 import type { EncryptedStream, SentHead, VersionHead, VersionPart } from '@azimuth/records';
 
 /**

@@ -1,7 +1,7 @@
+import { BodyDigests } from '@azimuth/cluster-client';
 import type { StreamedBody } from '@azimuth/common';
-import { BodyDigests } from '@azimuth/data-path';
 import type { StoredChecksum } from '@azimuth/records';
-import { withTrailingChecksum } from '@azimuth/s3-client';
+import { withTrailingChecksum } from '@azimuth/s3-protocol';
 
 import type { VersionContent } from './destination';
 

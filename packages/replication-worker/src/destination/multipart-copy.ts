@@ -1,6 +1,6 @@
 import { mapLimited } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/records';
-import { encodeValue, textOf, unquoted } from '@azimuth/s3-client';
+import { encodeValue, textOf, unquoted } from '@azimuth/s3-protocol';
 
 import { ciphertextRequest } from './ciphertext-request';
 import { completionOf, isFinished, parseParts, planParts } from './copied-parts';

@@ -1,9 +1,8 @@
-import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { StoreError } from '@azimuth/common';
 import type { NetworkContext } from '@azimuth/common';
 import { TAKES_REPLICAS_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/records';
-import { encodeKey, S3Session } from '@azimuth/s3-client';
-import type { S3Answer, S3Call } from '@azimuth/s3-client';
+import { encodeKey, S3Session } from '@azimuth/s3-protocol';
+import type { ReplicationTarget, S3Answer, S3Call } from '@azimuth/s3-protocol';
 
 import { SSE_C_HEADERS } from './ciphertext-request';
 import { DestinationError } from './destination';

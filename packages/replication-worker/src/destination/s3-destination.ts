@@ -1,19 +1,24 @@
 import { createHash } from 'node:crypto';
 
+import { hasCode, lookUp, required } from '@azimuth/common';
+import type { Clock, NetworkContext } from '@azimuth/common';
+import { isName, RETENTION_MODES, usesKms } from '@azimuth/records';
+import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
 import {
   activeEventHold,
   coversRetention,
+  encodeQuery,
+  encodeValue,
+  eventHoldHeaders,
+  eventHoldIn,
   isHeld,
+  listQuery,
   mergeLocks,
+  parseListPage,
   retainUntilMs,
-} from '@azimuth/bucket-rules';
-import { hasCode, lookUp, required } from '@azimuth/common';
-import type { Clock, NetworkContext } from '@azimuth/common';
-import { eventHoldHeaders, eventHoldIn } from '@azimuth/messages';
-import { isName, RETENTION_MODES, usesKms } from '@azimuth/records';
-import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
-import { encodeQuery, encodeValue, listQuery, parseListPage, textOf } from '@azimuth/s3-client';
-import type { ListedVersion } from '@azimuth/s3-client';
+  textOf,
+} from '@azimuth/s3-protocol';
+import type { ListedVersion } from '@azimuth/s3-protocol';
 
 import { DestinationError } from './destination';
 import type { Destination, TopCopy, VersionContent } from './destination';

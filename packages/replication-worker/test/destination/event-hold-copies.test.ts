@@ -3,11 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
-import { changeRetention, DAY_MS } from '@azimuth/bucket-rules';
 import { systemClock, systemNetwork } from '@azimuth/common';
 import { plainAttributes } from '@azimuth/records';
 import type { Retention, VersionHead, VersionLock } from '@azimuth/records';
-import { textOf } from '@azimuth/s3-client';
+import { changeRetention, DAY_MS, textOf } from '@azimuth/s3-protocol';
 
 import type { Destination, VersionContent } from '../../src/destination/destination';
 import { openDestination } from '../../src/destination/open-destination';

@@ -4,8 +4,8 @@ import {
   PutObjectLockConfigurationCommand,
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
-import { isHeld } from '@azimuth/bucket-rules';
 import { systemClock, systemNetwork } from '@azimuth/common';
+import { isHeld } from '@azimuth/s3-protocol';
 
 import { allow } from '../../../gateway/test/support/cluster-gateway';
 import type { Destination } from '../../src/destination/destination';

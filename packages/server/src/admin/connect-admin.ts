@@ -7,7 +7,7 @@ import {
   silentLogger,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import type { AdminSettings } from '../admin-settings';
 import { adminKeyOf } from '../cluster-secret';

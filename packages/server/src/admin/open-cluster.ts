@@ -1,8 +1,8 @@
 import type { AdminCaller, ClusterAccess } from '@azimuth/admin';
-import { createClusterView, createMetadataClient } from '@azimuth/clients';
+import { createClusterView, createMetadataClient } from '@azimuth/cluster-client';
 import { silentLogger } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import { isReservedPath, serverFaultsOf } from '../admin-settings';
 import type { AdminSettings } from '../admin-settings';

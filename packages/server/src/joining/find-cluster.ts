@@ -1,4 +1,4 @@
-import { createMetadataClient } from '@azimuth/clients';
+import { createMetadataClient } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';

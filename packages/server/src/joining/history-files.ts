@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 
-import { HistoryFile } from '@azimuth/clients';
+import { HistoryFile } from '@azimuth/cluster-client';
 import { untilBeatMs, withPatience } from '@azimuth/common';
 import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';

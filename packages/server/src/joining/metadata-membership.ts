@@ -1,5 +1,5 @@
-import { createMetadataClient, RootDocuments } from '@azimuth/clients';
-import type { MetadataAdministration } from '@azimuth/clients';
+import { createMetadataClient, RootDocuments } from '@azimuth/cluster-client';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
 import { hasCode } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { isIndexHost, RECOVERY, surplusVoter, withLostHistory } from '@azimuth/records';
@@ -14,6 +14,7 @@ import { requiredDisks } from '../server-disks';
 import { withoutReplica } from '../server-state';
 import { startNode } from '../start-node';
 import { contactsOf, peerOf } from './first-step';
+import { isDisplaced, membershipStep, wantedMember } from './membership-step';
 import { requireNoMissedRecovery } from './missed-recovery';
 import {
   claimDirectory,
@@ -22,7 +23,6 @@ import {
   metadataDirectory,
   setAside,
 } from './replica-directory';
-import { isDisplaced, membershipStep, wantedMember } from './membership-step';
 import type { ServerContacts } from './server-contacts';
 
 const WATCH_MS = 10_000;

@@ -1,5 +1,5 @@
-import { RootDocuments } from '@azimuth/clients';
-import type { MetadataClient } from '@azimuth/clients';
+import { RootDocuments } from '@azimuth/cluster-client';
+import type { MetadataClient } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import { RECOVERY } from '@azimuth/records';
 

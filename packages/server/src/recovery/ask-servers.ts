@@ -1,9 +1,9 @@
 /** What a command on the files of a stopped server asks the network first. */
-import { StorageStubs } from '@azimuth/clients';
+import { StorageStubs } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, isPortFree, mapLimited, StoreError } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import { askIdentity } from '@azimuth/rpc';
 import type { Address, PeerIdentity, RpcAccess } from '@azimuth/rpc';
+import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
 import { openIssuer } from '../server-certificates';

@@ -10,8 +10,8 @@ import {
   openDisks,
   signKeyring,
   StoredBackup,
-} from '@azimuth/backup';
-import type { BackupStore, Verification } from '@azimuth/backup';
+} from '@azimuth/cluster-client';
+import type { BackupStore, Verification } from '@azimuth/cluster-client';
 import {
   formatAddress,
   invalidArgument,
@@ -21,10 +21,9 @@ import {
   Throttle,
 } from '@azimuth/common';
 import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
-import { storageService } from '@azimuth/proto';
-import { RpcClient, startRpcServer } from '@azimuth/rpc';
+import { RpcClient, startRpcServer, storageService } from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
+import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
 import { NO_CLUSTER } from '../joining/first-step';

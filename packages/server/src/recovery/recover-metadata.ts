@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 
-import { backupTimeOf } from '@azimuth/backup';
+import { backupTimeOf } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources, FileSystem } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import type { GroupEnd } from '@azimuth/metadata-raft';
 import type { Recovery } from '@azimuth/records';
+import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
 import { hasLog, metadataDirectory, ownerIn, readReplicaOwner } from '../joining/replica-directory';

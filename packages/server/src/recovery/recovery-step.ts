@@ -1,13 +1,13 @@
 /** The step with which a recovery and a restore both end. See docs/decisions/0029-recovery.md. */
 import { join } from 'node:path';
 
-import { HistoryFile, SeenHistory } from '@azimuth/clients';
+import { HistoryFile, SeenHistory } from '@azimuth/cluster-client';
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import type { GroupEnd } from '@azimuth/metadata-raft';
 import { RECOVERY_EPOCH_MAX, recoveryEpochOf, withLostHistory } from '@azimuth/records';
 import type { Recovery } from '@azimuth/records';
+import type { Host } from '@azimuth/runtime';
 
 import { metadataDirectory, writeReplicaOwner } from '../joining/replica-directory';
 import { PORT_OFFSETS } from '../server-config';

@@ -1,6 +1,6 @@
-import { findBackups, StoredBackup } from '@azimuth/backup';
+import { findBackups, StoredBackup } from '@azimuth/cluster-client';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';

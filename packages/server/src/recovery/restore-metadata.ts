@@ -2,8 +2,8 @@ import { resolve } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
 import type { Address } from '@azimuth/rpc';
+import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
 import { claimDirectory, hasLog, metadataDirectory, setAside } from '../joining/replica-directory';

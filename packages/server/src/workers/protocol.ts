@@ -1,5 +1,5 @@
 /** What the main process of a server and a worker say to each other. All of it is plain data. */
-import type { LocalNodes, Staleness } from '@azimuth/clients';
+import type { LocalNodes, Staleness } from '@azimuth/cluster-client';
 import type { ConfigSources } from '@azimuth/common';
 import type { History } from '@azimuth/records';
 import type { Address, PeerIdentity } from '@azimuth/rpc';

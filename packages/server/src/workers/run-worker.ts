@@ -3,7 +3,7 @@ import type { Server } from 'node:net';
 
 import { getOrAdd, invalidArgument, required, StoreError, systemFiles } from '@azimuth/common';
 import type { Listen, Siblings } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import type { DiskGroup } from '@azimuth/storage-node';
 
 import { hostIdentitiesOf } from '../admin-settings';

@@ -1,6 +1,6 @@
-import type { NodeHost } from '@azimuth/clients';
 import { environmentName, readSettings, startService, throwUncaught } from '@azimuth/common';
 import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
+import type { NodeHost } from '@azimuth/runtime';
 
 import type { NodeIdentity } from '../node-identity';
 import type { NodeRole } from '../roles';

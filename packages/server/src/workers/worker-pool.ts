@@ -1,10 +1,11 @@
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
-import type { LocalNodes, NodeEndpoints } from '@azimuth/clients';
+import type { LocalNodes } from '@azimuth/cluster-client';
 import { clientNetworkOf, getOrAdd, systemNetwork, withTimeout } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import type { Address } from '@azimuth/rpc';
+import type { NodeEndpoints } from '@azimuth/runtime';
 
 import type { NodeRole } from '../roles';
 import type { Connection } from './connection-queue';

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 
-import { LocalNodes } from '@azimuth/clients';
+import { LocalNodes } from '@azimuth/cluster-client';
 import { silentLogger, StoreError } from '@azimuth/common';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import { VirtualClock } from '@azimuth/testkit';

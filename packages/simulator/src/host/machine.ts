@@ -1,6 +1,6 @@
 import { seededRandom } from '@azimuth/common';
 import type { Process, Random } from '@azimuth/common';
-import type { Host } from '@azimuth/host';
+import type { Host } from '@azimuth/runtime';
 
 import { nextSeed } from '../choice';
 import type { Recorder } from '../recorder';

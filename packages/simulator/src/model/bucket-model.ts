@@ -1,5 +1,5 @@
 import { groupBy } from '@azimuth/common';
-import type { ListedVersion } from '@azimuth/s3-client';
+import type { ListedVersion } from '@azimuth/s3-protocol';
 
 import type { Period } from './key-history';
 import { KeyModel } from './key-model';

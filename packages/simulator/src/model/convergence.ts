@@ -1,6 +1,6 @@
 /** Promise P5 of ARCHITECTURE.md: what the two regions of a mirrored bucket must have in common. */
 import { groupBy } from '@azimuth/common';
-import type { ListedVersion } from '@azimuth/s3-client';
+import type { ListedVersion } from '@azimuth/s3-protocol';
 
 import type { BucketModel } from './bucket-model';
 import type { Lock } from './key-specification';

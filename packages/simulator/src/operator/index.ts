@@ -1,5 +1,5 @@
 /** The operator of a run: its actions, and the checks of liveness and honesty. */
-import { PAUSABLE_JOBS } from '@azimuth/jobs';
+import { PAUSABLE_JOBS } from '@azimuth/runtime';
 
 import type { Participant, Run } from '../action';
 import { pick } from '../choice';

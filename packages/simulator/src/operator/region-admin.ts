@@ -1,8 +1,8 @@
 import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
 import { assert, getOrAdd, seededRandom, StoreError } from '@azimuth/common';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
+import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import { pick } from '../choice';

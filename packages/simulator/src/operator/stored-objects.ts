@@ -1,8 +1,8 @@
 /** The operator's own objects, and the blobs that objects refer to. */
 import type { BlobExplanation } from '@azimuth/admin';
 import { StoreError } from '@azimuth/common';
-import { listBucket, parseBucketNames } from '@azimuth/s3-client';
-import type { S3Call } from '@azimuth/s3-client';
+import { listBucket, parseBucketNames } from '@azimuth/s3-protocol';
+import type { S3Call } from '@azimuth/s3-protocol';
 
 import type { RegionAdmin } from './region-admin';
 

@@ -1,7 +1,7 @@
 /** Operations that need a tenant's cooperation. The operator plays that tenant in its own bucket. */
 import { hash } from 'node:crypto';
 
-import { textOf } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-protocol';
 
 import { procedure, task } from './procedure';
 import { insistOn, OWN_BUCKET } from './stored-objects';

@@ -1,8 +1,8 @@
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 
+import { BodyDigests } from '@azimuth/cluster-client';
 import { systemClock } from '@azimuth/common';
-import { BodyDigests } from '@azimuth/data-path';
 
 import type { Plan } from '../plan';
 import { simulate } from './simulate';

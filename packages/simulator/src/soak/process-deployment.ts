@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { findFreePorts, required } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
 import { createAuthority, issueServerCertificate } from '@azimuth/rpc';
+import { systemHost } from '@azimuth/runtime';
 
 import type { Deployment, Region, Server, Settings, Topology } from '../deployment';
 import { processesOfGroup, runQueueDelayMsOf } from './operating-system';

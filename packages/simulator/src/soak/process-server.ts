@@ -4,7 +4,7 @@ import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, rmSync } from 'nod
 import { join } from 'node:path';
 
 import { environmentName, sendHttp } from '@azimuth/common';
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 
 import type { CommandResult, InspectedFile, Region, Server, Settings } from '../deployment';
 import { filesBelow, processesOfGroup, signal } from './operating-system';

@@ -1,6 +1,6 @@
 /** Permanent deletion, which bounds the data and the model of a long run, and ends every run. */
 import { groupBy, inBatches, seededRandom } from '@azimuth/common';
-import { elementsOf, textOf } from '@azimuth/s3-client';
+import { elementsOf, textOf } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import type { BucketModel } from '../model/bucket-model';

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 
 import { isBug } from '@azimuth/common';
 import type { ByteSink, Random, StreamedBody } from '@azimuth/common';
-import { encodeKey, encodeQuery, textOf } from '@azimuth/s3-client';
-import type { QueryParameters, S3Answer, S3Call } from '@azimuth/s3-client';
+import { encodeKey, encodeQuery, textOf } from '@azimuth/s3-protocol';
+import type { QueryParameters, S3Answer, S3Call } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import { chance, pick } from '../choice';

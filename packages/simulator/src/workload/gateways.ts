@@ -1,6 +1,6 @@
 import { getOrAdd, required } from '@azimuth/common';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Endpoint } from '@azimuth/s3-client';
+import { S3Session } from '@azimuth/s3-protocol';
+import type { S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import type { Region, Server } from '../deployment';

@@ -1,4 +1,4 @@
-import { textOf } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-protocol';
 
 import { bytesOf, sizeOf } from '../model/content';
 import type { KeyModel } from '../model/key-model';

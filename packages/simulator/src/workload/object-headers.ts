@@ -1,7 +1,7 @@
 /** The headers for the content, encryption and lock of an object. */
 import { hash } from 'node:crypto';
 
-import { encodeKey, encodeValue } from '@azimuth/s3-client';
+import { encodeKey, encodeValue } from '@azimuth/s3-protocol';
 
 import type { KeyModel, KnownVersion } from '../model/key-model';
 import type { Lock, Put, Retention } from '../model/key-specification';

@@ -1,6 +1,6 @@
 /** Requests that read. Each verifies its response, and records it in the model. */
-import { listQuery, parseListPage, unquoted } from '@azimuth/s3-client';
-import type { ListCursor, ListedVersion, ListRequest } from '@azimuth/s3-client';
+import { listQuery, parseListPage, unquoted } from '@azimuth/s3-protocol';
+import type { ListCursor, ListedVersion, ListRequest } from '@azimuth/s3-protocol';
 
 import type { BucketModel } from '../model/bucket-model';
 import { bytesOf, isContent, sizeOf } from '../model/content';

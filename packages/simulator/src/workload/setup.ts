@@ -2,7 +2,7 @@
 import { AdminClient } from '@azimuth/admin';
 import { assert } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
-import { textOf } from '@azimuth/s3-client';
+import { textOf } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import type { Region } from '../deployment';

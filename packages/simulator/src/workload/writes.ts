@@ -1,7 +1,7 @@
 /** Requests that change a key. Each attempt is one operation in the model. */
 import { hash } from 'node:crypto';
 
-import { elementsOf, textOf, unquoted } from '@azimuth/s3-client';
+import { elementsOf, textOf, unquoted } from '@azimuth/s3-protocol';
 
 import type { BucketModel } from '../model/bucket-model';
 import { bytesOf } from '../model/content';

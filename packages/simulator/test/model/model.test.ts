@@ -1,5 +1,5 @@
 import { required } from '@azimuth/common';
-import type { ListedVersion } from '@azimuth/s3-client';
+import type { ListedVersion } from '@azimuth/s3-protocol';
 
 import type { Run } from '../../src/action';
 import type { Region, Server } from '../../src/deployment';

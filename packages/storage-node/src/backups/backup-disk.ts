@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 
-import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/backup';
-import type { BackupSpace } from '@azimuth/backup';
-import type { FileSystem, FreeSpace } from '@azimuth/common';
+import { BACKUP_FOLDER, DirectoryStore, OBJECT_BYTES_MAX } from '@azimuth/cluster-client';
+import type { BackupSpace } from '@azimuth/cluster-client';
 import { invalidArgument, StoreError } from '@azimuth/common';
+import type { FileSystem, FreeSpace } from '@azimuth/common';
 
 import { KeyedMutex } from '../store/keyed-mutex';
 

@@ -1,6 +1,6 @@
 import { StoreError, withPatience } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { storageService } from '@azimuth/proto';
+import { storageService } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
 import { handlersOf } from '../server/disk-calls';

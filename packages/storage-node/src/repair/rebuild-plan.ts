@@ -1,4 +1,4 @@
-import type { ShardSumTerm, SumNode } from '@azimuth/clients';
+import type { ShardSumTerm, SumNode } from '@azimuth/cluster-client';
 import { groupBy } from '@azimuth/common';
 
 /** A source shard of a rebuild: its place, and its coefficient in the sum. */

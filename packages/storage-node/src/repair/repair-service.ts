@@ -1,5 +1,5 @@
-import { createStorageClient } from '@azimuth/clients';
-import type { ShardSumRequest, StorageClientOptions } from '@azimuth/clients';
+import { createStorageClient } from '@azimuth/cluster-client';
+import type { ShardSumRequest, StorageClientOptions } from '@azimuth/cluster-client';
 import { Demand, Pace, StoreError, withAnySignal } from '@azimuth/common';
 import type { Random, Siblings } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';

@@ -1,5 +1,5 @@
-import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/clients';
-import type { ShardAttributes } from '@azimuth/clients';
+import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/cluster-client';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import { assert, FairSemaphore, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock, Logger, Pace, Random } from '@azimuth/common';
 import { coefficientsOf } from '@azimuth/erasure';

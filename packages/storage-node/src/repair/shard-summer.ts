@@ -1,5 +1,5 @@
-import { PageChecksums } from '@azimuth/clients';
-import type { ShardSumRequest, ShardSumTerm } from '@azimuth/clients';
+import { PageChecksums } from '@azimuth/cluster-client';
+import type { ShardSumRequest, ShardSumTerm } from '@azimuth/cluster-client';
 import { StoreError, tryAll } from '@azimuth/common';
 import { VECTOR_BYTES } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';

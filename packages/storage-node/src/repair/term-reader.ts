@@ -4,7 +4,7 @@ import type {
   ShardSumTerm,
   StorageClient,
   SumNode,
-} from '@azimuth/clients';
+} from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { StorageNodeEntry } from '@azimuth/placement';
 

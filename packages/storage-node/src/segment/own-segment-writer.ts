@@ -1,11 +1,9 @@
+import type { ShardAttributes } from '@azimuth/cluster-client';
+import { DIRECT_ALIGNMENT_BYTES, hasCode } from '@azimuth/common';
 import type { OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
-import type { ShardAttributes } from '@azimuth/clients';
-import { DIRECT_ALIGNMENT_BYTES, hasCode } from '@azimuth/common';
-
 import type { GroupSync } from '../disk/group-sync';
-import type { RecordEntry, RecordHead, SegmentBinding } from './segment-format';
 import {
   encodeFooter,
   encodeRecordEnd,
@@ -14,7 +12,7 @@ import {
   recordBytes,
   SEGMENT_HEADER_BYTES,
 } from './segment-format';
-import type { Appended, SegmentContext } from './segment-log';
+import type { RecordEntry, RecordHead, SegmentBinding } from './segment-format';
 import {
   creationFailure,
   discardSegment,
@@ -22,8 +20,9 @@ import {
   syncOrFence,
   writeOrFence,
 } from './segment-log';
-import type { SegmentName } from './segment-table';
+import type { Appended, SegmentContext } from './segment-log';
 import { segmentPath } from './segment-table';
+import type { SegmentName } from './segment-table';
 
 /**
  * Size of one write. Each write costs a system call, two thread switches and several promises.

@@ -1,4 +1,4 @@
-import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/clients';
+import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/cluster-client';
 
 /** Number of pages of a shard of `shardSizeBytes`. The last page may be short. */
 export function pageCount(shardSizeBytes: number): number {

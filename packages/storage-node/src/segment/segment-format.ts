@@ -1,8 +1,7 @@
-import { crc32c } from '@node-rs/crc32';
-
-import type { ShardAttributes } from '@azimuth/clients';
-import { checksumTableBytes } from '@azimuth/clients';
+import { checksumTableBytes } from '@azimuth/cluster-client';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import { assert, StoreError } from '@azimuth/common';
+import { crc32c } from '@node-rs/crc32';
 
 import type { ShardId } from './shard-id';
 

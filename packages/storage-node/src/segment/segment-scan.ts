@@ -1,4 +1,4 @@
-import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
+import { checksumTableBytes, PageChecksums } from '@azimuth/cluster-client';
 import type { OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 

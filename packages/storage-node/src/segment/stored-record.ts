@@ -1,4 +1,4 @@
-import { checksumTableBytes } from '@azimuth/clients';
+import { checksumTableBytes } from '@azimuth/cluster-client';
 import type { OpenFile } from '@azimuth/common';
 
 import { readAt } from '../disk/disk';

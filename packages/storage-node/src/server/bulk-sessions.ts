@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
-import { requestMac } from '@azimuth/clients';
-import type { BulkSessionKey, SignedRequest } from '@azimuth/clients';
+import { requestMac } from '@azimuth/cluster-client';
+import type { BulkSessionKey, SignedRequest } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { PeerIdentity, Role } from '@azimuth/rpc';

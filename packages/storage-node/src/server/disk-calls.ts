@@ -1,8 +1,7 @@
 import { StoreError, sumOf } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { StorageHandlers } from '@azimuth/proto';
 import { unaryHandler } from '@azimuth/rpc';
-import type { Registration } from '@azimuth/rpc';
+import type { Registration, StorageHandlers } from '@azimuth/rpc';
 
 /** The methods of the storage service whose request names one disk. */
 const OF_ONE_DISK = [

@@ -1,11 +1,11 @@
-import { checksumTableBytes, QueueProgress, PageChecksums } from '@azimuth/clients';
+import { checksumTableBytes, PageChecksums, QueueProgress } from '@azimuth/cluster-client';
 import type {
   LocalShards,
   ReadShardOptions,
   ShardAddress,
   ShardCut,
   ShardWriter,
-} from '@azimuth/clients';
+} from '@azimuth/cluster-client';
 import {
   assert,
   AssertionError,
@@ -19,10 +19,10 @@ import {
 } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
-import { statusOf } from './shard-error';
 import type { ShardId } from '../segment/shard-id';
 import type { BodySink, ShardReader } from '../store/shard-store';
 import type { AnswerFields, Exchange } from './request-connection';
+import { statusOf } from './shard-error';
 import type { ShardRequest } from './shard-request';
 
 /** As on the network, the deadline for each step of a transfer. See `QueueProgress`. */

@@ -1,4 +1,4 @@
-import type { ShardAttributes, ShardCut } from '@azimuth/clients';
+import type { ShardAttributes, ShardCut } from '@azimuth/cluster-client';
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { stripeLayout } from '@azimuth/placement';

@@ -1,7 +1,7 @@
 import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX, stripeLayout } from '@azimuth/placement';
-import type { RebuildShardMessage } from '@azimuth/proto';
 import { isBlobId } from '@azimuth/records';
+import type { RebuildShardMessage } from '@azimuth/rpc';
 
 import type { RebuildRequest } from '../repair/shard-rebuilder';
 

@@ -19,7 +19,7 @@ import type { RequestHead } from './request-head';
 
 /**
  * The server's end of one HTTP/1.1 connection, with one exchange at a time. The client's end is
- * `shard-connection.ts` of @azimuth/clients. Bodies have a `content-length`, heads have at most 16
+ * `shard-connection.ts` of `cluster-client`. Bodies have a `content-length`, heads have at most 16
  * KiB, and there is no chunking or pipelining. Anything else ends the connection.
  *
  * C1 The kernel writes a body directly into its target memory (`BodySink.room`). In mode `secure`,

@@ -1,12 +1,12 @@
-import { isShardSumTarget, parseShardSum } from '@azimuth/clients';
-import type { ShardAttributes, ShardCut, ShardSumRequest } from '@azimuth/clients';
+import { isShardSumTarget, parseShardSum } from '@azimuth/cluster-client';
+import type { ShardAttributes, ShardCut, ShardSumRequest } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX, stripeLayout } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
 
 import type { ShardId } from '../segment/shard-id';
 
-/** A parsed and validated request of the protocol in `storage-client.ts` of @azimuth/clients. */
+/** A parsed and validated request of the protocol in `storage-client.ts` of `cluster-client`. */
 export type ShardRequest =
   | {
       readonly kind: 'put';

@@ -1,5 +1,10 @@
-import { checksumTableBytes, PAGE_BYTES } from '@azimuth/clients';
-import type { QueueProgress, LocalShards, SeenHistory, ShardSumRequest } from '@azimuth/clients';
+import { checksumTableBytes, PAGE_BYTES } from '@azimuth/cluster-client';
+import type {
+  LocalShards,
+  QueueProgress,
+  SeenHistory,
+  ShardSumRequest,
+} from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import type { Logger, Pace } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';

@@ -1,9 +1,8 @@
-import type { SeenHistory, ShardListEntry } from '@azimuth/clients';
+import type { SeenHistory, ShardListEntry } from '@azimuth/cluster-client';
 import { invalidArgument, mapLimited, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import { storageService } from '@azimuth/proto';
 import { BLOB_TIME_END_MS, isBlobId } from '@azimuth/records';
-import { unaryHandler } from '@azimuth/rpc';
+import { storageService, unaryHandler } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
 
 import type { BackupDisk } from '../backups/backup-disk';

@@ -1,4 +1,4 @@
-import type { ShardAttributes } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import { firstBytes, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 

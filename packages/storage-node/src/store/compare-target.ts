@@ -1,4 +1,4 @@
-import { PAGE_BYTES } from '@azimuth/clients';
+import { PAGE_BYTES } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 
 import type { ShardId } from '../segment/shard-id';

@@ -1,4 +1,4 @@
-import type { ShardAttributes } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 
 import { BUFFER_STEP_BYTES } from './buffer-pool';
 import type { BufferPool } from './buffer-pool';

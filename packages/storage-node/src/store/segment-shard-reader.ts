@@ -1,7 +1,7 @@
-import type { ShardAttributes, ShardRange } from '@azimuth/clients';
-import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/clients';
-import type { OpenFile } from '@azimuth/common';
+import { PAGE_BYTES, PAGE_CHECKSUM_BYTES, pageChecksum } from '@azimuth/cluster-client';
+import type { ShardAttributes, ShardRange } from '@azimuth/cluster-client';
 import { isSystemError, required, StoreError } from '@azimuth/common';
+import type { OpenFile } from '@azimuth/common';
 
 import type { ShardLocation } from '../index/index-record';
 import { findBadPage, pageCount } from '../segment/page-checksums';

@@ -1,4 +1,9 @@
-import type { ShardAttributes, ShardListEntry, ShardPage, ShardRange } from '@azimuth/clients';
+import type {
+  ShardAttributes,
+  ShardListEntry,
+  ShardPage,
+  ShardRange,
+} from '@azimuth/cluster-client';
 import {
   hasCode,
   isOutOfSpace,

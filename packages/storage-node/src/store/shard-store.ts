@@ -1,4 +1,4 @@
-import type { ShardAttributes } from '@azimuth/clients';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import type { DiskState } from '@azimuth/placement';
 
 /** The receiver of a request body. */

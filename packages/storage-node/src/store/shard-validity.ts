@@ -1,5 +1,5 @@
-import { PAGE_BYTES } from '@azimuth/clients';
-import type { ShardAttributes, ShardRange } from '@azimuth/clients';
+import { PAGE_BYTES } from '@azimuth/cluster-client';
+import type { ShardAttributes, ShardRange } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import { isBlobId } from '@azimuth/records';
 

@@ -1,5 +1,5 @@
-import { checksumTableBytes, PageChecksums } from '@azimuth/clients';
-import type { ShardAttributes } from '@azimuth/clients';
+import { checksumTableBytes, PageChecksums } from '@azimuth/cluster-client';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import { assert, firstBytes, StoreError } from '@azimuth/common';
 
 import type { BodySink, ShardUpload } from './shard-store';

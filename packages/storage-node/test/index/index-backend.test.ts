@@ -10,7 +10,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { systemHost } from '@azimuth/host';
+import { systemHost } from '@azimuth/runtime';
 import { MemoryIndexBackend } from '@azimuth/testkit';
 
 import { DiskQueue } from '../../src/disk/disk-queue';

@@ -1,4 +1,4 @@
-import { PageChecksums } from '@azimuth/clients';
+import { PageChecksums } from '@azimuth/cluster-client';
 import {
   Pace,
   seededRandom,

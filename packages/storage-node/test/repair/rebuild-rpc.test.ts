@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { createStorageClient } from '@azimuth/clients';
+import { createStorageClient } from '@azimuth/cluster-client';
 import {
   NO_SIBLINGS,
   seededRandom,
@@ -13,10 +13,15 @@ import {
 } from '@azimuth/common';
 import type { BulkMode } from '@azimuth/common';
 import { createCodec, encodeShards } from '@azimuth/erasure';
-import { systemHost } from '@azimuth/host';
-import { storageService } from '@azimuth/proto';
-import { createAuthority, issueCertificate, RpcClient, systemRpc } from '@azimuth/rpc';
+import {
+  createAuthority,
+  issueCertificate,
+  RpcClient,
+  storageService,
+  systemRpc,
+} from '@azimuth/rpc';
 import type { Role, TlsMaterial } from '@azimuth/rpc';
+import { systemHost } from '@azimuth/runtime';
 import { putShard, readShard, testNodeHost } from '@azimuth/testkit';
 
 import { openDiskGroup } from '../../src/disk-group';

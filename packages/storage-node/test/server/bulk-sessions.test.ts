@@ -1,5 +1,5 @@
-import { requestMac } from '@azimuth/clients';
-import type { BulkSessionKey } from '@azimuth/clients';
+import { requestMac } from '@azimuth/cluster-client';
+import type { BulkSessionKey } from '@azimuth/cluster-client';
 import { seededRandom } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 

@@ -1,4 +1,4 @@
-import type { ShardAddress, ShardAttributes } from '@azimuth/clients';
+import type { ShardAddress, ShardAttributes } from '@azimuth/cluster-client';
 import { StoreError, systemClock } from '@azimuth/common';
 
 import { LENT_BYTES_MAX, localShards } from '../../src/server/local-shards';

@@ -2,8 +2,8 @@ import { createHmac } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 
-import { createStorageClient, PAGE_BYTES } from '@azimuth/clients';
-import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/clients';
+import { createStorageClient, PAGE_BYTES } from '@azimuth/cluster-client';
+import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/cluster-client';
 import {
   Pace,
   seededRandom,
@@ -13,8 +13,8 @@ import {
   systemNetwork,
   systemProcess,
 } from '@azimuth/common';
-import { ageOrderOf } from '@azimuth/records';
 import type { StorageNodeEntry } from '@azimuth/placement';
+import { ageOrderOf } from '@azimuth/records';
 import { systemRpc } from '@azimuth/rpc';
 import { makeShard, MemoryIndexBackend, putShard, wireOf } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';

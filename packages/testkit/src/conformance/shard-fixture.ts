@@ -1,8 +1,8 @@
-import type { ShardAttributes } from '@azimuth/clients';
-import { PageChecksums } from '@azimuth/clients';
-import type { Random } from '@azimuth/common';
+import { PageChecksums } from '@azimuth/cluster-client';
+import type { ShardAttributes } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import type { ShardId, SegmentStore, ShardUpload } from '@azimuth/storage-node';
+import type { Random } from '@azimuth/common';
+import type { SegmentStore, ShardId, ShardUpload } from '@azimuth/storage-node';
 
 /** A shard and its bytes, for tests. */
 export interface ShardFixture {

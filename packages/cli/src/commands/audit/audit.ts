@@ -1,7 +1,7 @@
 import { counted, dictionaryOf, StoreError, writeDurably } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
-import { baselineSchema, SEVERITIES } from '@azimuth/reports';
-import type { AuditedBucket, Baseline } from '@azimuth/reports';
+import { baselineSchema, SEVERITIES } from '@azimuth/jobs';
+import type { AuditedBucket, Baseline } from '@azimuth/jobs';
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
 

@@ -1,7 +1,7 @@
 import type { InputOf, ResultOf } from '@azimuth/admin';
-import { isMassExpiry } from '@azimuth/bucket-rules';
 import { counted, isSystemError, StoreError } from '@azimuth/common';
 import type { LifecycleProgress } from '@azimuth/records';
+import { isMassExpiry } from '@azimuth/s3-protocol';
 import { Argument } from 'commander';
 
 import type { AdminSession } from '../../admin-session';

@@ -1,4 +1,4 @@
-import { PROTOCOLS } from '@azimuth/notifications';
+import { PROTOCOLS } from '@azimuth/jobs';
 import { Option } from 'commander';
 
 import { CliCommand } from '../../cli-command';

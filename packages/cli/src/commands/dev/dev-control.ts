@@ -6,8 +6,8 @@ import {
   CONTROL_ACTIONS,
   readClusterDocument,
   sendControl,
-} from '@azimuth/dev-cluster';
-import type { AddableRole, ControlAction } from '@azimuth/dev-cluster';
+} from '@azimuth/game-day';
+import type { AddableRole, ControlAction } from '@azimuth/game-day';
 import { InvalidArgumentError, Option } from 'commander';
 
 import { CliCommand } from '../../cli-command';

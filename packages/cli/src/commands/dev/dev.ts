@@ -16,13 +16,8 @@ import {
   runTool,
   STORAGE_PER_ZONE_MAX,
   ZONES_MAX,
-} from '@azimuth/dev-cluster';
-import type {
-  DevClusterOptions,
-  DevGatewaySettings,
-  DevRole,
-  DevShape,
-} from '@azimuth/dev-cluster';
+} from '@azimuth/game-day';
+import type { DevClusterOptions, DevGatewaySettings, DevRole, DevShape } from '@azimuth/game-day';
 import { requireBucketNames, ROLES, sharedWorkerCount, WORKERS_MAX } from '@azimuth/server';
 import { InvalidArgumentError, Option } from 'commander';
 

@@ -1,9 +1,9 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
-import type { IpRanges } from '@azimuth/access';
 import { clientNetworkOf, normalizedIp, Tally } from '@azimuth/common';
 import type { Logger } from '@azimuth/common';
+import type { IpRanges } from '@azimuth/iam';
 
 import { BodyBuffers } from './body-buffers';
 

@@ -1,5 +1,5 @@
-import { CUT_OFF_AGE_MS } from '@azimuth/clients';
-import type { ClusterView } from '@azimuth/clients';
+import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
+import type { ClusterView } from '@azimuth/cluster-client';
 import type { Clock, ThreadLoad } from '@azimuth/common';
 
 const WAIT_MS_MAX = 30_000;

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
-import { CUT_OFF_AGE_MS } from '@azimuth/clients';
+import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
 
 /** A linearizable read takes milliseconds. After this time it is waiting for a leader. */
 const STUCK_READ_MS = 1_000;

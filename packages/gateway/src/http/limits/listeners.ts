@@ -1,7 +1,7 @@
 import { accountOf, offAbort, onAbort, SharedPlaces, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 /** Each also holds one of the places of all requests. */
 const LISTENERS_MAX = 256;

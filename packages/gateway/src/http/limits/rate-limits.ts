@@ -11,14 +11,14 @@
  *    of its account can still be revoked. There, a user or role that was just rejected leaves a
  *    third of the burst to the others.
  */
-import { controlSenderOf, entityIdOf } from '@azimuth/access';
-import type { AccountDirectory, Principal } from '@azimuth/access';
-import { bucketConfiguration } from '@azimuth/bucket-rules';
-import type { RateLimit } from '@azimuth/bucket-rules';
-import type { Documents } from '@azimuth/clients';
+import type { Documents } from '@azimuth/cluster-client';
 import { accountOf, Demand, PaceCore, StoreError } from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
+import { controlSenderOf, entityIdOf } from '@azimuth/iam';
+import type { AccountDirectory, Principal } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
+import { bucketConfiguration } from '@azimuth/s3-protocol';
+import type { RateLimit } from '@azimuth/s3-protocol';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 

@@ -1,13 +1,5 @@
 /** How senders share a gateway. See docs/operations/rate-limits.md. */
-import {
-  ANONYMOUS,
-  ANONYMOUS_SENDER,
-  controlSenderOf,
-  senderAccountOf,
-  senderOf,
-  Turns,
-} from '@azimuth/access';
-import type { Authorizer, Principal } from '@azimuth/access';
+import type { DataPath } from '@azimuth/cluster-client';
 import {
   accountOf,
   admissionTimeout,
@@ -17,9 +9,17 @@ import {
   WaitingRoom,
 } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock, QueueTimeout } from '@azimuth/common';
-import type { DataPath } from '@azimuth/data-path';
-import { S3Error } from '@azimuth/messages';
+import {
+  ANONYMOUS,
+  ANONYMOUS_SENDER,
+  controlSenderOf,
+  senderAccountOf,
+  senderOf,
+  Turns,
+} from '@azimuth/iam';
+import type { Authorizer, Principal } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../../s3/operation';
 import type { IncomingBody } from '../incoming-body';

@@ -1,7 +1,6 @@
-import { isOwnerOnly, ownershipOf } from '@azimuth/bucket-rules';
-import type { AccessControlList } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
+import { isOwnerOnly, ownershipOf, S3Error } from '@azimuth/s3-protocol';
+import type { AccessControlList } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';

@@ -1,7 +1,6 @@
-import type { AccountDirectory } from '@azimuth/access';
-import { ACL_PERMISSIONS } from '@azimuth/bucket-rules';
-import type { AccessControlList, Grantee } from '@azimuth/bucket-rules';
+import type { AccountDirectory } from '@azimuth/iam';
 import {
+  ACL_PERMISSIONS,
   element,
   elementOfType,
   elementsAt,
@@ -9,8 +8,8 @@ import {
   textAt,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { AccessControlList, Grantee, XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
 import {
   ANY_TEXT,

@@ -1,7 +1,6 @@
-import type { AccountDirectory } from '@azimuth/access';
-import type { AccessControlList, AclPermission, Grant } from '@azimuth/bucket-rules';
-import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
+import type { AccountDirectory } from '@azimuth/iam';
+import { invalidArgument, invalidRequest, S3Error } from '@azimuth/s3-protocol';
+import type { AccessControlList, AclPermission, Grant, Headers } from '@azimuth/s3-protocol';
 
 import { cannedGrants, parseCannedAclName } from './canned-acl';
 import type { AclOwners, AclResource, CannedAcl } from './canned-acl';

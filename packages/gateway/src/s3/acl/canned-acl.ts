@@ -1,11 +1,11 @@
 import {
   ALL_USERS_URI,
   AUTHENTICATED_USERS_URI,
+  invalidArgument,
   LOG_DELIVERY_URI,
   privateAcl,
-} from '@azimuth/bucket-rules';
-import type { AccessControlList, AclPermission, Grant } from '@azimuth/bucket-rules';
-import { invalidArgument } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { AccessControlList, AclPermission, Grant } from '@azimuth/s3-protocol';
 
 /** The canned ACLs, and what each grants besides full control for the owner. */
 const EXTRA_GRANTS = {

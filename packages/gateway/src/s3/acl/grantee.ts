@@ -1,8 +1,13 @@
-import { ANONYMOUS_CANONICAL_ID } from '@azimuth/access';
-import type { AccountDirectory } from '@azimuth/access';
-import { ALL_USERS_URI, AUTHENTICATED_USERS_URI, LOG_DELIVERY_URI } from '@azimuth/bucket-rules';
-import type { Grantee } from '@azimuth/bucket-rules';
-import { invalidArgument, S3Error } from '@azimuth/messages';
+import { ANONYMOUS_CANONICAL_ID } from '@azimuth/iam';
+import type { AccountDirectory } from '@azimuth/iam';
+import {
+  ALL_USERS_URI,
+  AUTHENTICATED_USERS_URI,
+  invalidArgument,
+  LOG_DELIVERY_URI,
+  S3Error,
+} from '@azimuth/s3-protocol';
+import type { Grantee } from '@azimuth/s3-protocol';
 
 /** The three ways to name a grantee, in headers and in documents. */
 export type GranteeNaming = 'id' | 'uri' | 'emailAddress';

@@ -1,6 +1,6 @@
-import { ownershipOf } from '@azimuth/bucket-rules';
-import type { RequestHead } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
+import { ownershipOf } from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../operation';
 import { ACL_HEADERS } from './acl-headers';

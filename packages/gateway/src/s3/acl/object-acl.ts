@@ -1,13 +1,13 @@
+import type { BucketRecord, VersionAttributes } from '@azimuth/records';
 import {
   isOwnerOnly,
   isPublicAcl,
   ownershipOf,
   publicAccessBlockOf,
+  S3Error,
   storedAcl,
-} from '@azimuth/bucket-rules';
-import type { AccessControlList } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
-import type { BucketRecord, VersionAttributes } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { AccessControlList } from '@azimuth/s3-protocol';
 
 import { publicAccessRefusal } from '../configuration/access/public-access-refusal';
 import type { PublicGrant } from '../configuration/access/public-access-refusal';
@@ -19,7 +19,7 @@ import { withoutIgnoredAcl } from './ignored-acl';
 
 /**
  * Owner and ACL of a new object, from the headers of the request and from the Object Ownership
- * setting of the bucket. `access/operation-access.ts` requires `s3:PutObjectAcl` for such headers.
+ * setting of the bucket. `iam/access/operation-access.ts` requires `s3:PutObjectAcl` for such headers.
  *
  * @throws S3Error AccessControlListNotSupported (P-8), AccessDenied (also for a public ACL where
  *   they are blocked, P-5), InvalidArgument, InvalidRequest, UnresolvableGrantByEmailAddress.

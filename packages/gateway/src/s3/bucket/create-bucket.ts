@@ -1,9 +1,14 @@
-import { requestTags } from '@azimuth/access';
-import { objectLockOf } from '@azimuth/bucket-rules';
 import { hasCode, isLimitExceeded, required } from '@azimuth/common';
-import { asksForBucketLock, isBucketName, NO_TAGS, S3Error } from '@azimuth/messages';
-import type { ObjectTags } from '@azimuth/messages';
+import { requestTags } from '@azimuth/iam';
 import { requireFreshView } from '@azimuth/objects';
+import {
+  asksForBucketLock,
+  isBucketName,
+  NO_TAGS,
+  objectLockOf,
+  S3Error,
+} from '@azimuth/s3-protocol';
+import type { ObjectTags } from '@azimuth/s3-protocol';
 
 import { withoutIgnoredAcl } from '../acl/ignored-acl';
 import type { Operation, OperationContext } from '../operation';

@@ -1,10 +1,9 @@
-import { isImporting, windowMsOf } from '@azimuth/bucket-rules';
-import { readUsage } from '@azimuth/clients';
+import { readUsage } from '@azimuth/cluster-client';
 import { hasCode } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
 import { abortUpload, isVersioned, locateObject, requireFreshView } from '@azimuth/objects';
 import { hasApplyVersion, METADATA_CHARGES_SINCE, sumUsages } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
+import { isImporting, S3Error, windowMsOf } from '@azimuth/s3-protocol';
 
 import { inEachGroup, requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';

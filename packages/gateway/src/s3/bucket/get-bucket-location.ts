@@ -1,4 +1,4 @@
-import { textDocument, xmlResponse } from '@azimuth/messages';
+import { textDocument, xmlResponse } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation } from '../operation';

@@ -1,5 +1,7 @@
-import { IMPLIED, NO_BUCKET } from '@azimuth/access';
 import { required } from '@azimuth/common';
+import { IMPLIED, NO_BUCKET } from '@azimuth/iam';
+import { bucketTarget } from '@azimuth/objects';
+import type { BucketRecord, RootQueries } from '@azimuth/records';
 import {
   element,
   invalidArgument,
@@ -9,10 +11,8 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { Query } from '@azimuth/messages';
-import { bucketTarget } from '@azimuth/objects';
-import type { BucketRecord, RootQueries } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { Query } from '@azimuth/s3-protocol';
 
 import { decodeToken, encodeToken } from '../listing';
 import type { Operation, OperationContext } from '../operation';

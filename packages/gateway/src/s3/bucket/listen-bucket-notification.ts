@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
-import { decodePercent, invalidArgument } from '@azimuth/messages';
-import { listenerLine } from '@azimuth/notifications';
+import { listenerLine } from '@azimuth/jobs';
+import { decodePercent, invalidArgument } from '@azimuth/s3-protocol';
 
 import { requireEvents } from '../configuration/reports/notification';
 import type { Operation } from '../operation';

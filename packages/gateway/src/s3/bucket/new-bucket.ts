@@ -1,26 +1,23 @@
-import type { AccountDirectory } from '@azimuth/access';
-import {
-  DEFAULT_CONFIGURATIONS,
-  isOwnerOnly,
-  isPublicAcl,
-  parseObjectOwnership,
-} from '@azimuth/bucket-rules';
-import type { BucketConfigurations, ObjectOwnership } from '@azimuth/bucket-rules';
 import type { Random } from '@azimuth/common';
+import type { AccountDirectory } from '@azimuth/iam';
 import {
   asksForBucketLock,
   BUCKET_TAG_LIMIT,
   childrenOf,
   childText,
+  DEFAULT_CONFIGURATIONS,
   invalidArgument,
+  isOwnerOnly,
+  isPublicAcl,
   onlyChild,
+  parseObjectOwnership,
   parseTagSet,
   parseXml,
   requireRoot,
   S3Error,
   unimplementedElement,
-} from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { BucketConfigurations, Headers, ObjectOwnership } from '@azimuth/s3-protocol';
 
 import { grantsOf, parseAclHeaders } from '../acl/acl-headers';
 

@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
-import { invalidArgument, invalidRequest, optionalElement, S3Error } from '@azimuth/messages';
-import type { Headers, XmlFragment } from '@azimuth/messages';
 import type { ChecksumAlgorithm, ChecksumType, StoredChecksum } from '@azimuth/records';
+import { invalidArgument, invalidRequest, optionalElement, S3Error } from '@azimuth/s3-protocol';
+import type { Headers, XmlFragment } from '@azimuth/s3-protocol';
 
 import type { S3Request } from '../request';
 

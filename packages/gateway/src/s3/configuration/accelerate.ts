@@ -5,7 +5,7 @@ import {
   requireSetting,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { configurationOperations } from './configuration-operation';
 

@@ -1,9 +1,11 @@
-import { bucketConfiguration } from '@azimuth/bucket-rules';
-import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/bucket-rules';
-import { S3Error, xmlResponse } from '@azimuth/messages';
-import type { S3ErrorCode } from '@azimuth/messages';
 import { changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import { bucketConfiguration, S3Error, xmlResponse } from '@azimuth/s3-protocol';
+import type {
+  BucketConfigurationName,
+  BucketConfigurations,
+  S3ErrorCode,
+} from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';

@@ -7,8 +7,8 @@ import {
   requireRoot,
   textElement,
   unimplementedElement,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
 /** The allowed content of an element, and how often it may occur in its parent. */
 export type ElementShape = (

@@ -1,16 +1,18 @@
-import { encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
-import type { BucketEncryption } from '@azimuth/bucket-rules';
+import { usesKms } from '@azimuth/records';
 import {
   element,
+  encryptionOf,
   invalidArgument,
   malformedXml,
+  modeOfAlgorithm,
   optionalElement,
   S3Error,
+  SSE_ALGORITHMS,
   textAt,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import { usesKms } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { BucketEncryption } from '@azimuth/s3-protocol';
 
 import { nonEmpty } from '../headers/object-headers';
 import { configurationOperations } from './configuration-operation';

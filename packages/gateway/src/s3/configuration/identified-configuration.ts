@@ -1,4 +1,6 @@
 import { lookUp } from '@azimuth/common';
+import { changeDocument } from '@azimuth/objects';
+import type { BucketRecord } from '@azimuth/records';
 import {
   childText,
   element,
@@ -8,10 +10,8 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
-import { changeDocument } from '@azimuth/objects';
-import type { BucketRecord } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../bucket-access';
 import { decodeToken, encodeToken } from '../listing';

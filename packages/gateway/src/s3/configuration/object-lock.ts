@@ -1,4 +1,3 @@
-import type { ObjectLockConfiguration } from '@azimuth/bucket-rules';
 import {
   childrenNamed,
   childText,
@@ -7,8 +6,8 @@ import {
   S3Error,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { ObjectLockConfiguration, XmlElement } from '@azimuth/s3-protocol';
 
 import { parsePeriod, parseRetentionMode, PERIOD, renderPeriod } from '../object/lock/version-lock';
 import { configurationOperations } from './configuration-operation';

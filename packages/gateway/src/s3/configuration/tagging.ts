@@ -1,7 +1,9 @@
-import { requestTags, tagKeys } from '@azimuth/access';
-import { bucketConfiguration } from '@azimuth/bucket-rules';
+import { requestTags, tagKeys } from '@azimuth/iam';
+import { bucketTarget, updateConfiguration } from '@azimuth/objects';
+import type { BucketRecord } from '@azimuth/records';
 import {
   BUCKET_TAG_LIMIT,
+  bucketConfiguration,
   checkTagCount,
   childrenOf,
   controlDocument,
@@ -18,10 +20,8 @@ import {
   tagElements,
   taggingDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { ObjectTags } from '@azimuth/messages';
-import { bucketTarget, updateConfiguration } from '@azimuth/objects';
-import type { BucketRecord } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { ObjectTags } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation, OperationContext } from '../operation';

@@ -1,7 +1,7 @@
-import { optionalElement, S3Error, textAt, xmlDocument, xmlResponse } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import { changeVersioning } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import { optionalElement, S3Error, textAt, xmlDocument, xmlResponse } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../bucket-access';
 import type { Operation } from '../operation';

@@ -1,4 +1,3 @@
-import type { RoutingRule, WebsiteConfiguration } from '@azimuth/bucket-rules';
 import {
   childText,
   element,
@@ -9,8 +8,13 @@ import {
   optionalElement,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type {
+  RoutingRule,
+  WebsiteConfiguration,
+  XmlElement,
+  XmlFragment,
+} from '@azimuth/s3-protocol';
 
 import { configurationOperations } from './configuration-operation';
 import { elements, LONG_TEXT, parseDocument, repeated } from './element-shape';

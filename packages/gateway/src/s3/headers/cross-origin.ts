@@ -1,8 +1,6 @@
-import { bucketConfiguration, matchCors } from '@azimuth/bucket-rules';
-import type { CorsQuestion, CorsRule } from '@azimuth/bucket-rules';
-import type { ClusterView } from '@azimuth/clients';
-import { listItems, S3Error } from '@azimuth/messages';
-import type { RequestHead, S3Response } from '@azimuth/messages';
+import type { ClusterView } from '@azimuth/cluster-client';
+import { bucketConfiguration, listItems, matchCors, S3Error } from '@azimuth/s3-protocol';
+import type { CorsQuestion, CorsRule, RequestHead, S3Response } from '@azimuth/s3-protocol';
 
 /** Finds buckets by name. */
 type BucketLookup = Pick<ClusterView, 'bucket'>;

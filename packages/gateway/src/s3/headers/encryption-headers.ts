@@ -1,15 +1,21 @@
 import { createHash } from 'node:crypto';
 
-import { encryptionOf, modeOfAlgorithm, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
-import type { BucketEncryption } from '@azimuth/bucket-rules';
+import type { EncryptionContext } from '@azimuth/cluster-client';
 import { dictionaryOf } from '@azimuth/common';
-import type { EncryptionContext } from '@azimuth/encryption';
-import { invalidArgument, invalidRequest, parseStrictJson, S3Error } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import { openVersionKey } from '@azimuth/objects';
 import type { ObjectLocation, WantedEncryption } from '@azimuth/objects';
 import { usesKms } from '@azimuth/records';
 import type { BucketRecord, VersionAttributes, VersionEncryption } from '@azimuth/records';
+import {
+  encryptionOf,
+  invalidArgument,
+  invalidRequest,
+  modeOfAlgorithm,
+  parseStrictJson,
+  S3Error,
+  SSE_ALGORITHMS,
+} from '@azimuth/s3-protocol';
+import type { BucketEncryption, Headers } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import type { OperationContext } from '../operation';

@@ -1,7 +1,6 @@
-import { abortDateOf, dayMsOf, expirationOf, lifecycleOf } from '@azimuth/bucket-rules';
-import type { FilteredVersion } from '@azimuth/bucket-rules';
-import { httpDate } from '@azimuth/messages';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
+import { abortDateOf, dayMsOf, expirationOf, httpDate, lifecycleOf } from '@azimuth/s3-protocol';
+import type { FilteredVersion } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../operation';
 

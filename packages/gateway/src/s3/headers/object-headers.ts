@@ -1,5 +1,5 @@
-import { invalidArgument, invalidRequest } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
+import { invalidArgument, invalidRequest } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import type { S3Request } from '../request';
 

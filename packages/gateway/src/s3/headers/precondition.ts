@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
-import { parseHttpDate, wholeSeconds } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import type { VersionHead, WritePrecondition } from '@azimuth/records';
+import { parseHttpDate, wholeSeconds } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 /** Entity tags without quotes. A single `*` matches any existing object. */
 export type ReadConditions = Readonly<ReturnType<typeof parseReadConditions>>;

@@ -1,8 +1,8 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 
-import { invalidArgument, S3Error } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import type { VersionAttributes } from '@azimuth/records';
+import { invalidArgument, S3Error } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 const METADATA_PREFIX = 'x-amz-meta-';
 /** Limit for the sum of the bytes of names (without `x-amz-meta-`) and values (G-13). */

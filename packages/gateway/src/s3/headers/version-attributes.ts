@@ -1,13 +1,16 @@
-import {
-  DEFAULT_STORAGE_CLASS,
-  isArchived,
-  replicationStatus,
-  STORAGE_CLASSES,
-} from '@azimuth/bucket-rules';
-import { httpDate, NO_TAGS, parseTaggingHeader, S3Error } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import { DEFAULT_CONTENT_TYPE } from '@azimuth/objects';
 import type { Restore, VersionAttributes, VersionHead } from '@azimuth/records';
+import {
+  DEFAULT_STORAGE_CLASS,
+  httpDate,
+  isArchived,
+  NO_TAGS,
+  parseTaggingHeader,
+  replicationStatus,
+  S3Error,
+  STORAGE_CLASSES,
+} from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import { nonEmpty, quoteEtag, STORED_HEADERS } from './object-headers';
 import { parseUserMetadata, userMetadataHeaders } from './user-metadata';

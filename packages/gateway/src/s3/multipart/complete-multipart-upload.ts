@@ -1,24 +1,14 @@
 import { hasCode } from '@azimuth/common';
 import {
-  invalidArgument,
-  invalidRequest,
-  refuseVersionId,
-  S3Error,
-  textElement,
-  xmlDocument,
-  xmlResponse,
-} from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
-import {
   commitVersion,
   decisionOn,
   findVersion,
-  noSuchUpload,
-  refuseEarlyAt,
   missingChecksum,
   multipartChecksum,
   multipartEtag,
+  noSuchUpload,
   PART_SIZE_BYTES_MIN,
+  refuseEarlyAt,
 } from '@azimuth/objects';
 import type { CompletedPart, ObjectLocation, VersionCommit } from '@azimuth/objects';
 import { attributesOf, encryptedSize, plainAttributes } from '@azimuth/records';
@@ -29,6 +19,16 @@ import type {
   VersionDraft,
   WholeBody,
 } from '@azimuth/records';
+import {
+  invalidArgument,
+  invalidRequest,
+  refuseVersionId,
+  S3Error,
+  textElement,
+  xmlDocument,
+  xmlResponse,
+} from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import { requireWritableObject, uploadedVersion } from '../bucket-access';
 import {

@@ -1,3 +1,4 @@
+import type { StoredChecksum } from '@azimuth/records';
 import {
   childrenOf,
   childText,
@@ -6,9 +7,8 @@ import {
   parseXml,
   requireRoot,
   S3Error,
-} from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
-import type { StoredChecksum } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import {
   CHECKSUM_ALGORITHMS,

@@ -1,5 +1,5 @@
-import { refuseVersionId, textElement, xmlDocument, xmlResponse } from '@azimuth/messages';
 import { prepareVersion, refuseOverQuota, withinQuota } from '@azimuth/objects';
+import { refuseVersionId, textElement, xmlDocument, xmlResponse } from '@azimuth/s3-protocol';
 
 import { requireWritableObject } from '../bucket-access';
 import { parseUploadChecksum } from '../checksums/checksum-headers';

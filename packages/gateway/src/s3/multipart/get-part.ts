@@ -1,5 +1,3 @@
-import { DEFAULT_STORAGE_CLASS, isArchived } from '@azimuth/bucket-rules';
-import { invalidRequest, refuseVersionId, S3Error } from '@azimuth/messages';
 import {
   findVersion,
   isVersioned,
@@ -12,6 +10,13 @@ import {
 import type { FoundVersion, ObjectLocation } from '@azimuth/objects';
 import { attributesOf } from '@azimuth/records';
 import type { PartRecord, UploadRecord, VersionHead } from '@azimuth/records';
+import {
+  DEFAULT_STORAGE_CLASS,
+  invalidRequest,
+  isArchived,
+  refuseVersionId,
+  S3Error,
+} from '@azimuth/s3-protocol';
 
 import { requireObject } from '../bucket-access';
 import { isChecksumWanted } from '../checksums/checksum-headers';

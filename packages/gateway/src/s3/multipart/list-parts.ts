@@ -1,3 +1,4 @@
+import { noSuchUpload } from '@azimuth/objects';
 import {
   element,
   isoDate,
@@ -5,8 +6,7 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import { noSuchUpload } from '@azimuth/objects';
+} from '@azimuth/s3-protocol';
 
 import { requireObject } from '../bucket-access';
 import { checksumElement } from '../checksums/checksum-headers';

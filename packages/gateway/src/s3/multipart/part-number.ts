@@ -1,5 +1,5 @@
-import { invalidArgument } from '@azimuth/messages';
-import type { Query } from '@azimuth/messages';
+import { invalidArgument } from '@azimuth/s3-protocol';
+import type { Query } from '@azimuth/s3-protocol';
 
 export const PART_NUMBER_MAX = 10_000;
 

@@ -4,23 +4,24 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 
-import { isHeld, SSE_ALGORITHMS } from '@azimuth/bucket-rules';
 import { lookUp } from '@azimuth/common';
+import type { ObjectLocation } from '@azimuth/objects';
+import type { UploadRecord, VersionAttributes } from '@azimuth/records';
 import {
   EVENT_HOLD,
   EVENT_HOLD_PERIOD,
   eventHoldHeaders,
   invalidArgument,
+  isHeld,
   LEGAL_HOLD,
   LOCK_MODE,
   LOCK_UNTIL,
   parseIsoDate,
   parseTaggingHeader,
+  SSE_ALGORITHMS,
   TAGGING_HEADER,
-} from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
-import type { ObjectLocation } from '@azimuth/objects';
-import type { UploadRecord, VersionAttributes } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import { ACL_HEADERS } from '../acl/acl-headers';
 import { aclOfNewObject } from '../acl/object-acl';

@@ -1,7 +1,7 @@
-import type { AccountDirectory, Principal } from '@azimuth/access';
-import { element, textElement } from '@azimuth/messages';
-import type { XmlFragment } from '@azimuth/messages';
+import type { AccountDirectory, Principal } from '@azimuth/iam';
 import type { UploadRecord } from '@azimuth/records';
+import { element, textElement } from '@azimuth/s3-protocol';
+import type { XmlFragment } from '@azimuth/s3-protocol';
 
 import { accountElement } from '../owner-element';
 

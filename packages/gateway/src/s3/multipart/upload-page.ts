@@ -1,5 +1,5 @@
-import { KEY_BYTES_MAX } from '@azimuth/messages';
 import type { BucketRecord, IndexQueries, UploadRecord } from '@azimuth/records';
+import { KEY_BYTES_MAX } from '@azimuth/s3-protocol';
 
 import { inEachGroup } from '../bucket-access';
 import { commonPrefixOf } from '../listing';

@@ -7,7 +7,7 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { requireWritableObject, versionIdHeader } from '../bucket-access';
 import { checksumElement } from '../checksums/checksum-headers';

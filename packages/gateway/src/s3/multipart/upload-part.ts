@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
-import { invalidRequest, refuseVersionId } from '@azimuth/messages';
 import { CIPHERTEXT_HEADER } from '@azimuth/records';
 import type { ChecksumAlgorithm, UploadRecord } from '@azimuth/records';
+import { invalidRequest, refuseVersionId } from '@azimuth/s3-protocol';
 
 import { requireWritableObject } from '../bucket-access';
 import { checksumHeader, parseExpectedDigests } from '../checksums/checksum-headers';

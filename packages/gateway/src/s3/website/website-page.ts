@@ -1,5 +1,5 @@
-import { escapeXml } from '@azimuth/messages';
-import type { S3Error } from '@azimuth/messages';
+import { escapeXml } from '@azimuth/s3-protocol';
+import type { S3Error } from '@azimuth/s3-protocol';
 
 export interface PageContext {
   readonly requestId: string;

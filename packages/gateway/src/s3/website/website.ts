@@ -1,7 +1,17 @@
-import { configuredRedirect, redirectOfObject, redirectToFolder } from '@azimuth/bucket-rules';
-import type { Redirect, WebsiteConfiguration, WebsiteLocation } from '@azimuth/bucket-rules';
-import { toS3Error } from '@azimuth/messages';
-import type { ResponseBody, S3Error, S3Response } from '@azimuth/messages';
+import {
+  configuredRedirect,
+  redirectOfObject,
+  redirectToFolder,
+  toS3Error,
+} from '@azimuth/s3-protocol';
+import type {
+  Redirect,
+  ResponseBody,
+  S3Error,
+  S3Response,
+  WebsiteConfiguration,
+  WebsiteLocation,
+} from '@azimuth/s3-protocol';
 
 import { REDIRECT_HEADER } from '../headers/version-attributes';
 import { errorPage, redirectPage } from './website-page';

@@ -1,6 +1,6 @@
-import { ChunkSignatureChain } from '@azimuth/access';
 import type { ByteSource } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { ChunkSignatureChain } from '@azimuth/iam';
+import { S3Error } from '@azimuth/s3-protocol';
 import * as fc from 'fast-check';
 
 import { AwsChunkedSource } from '../../../src/http/aws-chunked';

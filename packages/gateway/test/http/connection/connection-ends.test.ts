@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 
-import { formatTimestamp } from '@azimuth/access';
+import { formatTimestamp } from '@azimuth/iam';
 
 import type { ServerCertificate } from '../../../src/adapters/https-server';
 import { dial, localhostCertificate, SCHEMES } from '../../support/schemes';

@@ -12,7 +12,7 @@ import {
   systemNetwork,
   WaitingRoom,
 } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 import fc from 'fast-check';
 import { Registry } from 'prom-client';
 

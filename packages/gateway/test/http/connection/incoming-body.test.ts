@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 
 import { seededRandom } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { IncomingBody } from '../../../src/http/incoming-body';
 import { ManualClock } from '../../support/manual-clock';

@@ -1,7 +1,7 @@
-import { clusterRootPrincipal, parsePayloadMode } from '@azimuth/access';
-import type { AuthenticatedRequest } from '@azimuth/access';
 import type { ByteSource } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { clusterRootPrincipal, parsePayloadMode } from '@azimuth/iam';
+import type { AuthenticatedRequest } from '@azimuth/iam';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { limitedSource, openRequestBody } from '../../../src/http/request-body';
 import type { RequestBody } from '../../../src/s3/request';

@@ -2,15 +2,14 @@ import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 
-import { Registry } from 'prom-client';
-
-import { IpRanges } from '@azimuth/access';
 import {
   seededRandom,
   silentLogger as logger,
   systemClock as clock,
   systemNetwork,
 } from '@azimuth/common';
+import { IpRanges } from '@azimuth/iam';
+import { Registry } from 'prom-client';
 
 import { OpenConnections } from '../../../src/http/connections/open-connections';
 import { ErrorBoundary } from '../../../src/http/error-boundary';

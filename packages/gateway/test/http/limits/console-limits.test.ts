@@ -1,6 +1,6 @@
-import { clusterRootPrincipal } from '@azimuth/access';
-import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
+import { clusterRootPrincipal } from '@azimuth/iam';
+import { ACCOUNT_RATE_LIMITS } from '@azimuth/s3-protocol';
 
 import { CLUSTER_ID, ClusterGateway, ROOT } from '../../support/cluster-gateway';
 

@@ -2,8 +2,8 @@ import { EventEmitter, once } from 'node:events';
 import { IncomingMessage, ServerResponse } from 'node:http';
 import { connect, Socket } from 'node:net';
 
-import { IpRanges } from '@azimuth/access';
 import { silentLogger } from '@azimuth/common';
+import { IpRanges } from '@azimuth/iam';
 
 import { OpenConnections } from '../../../src/http/connections/open-connections';
 import type { OpenConnection } from '../../../src/http/connections/open-connections';

@@ -7,13 +7,13 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { ANONYMOUS } from '@azimuth/access';
-import type { Principal } from '@azimuth/access';
-import { ACCOUNT_RATE_LIMITS } from '@azimuth/bucket-rules';
-import type { RateLimit } from '@azimuth/bucket-rules';
-import { Documents } from '@azimuth/clients';
+import { Documents } from '@azimuth/cluster-client';
 import type { Siblings } from '@azimuth/common';
+import { ANONYMOUS } from '@azimuth/iam';
+import type { Principal } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
+import { ACCOUNT_RATE_LIMITS } from '@azimuth/s3-protocol';
+import type { RateLimit } from '@azimuth/s3-protocol';
 import { makeSiblings } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
-import { ANONYMOUS_CANONICAL_ID } from '@azimuth/access';
-import type { Principal } from '@azimuth/access';
-import { ALL_USERS_URI, AUTHENTICATED_USERS_URI } from '@azimuth/bucket-rules';
+import { ANONYMOUS_CANONICAL_ID } from '@azimuth/iam';
+import type { Principal } from '@azimuth/iam';
+import { ALL_USERS_URI, AUTHENTICATED_USERS_URI } from '@azimuth/s3-protocol';
 
 import { chargedHeaders } from '../../../src/s3/bucket-access';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text, texts } from '../harness';

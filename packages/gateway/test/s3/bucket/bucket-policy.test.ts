@@ -1,4 +1,4 @@
-import type { Principal, RequestAccess } from '@azimuth/access';
+import type { Principal, RequestAccess } from '@azimuth/iam';
 
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from '../harness';
 import type { Call, Reply } from '../harness';

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 
-import { ACCOUNT_QUOTAS } from '@azimuth/bucket-rules';
-import { readUsage } from '@azimuth/clients';
+import { readUsage } from '@azimuth/cluster-client';
 import { METADATA_CHARGES_SINCE } from '@azimuth/records';
+import { ACCOUNT_QUOTAS } from '@azimuth/s3-protocol';
 
 import { BUCKET, documentOf, Harness, OWNER, text } from '../harness';
 import type { Reply } from '../harness';

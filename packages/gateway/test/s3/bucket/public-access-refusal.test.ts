@@ -1,4 +1,4 @@
-import type { Account, Principal } from '@azimuth/access';
+import type { Account, Principal } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
 
 import { publicAccessRefusal } from '../../../src/s3/configuration/access/public-access-refusal';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 
-import type { Quota } from '@azimuth/bucket-rules';
-import { readUsage, recountUsage, startMeters } from '@azimuth/clients';
+import { readUsage, recountUsage, startMeters } from '@azimuth/cluster-client';
+import type { Quota } from '@azimuth/s3-protocol';
 
 import { BUCKET, documentOf, Harness, text } from '../harness';
 

@@ -1,4 +1,5 @@
 import { compareKeys } from '@azimuth/records';
+import { encodeKey } from '@azimuth/s3-protocol';
 import fc from 'fast-check';
 
 import {
@@ -8,7 +9,6 @@ import {
   parseListingParameters,
   positionAfter,
 } from '../../../src/s3/listing';
-import { encodeKey } from '@azimuth/messages';
 import { refusal } from '../refusal';
 
 const INVALID = refusal('InvalidArgument');

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
 
 import { CHECKSUM_ALGORITHMS, checksumHeader } from '../../../src/s3/checksums/checksum-headers';
 import { Harness } from '../harness';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
 
 import { documentOf, Harness, STRANGER, text } from '../harness';
 import type { Reply } from '../harness';

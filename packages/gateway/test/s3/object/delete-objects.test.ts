@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
+import { digestBytes } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import { digestBytes } from '@azimuth/data-path';
 
 import { documentOf, Harness, text, texts } from '../harness';
 import type { Call, Reply } from '../harness';

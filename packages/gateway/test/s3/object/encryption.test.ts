@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { ANONYMOUS } from '@azimuth/access';
+import { ANONYMOUS } from '@azimuth/iam';
 
 import { BUCKET, documentOf, Harness, text } from '../harness';
 import type { Call } from '../harness';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
 import { locateObject } from '@azimuth/objects';
 import { newBlobId } from '@azimuth/records';
 import type { ChecksumAlgorithm } from '@azimuth/records';

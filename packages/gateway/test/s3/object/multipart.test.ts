@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import type { Principal } from '@azimuth/access';
-import { digestBytes } from '@azimuth/data-path';
+import { digestBytes } from '@azimuth/cluster-client';
+import type { Principal } from '@azimuth/iam';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 
 import { checksumElement, checksumHeader } from '../../../src/s3/checksums/checksum-headers';

@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
 
-import { DAY_MS } from '@azimuth/bucket-rules';
 import {
+  DAY_MS,
   EVENT_HOLD,
   EVENT_HOLD_PERIOD,
   LEGAL_HOLD,
   LOCK_MODE,
   LOCK_UNTIL,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { BUCKET, documentOf, Harness, OWNER, text, texts } from '../harness';
 import type { Call } from '../harness';

@@ -1,4 +1,4 @@
-import { ANONYMOUS } from '@azimuth/access';
+import { ANONYMOUS } from '@azimuth/iam';
 import fc from 'fast-check';
 
 import { BUCKET, Harness } from '../harness';

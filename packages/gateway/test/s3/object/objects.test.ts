@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
 
+import { indexGroupOfBlob } from '@azimuth/cluster-client';
 import fc from 'fast-check';
 
-import { indexGroupOfBlob } from '@azimuth/clients';
-
-import type { Call } from '../harness';
 import { BUCKET, documentOf, Harness, OWNER, STRANGER, text } from '../harness';
+import type { Call } from '../harness';
 
 const BODY = Buffer.from(Array.from({ length: 5000 }, (_, index) => index % 251));
 const UPLOAD_MAX = 5 * 1024 ** 3;

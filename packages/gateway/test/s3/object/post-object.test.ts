@@ -1,5 +1,6 @@
 import { createHash, createHmac } from 'node:crypto';
 
+import { digestBytes } from '@azimuth/cluster-client';
 import {
   ANONYMOUS,
   Authenticator,
@@ -7,10 +8,9 @@ import {
   formatTimestamp,
   sign,
   singleCredentialStore,
-} from '@azimuth/access';
-import { digestBytes } from '@azimuth/data-path';
-import { FORM_BYTES_MAX } from '@azimuth/messages';
+} from '@azimuth/iam';
 import { REPLICA_HEADER } from '@azimuth/records';
+import { FORM_BYTES_MAX } from '@azimuth/s3-protocol';
 
 import { checksumHeader } from '../../../src/s3/checksums/checksum-headers';
 import type { S3Request } from '../../../src/s3/request';

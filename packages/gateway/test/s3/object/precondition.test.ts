@@ -1,4 +1,4 @@
-import { checkHeaders } from '@azimuth/messages';
+import { checkHeaders } from '@azimuth/s3-protocol';
 
 import {
   evaluateReadConditions,

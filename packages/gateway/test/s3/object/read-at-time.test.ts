@@ -5,7 +5,7 @@ import { STS } from '@aws-sdk/client-sts';
 import { callOperation } from '@azimuth/admin';
 import type { InputOf, OperationName } from '@azimuth/admin';
 import { systemClock } from '@azimuth/common';
-import { AT_HEADER, COPY_SOURCE_AT_HEADER } from '@azimuth/messages';
+import { AT_HEADER, COPY_SOURCE_AT_HEADER } from '@azimuth/s3-protocol';
 
 import { accessTo } from '../../../../admin/test/memory-cluster';
 import { allow, ClusterGateway, refusalOf, ROOT } from '../../support/cluster-gateway';

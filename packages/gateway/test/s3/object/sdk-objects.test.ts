@@ -13,7 +13,7 @@ import {
   PutObjectTaggingCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
-import { deriveSigningKey, formatTimestamp, sign } from '@azimuth/access';
+import { deriveSigningKey, formatTimestamp, sign } from '@azimuth/iam';
 
 import type { Operation } from '../../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../../src/s3/operations';

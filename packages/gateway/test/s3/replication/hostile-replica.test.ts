@@ -1,6 +1,6 @@
 import { deflateRawSync } from 'node:zlib';
 
-import type { Principal } from '@azimuth/access';
+import type { Principal } from '@azimuth/iam';
 import { locateObject } from '@azimuth/objects';
 import { HOLD_REGIONS_MAX, plainAttributes, REPLICA_HEADER } from '@azimuth/records';
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import { ANONYMOUS } from '@azimuth/access';
-import type { Principal } from '@azimuth/access';
+import { ANONYMOUS } from '@azimuth/iam';
+import type { Principal } from '@azimuth/iam';
 import { locateObject } from '@azimuth/objects';
 import { encodeReplicaHeader, REPLICA_HEADER } from '@azimuth/records';
 

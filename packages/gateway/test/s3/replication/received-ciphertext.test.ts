@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { deflateRawSync } from 'node:zlib';
 
-import type { Principal } from '@azimuth/access';
 import { sealBytes } from '@azimuth/common';
+import type { Principal } from '@azimuth/iam';
 import { locateObject } from '@azimuth/objects';
 import {
   CIPHERTEXT_HEADER,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import type { Principal, RequestAccess } from '@azimuth/access';
+import type { Principal, RequestAccess } from '@azimuth/iam';
 import { locateObject } from '@azimuth/objects';
 import {
   BUCKET_OWNER,

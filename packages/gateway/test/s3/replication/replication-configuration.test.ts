@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 
-import { targetSecretPurpose } from '@azimuth/bucket-rules';
 import { required } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error, targetSecretPurpose } from '@azimuth/s3-protocol';
 
 import { BUCKET, documentOf, Harness, STRANGER, text, texts } from '../harness';
 import type { Call, Reply } from '../harness';

@@ -1,6 +1,5 @@
-import { matchingRules } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
+import { matchingRules, S3Error } from '@azimuth/s3-protocol';
 
 import {
   parseReplicationConfiguration,

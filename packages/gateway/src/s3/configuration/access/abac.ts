@@ -6,7 +6,7 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';

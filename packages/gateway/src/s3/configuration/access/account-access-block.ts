@@ -1,8 +1,8 @@
-import type { Account } from '@azimuth/access';
-import type { PublicAccessBlock } from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import { controlDocument, invalidArgument, S3Error, xmlResponse } from '@azimuth/messages';
+import type { Account } from '@azimuth/iam';
 import type { AccountRecord } from '@azimuth/records';
+import { controlDocument, invalidArgument, S3Error, xmlResponse } from '@azimuth/s3-protocol';
+import type { PublicAccessBlock } from '@azimuth/s3-protocol';
 
 import type { Operation, OperationContext } from '../../operation';
 import type { S3Request } from '../../request';

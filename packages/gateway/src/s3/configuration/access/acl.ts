@@ -1,6 +1,5 @@
-import { effectiveAcl, isOwnerOnly } from '@azimuth/bucket-rules';
-import { xmlResponse } from '@azimuth/messages';
 import { changeConfiguration } from '@azimuth/objects';
+import { effectiveAcl, isOwnerOnly, xmlResponse } from '@azimuth/s3-protocol';
 
 import { ACL_BYTES_MAX, readRequestedAcl } from '../../acl/acl-change';
 import { renderAcl } from '../../acl/acl-document';

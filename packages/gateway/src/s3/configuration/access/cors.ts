@@ -1,4 +1,3 @@
-import type { CorsRule } from '@azimuth/bucket-rules';
 import {
   childText,
   element,
@@ -7,8 +6,8 @@ import {
   optionalElement,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { CorsRule, XmlElement } from '@azimuth/s3-protocol';
 
 import { CORS_METHODS } from '../../headers/cross-origin';
 import { configurationOperations } from '../configuration-operation';

@@ -1,13 +1,15 @@
-import { bucketConfiguration, isOwnerOnly, parseObjectOwnership } from '@azimuth/bucket-rules';
-import type { ObjectOwnership } from '@azimuth/bucket-rules';
 import {
+  bucketConfiguration,
   element,
+  isOwnerOnly,
   malformedXml,
+  parseObjectOwnership,
   S3Error,
   textAt,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { ObjectOwnership } from '@azimuth/s3-protocol';
 
 import { configurationOperations } from '../configuration-operation';
 import { ANY_TEXT, elements, parseDocument } from '../element-shape';

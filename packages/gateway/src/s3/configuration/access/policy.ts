@@ -9,12 +9,18 @@ import {
   POLICY_BYTES_MAX,
   principalIds,
   showPrincipals,
-} from '@azimuth/access';
-import type { PolicyPrincipal } from '@azimuth/access';
-import { bucketConfiguration, publicAccessBlockOf } from '@azimuth/bucket-rules';
-import { invalidRequest, S3Error, textElement, xmlDocument } from '@azimuth/messages';
+} from '@azimuth/iam';
+import type { PolicyPrincipal } from '@azimuth/iam';
 import { bucketTarget, changeConfiguration } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import {
+  bucketConfiguration,
+  invalidRequest,
+  publicAccessBlockOf,
+  S3Error,
+  textElement,
+  xmlDocument,
+} from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';

@@ -1,4 +1,3 @@
-import type { PublicAccessBlock } from '@azimuth/bucket-rules';
 import {
   childrenOf,
   childText,
@@ -7,8 +6,8 @@ import {
   requireRoot,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { PublicAccessBlock, XmlFragment } from '@azimuth/s3-protocol';
 
 import { configurationOperations } from '../configuration-operation';
 

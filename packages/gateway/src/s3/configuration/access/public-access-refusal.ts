@@ -1,8 +1,7 @@
-import type { AccountDirectory } from '@azimuth/access';
-import { accountAccessBlockOf, bucketAccessBlockOf } from '@azimuth/bucket-rules';
-import type { PublicAccessBlock } from '@azimuth/bucket-rules';
-import { S3Error } from '@azimuth/messages';
+import type { AccountDirectory } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
+import { accountAccessBlockOf, bucketAccessBlockOf, S3Error } from '@azimuth/s3-protocol';
+import type { PublicAccessBlock } from '@azimuth/s3-protocol';
 
 import type { S3Request } from '../../request';
 import { publicAccessBlockFlags } from './public-access-block';

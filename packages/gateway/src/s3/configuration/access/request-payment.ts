@@ -1,4 +1,10 @@
-import { parseXml, requireRoot, requireSetting, textElement, xmlDocument } from '@azimuth/messages';
+import {
+  parseXml,
+  requireRoot,
+  requireSetting,
+  textElement,
+  xmlDocument,
+} from '@azimuth/s3-protocol';
 
 import { configurationOperations } from '../configuration-operation';
 

@@ -1,7 +1,13 @@
-import { DAY_MS, hasSizeFilter, mayTransition } from '@azimuth/bucket-rules';
-import type { LifecycleRule, LifecycleStep } from '@azimuth/bucket-rules';
-import { invalidArgument, invalidRequest, isoDate } from '@azimuth/messages';
 import { NEWER_VERSIONS_MAX } from '@azimuth/records';
+import {
+  DAY_MS,
+  hasSizeFilter,
+  invalidArgument,
+  invalidRequest,
+  isoDate,
+  mayTransition,
+} from '@azimuth/s3-protocol';
+import type { LifecycleRule, LifecycleStep } from '@azimuth/s3-protocol';
 
 const ID_LENGTH_MAX = 255;
 /** L-12: an object stays in an IA class this long. */

@@ -1,5 +1,11 @@
-import { DEFAULT_STORAGE_CLASS } from '@azimuth/bucket-rules';
-import { parseXml, requireRoot, requireSetting, textElement, xmlDocument } from '@azimuth/messages';
+import {
+  DEFAULT_STORAGE_CLASS,
+  parseXml,
+  requireRoot,
+  requireSetting,
+  textElement,
+  xmlDocument,
+} from '@azimuth/s3-protocol';
 
 import { configurationOperations } from '../configuration-operation';
 

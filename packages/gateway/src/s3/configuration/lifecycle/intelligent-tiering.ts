@@ -1,6 +1,6 @@
 import { lookUp } from '@azimuth/common';
-import { childrenNamed, childText, invalidArgument, malformedXml } from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+import { childrenNamed, childText, invalidArgument, malformedXml } from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import { CONFIGURATION_ID, elements, filter, required, text } from '../element-shape';
 import { identifiedOperations } from '../identified-configuration';

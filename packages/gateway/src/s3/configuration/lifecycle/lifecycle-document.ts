@@ -1,9 +1,8 @@
-import { DAY_MS, TRANSITION_CLASSES } from '@azimuth/bucket-rules';
-import type { LifecycleRule, LifecycleStep } from '@azimuth/bucket-rules';
 import type { Random } from '@azimuth/common';
 import {
   childrenNamed,
   childText,
+  DAY_MS,
   element,
   invalidArgument,
   invalidRequest,
@@ -16,9 +15,10 @@ import {
   requireRoot,
   tagElements,
   textElement,
+  TRANSITION_CLASSES,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { LifecycleRule, LifecycleStep, XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
 import {
   ANY_TEXT,

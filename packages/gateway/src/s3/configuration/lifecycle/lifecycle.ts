@@ -1,4 +1,4 @@
-import { invalidRequest } from '@azimuth/messages';
+import { invalidRequest } from '@azimuth/s3-protocol';
 
 import { configurationOperations, deleteOperation } from '../configuration-operation';
 import { checkLifecycleRules } from './check-lifecycle-rules';

@@ -1,10 +1,8 @@
-import type { ReplicationTarget } from '@azimuth/bucket-rules';
 import { openSealedText, StoreError } from '@azimuth/common';
 import type { NetworkContext } from '@azimuth/common';
-import { childText, parseXml, S3Error } from '@azimuth/messages';
 import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
-import { S3Session } from '@azimuth/s3-client';
-import type { S3Answer } from '@azimuth/s3-client';
+import { childText, parseXml, S3Error, S3Session } from '@azimuth/s3-protocol';
+import type { ReplicationTarget, S3Answer } from '@azimuth/s3-protocol';
 
 /** A bucket in another region, and how to reach it. */
 export interface InspectedDestination {

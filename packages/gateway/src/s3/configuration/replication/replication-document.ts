@@ -1,9 +1,3 @@
-import { STORAGE_CLASSES } from '@azimuth/bucket-rules';
-import type {
-  ReplicationConfiguration,
-  ReplicationDestination,
-  ReplicationRule,
-} from '@azimuth/bucket-rules';
 import {
   childrenNamed,
   childText,
@@ -16,13 +10,20 @@ import {
   OBJECT_TAG_LIMIT,
   optionalElement,
   parseTagSet,
+  STORAGE_CLASSES,
   tagElements,
   textAt,
   textElement,
   unimplementedElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type {
+  ReplicationConfiguration,
+  ReplicationDestination,
+  ReplicationRule,
+  XmlElement,
+  XmlFragment,
+} from '@azimuth/s3-protocol';
 
 import { nonEmpty } from '../../headers/object-headers';
 import {

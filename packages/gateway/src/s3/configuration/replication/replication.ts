@@ -1,15 +1,17 @@
-import { chooseReplicator, parseIamArn } from '@azimuth/access';
+import { mapLimited } from '@azimuth/common';
+import { chooseReplicator, parseIamArn } from '@azimuth/iam';
+import { changeConfiguration } from '@azimuth/objects';
+import type { BucketRecord } from '@azimuth/records';
 import {
+  invalidArgument,
+  invalidRequest,
   objectLockOf,
   replicationOf,
   replicationTargetsOf,
+  S3Error,
   targetSecretPurpose,
-} from '@azimuth/bucket-rules';
-import type { ReplicationConfiguration } from '@azimuth/bucket-rules';
-import { mapLimited } from '@azimuth/common';
-import { invalidArgument, invalidRequest, S3Error } from '@azimuth/messages';
-import { changeConfiguration } from '@azimuth/objects';
-import type { BucketRecord } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { ReplicationConfiguration } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation, OperationContext } from '../../operation';

@@ -1,5 +1,5 @@
-import { checkKeyLength, isBucketName, S3Error } from '@azimuth/messages';
-import { OPTIONAL_FIELDS, parseInventory, requireMayDeliver } from '@azimuth/reports';
+import { OPTIONAL_FIELDS, parseInventory, requireMayDeliver } from '@azimuth/jobs';
+import { checkKeyLength, isBucketName, S3Error } from '@azimuth/s3-protocol';
 
 import {
   ANY_TEXT,

@@ -1,19 +1,20 @@
-import { encryptionOf, objectLockOf } from '@azimuth/bucket-rules';
-import type { LoggingConfiguration } from '@azimuth/bucket-rules';
+import { logDelivery, requireMayDeliver } from '@azimuth/jobs';
+import { usesKms } from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
 import {
   checkKeyLength,
   element,
   elementsAt,
+  encryptionOf,
   isBucketName,
+  objectLockOf,
   optionalElement,
   S3Error,
   textAt,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import { usesKms } from '@azimuth/records';
-import type { BucketRecord } from '@azimuth/records';
-import { logDelivery, requireMayDeliver } from '@azimuth/reports';
+} from '@azimuth/s3-protocol';
+import type { LoggingConfiguration } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';

@@ -1,4 +1,4 @@
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import type { Operation } from '../../operation';

@@ -1,27 +1,29 @@
-import {
-  EVENT_NAMES,
-  notificationOf,
-  notificationTargetsOf,
-  rulesOverlap,
-  targetOfArn,
-} from '@azimuth/bucket-rules';
-import type { NotificationConfiguration, NotificationRule } from '@azimuth/bucket-rules';
-import { EventConsumer, overIndexGroups } from '@azimuth/clients';
+import { EventConsumer, overIndexGroups } from '@azimuth/cluster-client';
 import { formatUuid } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
+import { notificationConsumer, testMessage } from '@azimuth/jobs';
+import type { BucketRecord } from '@azimuth/records';
 import {
   element,
   elementsAt,
+  EVENT_NAMES,
   invalidArgument,
   invalidRequest,
+  notificationOf,
+  notificationTargetsOf,
+  rulesOverlap,
   S3Error,
+  targetOfArn,
   textAt,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
-import { notificationConsumer, testMessage } from '@azimuth/notifications';
-import type { BucketRecord } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type {
+  NotificationConfiguration,
+  NotificationRule,
+  XmlElement,
+  XmlFragment,
+} from '@azimuth/s3-protocol';
 
 import { nonEmpty } from '../../headers/object-headers';
 import type { OperationContext } from '../../operation';

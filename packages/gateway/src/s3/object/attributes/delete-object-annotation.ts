@@ -1,4 +1,4 @@
-import { preconditionFailed } from '@azimuth/messages';
+import { preconditionFailed } from '@azimuth/s3-protocol';
 
 import { versionIdHeader } from '../../bucket-access';
 import { parseIfMatch } from '../../headers/precondition';

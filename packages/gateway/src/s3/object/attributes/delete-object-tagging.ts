@@ -1,5 +1,5 @@
-import { NO_TAGS, versionIdOf } from '@azimuth/messages';
 import { updateVersion } from '@azimuth/objects';
+import { NO_TAGS, versionIdOf } from '@azimuth/s3-protocol';
 
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';

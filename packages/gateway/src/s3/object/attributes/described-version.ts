@@ -1,6 +1,6 @@
-import { versionIdOf } from '@azimuth/messages';
 import { requireVersion } from '@azimuth/objects';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
+import { versionIdOf } from '@azimuth/s3-protocol';
 
 import { requireObject } from '../../bucket-access';
 import type { OperationContext } from '../../operation';

@@ -1,6 +1,5 @@
-import { effectiveAcl, ownershipOf } from '@azimuth/bucket-rules';
-import { versionIdOf, xmlResponse } from '@azimuth/messages';
 import { requireVersion } from '@azimuth/objects';
+import { effectiveAcl, ownershipOf, versionIdOf, xmlResponse } from '@azimuth/s3-protocol';
 
 import { renderAcl } from '../../acl/acl-document';
 import { requireObject, versionIdHeader } from '../../bucket-access';

@@ -1,4 +1,4 @@
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import type { Operation } from '../../operation';
 import { describedVersion, NO_ANNOTATIONS } from './described-version';

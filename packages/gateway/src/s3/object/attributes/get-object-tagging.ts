@@ -1,4 +1,4 @@
-import { taggingDocument, xmlResponse } from '@azimuth/messages';
+import { taggingDocument, xmlResponse } from '@azimuth/s3-protocol';
 
 import { versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';

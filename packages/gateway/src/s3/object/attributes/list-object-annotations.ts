@@ -5,7 +5,7 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';

@@ -1,8 +1,7 @@
-import { ownershipOf, storedAcl } from '@azimuth/bucket-rules';
-import { versionIdOf } from '@azimuth/messages';
 import { requireVersion, updateVersion } from '@azimuth/objects';
 import type { VersionChange } from '@azimuth/objects';
 import type { VersionHead } from '@azimuth/records';
+import { ownershipOf, storedAcl, versionIdOf } from '@azimuth/s3-protocol';
 
 import { ACL_BYTES_MAX, readRequestedAcl } from '../../acl/acl-change';
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';

@@ -1,6 +1,6 @@
-import { requestTagConditions } from '@azimuth/access';
-import { parseTaggingDocument, versionIdOf } from '@azimuth/messages';
+import { requestTagConditions } from '@azimuth/iam';
 import { objectTarget, updateReplica, updateVersion } from '@azimuth/objects';
+import { parseTaggingDocument, versionIdOf } from '@azimuth/s3-protocol';
 
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import type { Operation } from '../../operation';

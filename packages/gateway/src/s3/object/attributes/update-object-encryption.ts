@@ -1,17 +1,18 @@
-import { isLocked, lifecycleStamp } from '@azimuth/bucket-rules';
+import { kmsContextOf } from '@azimuth/cluster-client';
 import { hasCode, required, StoreError } from '@azimuth/common';
-import { kmsContextOf } from '@azimuth/encryption';
+import { openVersionKey, requireKmsUse, requireVersion } from '@azimuth/objects';
+import type { VersionEncryption, VersionHead } from '@azimuth/records';
 import {
   childrenNamed,
   childText,
   invalidRequest,
+  isLocked,
+  lifecycleStamp,
   parseXml,
   requireRoot,
   S3Error,
   versionIdOf,
-} from '@azimuth/messages';
-import { openVersionKey, requireKmsUse, requireVersion } from '@azimuth/objects';
-import type { VersionEncryption, VersionHead } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
 
 import { requireWritableObject } from '../../bucket-access';
 import { ANY_TEXT, elements, requireShape } from '../../configuration/element-shape';

@@ -1,5 +1,3 @@
-import { asksForBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import {
   deletableKeys,
   deleteVersion,
@@ -7,6 +5,8 @@ import {
   refuseMarkersOverQuota,
 } from '@azimuth/objects';
 import type { DeleteConditions } from '@azimuth/objects';
+import { asksForBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 import { requireWritableObject } from '../../bucket-access';
 import { parseStrongIfMatch } from '../../headers/precondition';

@@ -1,25 +1,6 @@
-import { senderOf } from '@azimuth/access';
-import type { VersionDecision } from '@azimuth/access';
-import { objectLockOf } from '@azimuth/bucket-rules';
 import { FairSemaphore, inBatches } from '@azimuth/common';
-import {
-  asksForBypass,
-  checkKeyLength,
-  childrenOf,
-  childText,
-  element,
-  malformedXml,
-  optionalElement,
-  parseVersionId,
-  parseXml,
-  quotingElement,
-  requireRoot,
-  textElement,
-  toS3Error,
-  xmlDocument,
-  xmlResponse,
-} from '@azimuth/messages';
-import type { XmlElement, XmlFragment } from '@azimuth/messages';
+import { senderOf } from '@azimuth/iam';
+import type { VersionDecision } from '@azimuth/iam';
 import {
   decisionOn,
   deletableKeys,
@@ -31,6 +12,25 @@ import {
 } from '@azimuth/objects';
 import type { DeletableKeys, DeleteConditions, ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
+import {
+  asksForBypass,
+  checkKeyLength,
+  childrenOf,
+  childText,
+  element,
+  malformedXml,
+  objectLockOf,
+  optionalElement,
+  parseVersionId,
+  parseXml,
+  quotingElement,
+  requireRoot,
+  textElement,
+  toS3Error,
+  xmlDocument,
+  xmlResponse,
+} from '@azimuth/s3-protocol';
+import type { XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import { parseStrongIfMatch } from '../../headers/precondition';

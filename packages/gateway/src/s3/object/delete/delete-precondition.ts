@@ -1,7 +1,12 @@
-import { objectLockOf } from '@azimuth/bucket-rules';
-import { BYPASS, invalidArgument, parseHttpDate, wholeSeconds } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import type { BucketRecord } from '@azimuth/records';
+import {
+  BYPASS,
+  invalidArgument,
+  objectLockOf,
+  parseHttpDate,
+  wholeSeconds,
+} from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 
 /** Milliseconds, rounded down to a whole second; null when the text is not a date. */
 export function parseConditionTime(text: string): number | null {

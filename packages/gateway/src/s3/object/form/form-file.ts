@@ -1,10 +1,10 @@
+import { BodyDigests, joinData } from '@azimuth/cluster-client';
+import type { WriteOptions, WrittenBody } from '@azimuth/cluster-client';
 import { required } from '@azimuth/common';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-import { BodyDigests, joinData } from '@azimuth/data-path';
-import type { WriteOptions, WrittenBody } from '@azimuth/data-path';
-import { FORM_BYTES_MAX, S3Error } from '@azimuth/messages';
-import type { PostFormReader } from '@azimuth/messages';
 import type { CommittedData } from '@azimuth/records';
+import { FORM_BYTES_MAX, S3Error } from '@azimuth/s3-protocol';
+import type { PostFormReader } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../../operation';
 import { UPLOAD_SIZE_BYTES_MAX } from '../write/request-content';

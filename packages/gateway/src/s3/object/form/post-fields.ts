@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/access';
+import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/iam';
 import {
   asksForNothing,
   changesEffect,
@@ -12,8 +12,8 @@ import {
   parseTaggingDocument,
   S3Error,
   TAGGING_HEADER,
-} from '@azimuth/messages';
-import type { Headers, PostFormReader } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { Headers, PostFormReader } from '@azimuth/s3-protocol';
 
 import { CONTENT_HEADERS } from '../../headers/object-headers';
 

@@ -1,5 +1,7 @@
-import { requiredAccess, senderOf } from '@azimuth/access';
 import { admissionTimeout, FairSemaphore, required } from '@azimuth/common';
+import { requiredAccess, senderOf } from '@azimuth/iam';
+import { decisionOn, newObjectTarget, objectTarget, storeVersion } from '@azimuth/objects';
+import type { ContentSource, ObjectLocation, StoredVersion } from '@azimuth/objects';
 import {
   checkHeaders,
   invalidArgument,
@@ -9,10 +11,8 @@ import {
   PulledSource,
   S3Error,
   textElement,
-} from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
-import { decisionOn, newObjectTarget, objectTarget, storeVersion } from '@azimuth/objects';
-import type { ContentSource, ObjectLocation, StoredVersion } from '@azimuth/objects';
+} from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 import { withoutIgnoredAcl } from '../../acl/ignored-acl';
 import { requireBucket, requireWritableObject, uploadedVersion } from '../../bucket-access';

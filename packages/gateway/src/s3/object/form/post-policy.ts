@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 
 import { dictionaryOf } from '@azimuth/common';
-import { S3Error } from '@azimuth/messages';
+import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 /** One condition of a policy. Field names are in lower case. */

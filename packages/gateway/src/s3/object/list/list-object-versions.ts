@@ -1,4 +1,5 @@
 import { hasCode } from '@azimuth/common';
+import type { VersionPosition } from '@azimuth/records';
 import {
   invalidArgument,
   optionalElement,
@@ -7,9 +8,8 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { Query } from '@azimuth/messages';
-import type { VersionPosition } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { Query } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import { parseListingParameters, positionAfter, regionHeaders } from '../../listing';

@@ -1,12 +1,12 @@
+import type { ListPosition } from '@azimuth/records';
 import {
   optionalElement,
   quotingElement,
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { Query } from '@azimuth/messages';
-import type { ListPosition } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { Query } from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import {

@@ -4,7 +4,7 @@ import {
   textElement,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
 
 import { requireBucket } from '../../bucket-access';
 import { parseListingParameters, positionAfter, regionHeaders } from '../../listing';

@@ -1,6 +1,5 @@
-import { overIndexGroups } from '@azimuth/clients';
+import { overIndexGroups } from '@azimuth/cluster-client';
 import { mapLimited, sumOf } from '@azimuth/common';
-import { AT_HEADER } from '@azimuth/messages';
 import { sourceOf } from '@azimuth/objects';
 import { INDEX_SLOT_COUNT } from '@azimuth/placement';
 import { compareKeys, decodeListRows, decodeVersionRows } from '@azimuth/records';
@@ -12,6 +11,7 @@ import type {
   ListVersionEntry,
   VersionPosition,
 } from '@azimuth/records';
+import { AT_HEADER } from '@azimuth/s3-protocol';
 
 import { GROUPS_IN_FLIGHT_MAX, inEachGroup } from '../../bucket-access';
 import type { OperationContext } from '../../operation';

@@ -1,8 +1,7 @@
-import { isTiered } from '@azimuth/bucket-rules';
 import { mapLimited } from '@azimuth/common';
-import { invalidArgument } from '@azimuth/messages';
 import { locateObject } from '@azimuth/objects';
 import type { BucketRecord, ListEntry, VersionHead } from '@azimuth/records';
+import { invalidArgument, isTiered } from '@azimuth/s3-protocol';
 
 import { nonEmpty } from '../../headers/object-headers';
 import type { OperationContext } from '../../operation';

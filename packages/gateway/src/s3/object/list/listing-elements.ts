@@ -1,7 +1,7 @@
-import type { AccountDirectory } from '@azimuth/access';
-import { element, escapeXml, isoDate, optionalElement, textElement } from '@azimuth/messages';
-import type { XmlFragment } from '@azimuth/messages';
+import type { AccountDirectory } from '@azimuth/iam';
 import type { ListEntry, ListVersionEntry, Restore } from '@azimuth/records';
+import { element, escapeXml, isoDate, optionalElement, textElement } from '@azimuth/s3-protocol';
+import type { XmlFragment } from '@azimuth/s3-protocol';
 
 import { quoteEtag } from '../../headers/object-headers';
 import { accountElement } from '../../owner-element';

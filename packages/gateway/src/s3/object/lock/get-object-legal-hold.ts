@@ -1,5 +1,4 @@
-import { isHeld } from '@azimuth/bucket-rules';
-import { textElement, xmlDocument } from '@azimuth/messages';
+import { isHeld, textElement, xmlDocument } from '@azimuth/s3-protocol';
 
 import { getLockOperation } from './lock-operation';
 

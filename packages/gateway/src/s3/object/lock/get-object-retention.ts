@@ -1,5 +1,4 @@
-import { activeEventHold, retainUntilMs } from '@azimuth/bucket-rules';
-import { textElement, xmlDocument } from '@azimuth/messages';
+import { activeEventHold, retainUntilMs, textElement, xmlDocument } from '@azimuth/s3-protocol';
 
 import { getLockOperation } from './lock-operation';
 import { renderPeriod } from './version-lock';

@@ -1,11 +1,18 @@
-import { lockConditions } from '@azimuth/access';
-import type { Conditions } from '@azimuth/access';
-import { changeHold, objectLockOf } from '@azimuth/bucket-rules';
-import { asksForBypass, parseXml, S3Error, versionIdOf, xmlResponse } from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+import { lockConditions } from '@azimuth/iam';
+import type { Conditions } from '@azimuth/iam';
 import { actorOf, objectTarget, requireVersion, updateVersion } from '@azimuth/objects';
 import type { VersionChange } from '@azimuth/objects';
 import type { VersionLock } from '@azimuth/records';
+import {
+  asksForBypass,
+  changeHold,
+  objectLockOf,
+  parseXml,
+  S3Error,
+  versionIdOf,
+  xmlResponse,
+} from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import { requireObject, requireWritableObject } from '../../bucket-access';
 import type { Operation } from '../../operation';

@@ -1,4 +1,4 @@
-import { requireRoot, requireSetting } from '@azimuth/messages';
+import { requireRoot, requireSetting } from '@azimuth/s3-protocol';
 
 import { putLockOperation } from './lock-operation';
 

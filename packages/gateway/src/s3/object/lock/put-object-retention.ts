@@ -1,12 +1,12 @@
-import { periodMsOf } from '@azimuth/bucket-rules';
 import {
   childrenNamed,
   childText,
   malformedXml,
   parseIsoDate,
+  periodMsOf,
   requireRoot,
-} from '@azimuth/messages';
-import type { XmlElement } from '@azimuth/messages';
+} from '@azimuth/s3-protocol';
+import type { XmlElement } from '@azimuth/s3-protocol';
 
 import { ANY_TEXT, elements, requireShape, text } from '../../configuration/element-shape';
 import { putLockOperation } from './lock-operation';

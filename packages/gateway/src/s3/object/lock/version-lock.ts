@@ -1,31 +1,29 @@
+import type { Clock } from '@azimuth/common';
+import type { NewVersion } from '@azimuth/objects';
+import { PERIOD_DAYS_MAX, RETENTION_MODES } from '@azimuth/records';
+import type { BucketRecord, EventHold, LockPeriod, Retention, VersionLock } from '@azimuth/records';
 import {
   changeHold,
+  childText,
   DAYS_OF_UNIT,
   defaultRetentionOf,
-  hasLock,
-  objectLockOf,
-} from '@azimuth/bucket-rules';
-import type { Clock } from '@azimuth/common';
-import {
-  childText,
   element,
   EVENT_HOLD,
   EVENT_HOLD_PERIOD,
-  malformedXml,
-  periodsIn,
-  RETENTION_HEADERS,
-  textElement,
+  hasLock,
   invalidArgument,
   invalidRequest,
   LEGAL_HOLD,
   LOCK_MODE,
   LOCK_UNTIL,
+  malformedXml,
+  objectLockOf,
   parseIsoDate,
-} from '@azimuth/messages';
-import type { Headers, S3Error, XmlElement, XmlFragment } from '@azimuth/messages';
-import type { NewVersion } from '@azimuth/objects';
-import { PERIOD_DAYS_MAX, RETENTION_MODES } from '@azimuth/records';
-import type { BucketRecord, EventHold, LockPeriod, Retention, VersionLock } from '@azimuth/records';
+  periodsIn,
+  RETENTION_HEADERS,
+  textElement,
+} from '@azimuth/s3-protocol';
+import type { Headers, S3Error, XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
 import type { ExpectedDigests } from '../../checksums/checksum-headers';
 import { choice, INTEGER } from '../../configuration/element-shape';

@@ -1,3 +1,6 @@
+import { requireVersion } from '@azimuth/objects';
+import type { FoundVersion } from '@azimuth/objects';
+import type { StoredChecksum, VersionPart } from '@azimuth/records';
 import {
   element,
   httpDate,
@@ -8,11 +11,8 @@ import {
   versionIdOf,
   xmlDocument,
   xmlResponse,
-} from '@azimuth/messages';
-import type { Headers, XmlFragment } from '@azimuth/messages';
-import { requireVersion } from '@azimuth/objects';
-import type { FoundVersion } from '@azimuth/objects';
-import type { StoredChecksum, VersionPart } from '@azimuth/records';
+} from '@azimuth/s3-protocol';
+import type { Headers, XmlFragment } from '@azimuth/s3-protocol';
 
 import { requireObject, versionIdHeader } from '../../bucket-access';
 import { checksumElement, checksumElements } from '../../checksums/checksum-headers';

@@ -1,12 +1,11 @@
-import { isMonitored, needsRestore } from '@azimuth/bucket-rules';
+import type { RangeReader } from '@azimuth/cluster-client';
 import { hasCode } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
-import type { RangeReader } from '@azimuth/data-path';
-import { versionIdOf } from '@azimuth/messages';
-import type { ByteRange, ResponseBody, S3Response } from '@azimuth/messages';
 import { noteRead, notRestored, openContent, requireVersion } from '@azimuth/objects';
 import type { FoundVersion } from '@azimuth/objects';
 import type { VersionBody } from '@azimuth/records';
+import { isMonitored, needsRestore, versionIdOf } from '@azimuth/s3-protocol';
+import type { ByteRange, ResponseBody, S3Response } from '@azimuth/s3-protocol';
 
 import { requireObject } from '../../bucket-access';
 import { parseCustomerKey, refuseEncryptionChoice } from '../../headers/encryption-headers';

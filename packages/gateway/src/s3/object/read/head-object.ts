@@ -1,5 +1,5 @@
-import { versionIdOf } from '@azimuth/messages';
 import { requireVersion } from '@azimuth/objects';
+import { versionIdOf } from '@azimuth/s3-protocol';
 
 import { requireObject } from '../../bucket-access';
 import { refuseEncryptionChoice, requireCustomerKey } from '../../headers/encryption-headers';

@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
-import { contentRange, decideRange, invalidRequest, S3Error } from '@azimuth/messages';
-import type { ByteRange, Headers, Query } from '@azimuth/messages';
 import type { StoredChecksum, VersionBody, VersionHead } from '@azimuth/records';
+import { contentRange, decideRange, invalidRequest, S3Error } from '@azimuth/s3-protocol';
+import type { ByteRange, Headers, Query } from '@azimuth/s3-protocol';
 
 import { checksumResponseHeaders, isChecksumWanted } from '../../checksums/checksum-headers';
 import { isRangeFresh } from '../../headers/precondition';

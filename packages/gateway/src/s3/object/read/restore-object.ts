@@ -1,22 +1,20 @@
-import {
-  dayMsOf,
-  INTELLIGENT_TIERING,
-  isArchived,
-  restoreSecondsOf,
-  storageClassOf,
-} from '@azimuth/bucket-rules';
 import { hasCode } from '@azimuth/common';
-import {
-  childrenNamed,
-  childText,
-  invalidArgument,
-  malformedXml,
-  S3Error,
-  versionIdOf,
-} from '@azimuth/messages';
 import { refuseChangeOverQuota, requireVersion, writeDecided } from '@azimuth/objects';
 import { RESTORE_DAYS_MAX, RESTORE_TIERS } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
+import {
+  childrenNamed,
+  childText,
+  dayMsOf,
+  INTELLIGENT_TIERING,
+  invalidArgument,
+  isArchived,
+  malformedXml,
+  restoreSecondsOf,
+  S3Error,
+  storageClassOf,
+  versionIdOf,
+} from '@azimuth/s3-protocol';
 
 import { requireObject } from '../../bucket-access';
 import {

@@ -1,16 +1,18 @@
-import { hasLock, isHeld, retainUntilMs } from '@azimuth/bucket-rules';
-import {
-  LEGAL_HOLD,
-  eventHoldHeaders,
-  LOCK_MODE,
-  LOCK_UNTIL,
-  preconditionFailed,
-  versionIdOf,
-} from '@azimuth/messages';
-import type { S3Response } from '@azimuth/messages';
 import { isVersioned, objectTarget } from '@azimuth/objects';
 import type { FoundVersion, ObjectLocation } from '@azimuth/objects';
 import type { VersionHead } from '@azimuth/records';
+import {
+  eventHoldHeaders,
+  hasLock,
+  isHeld,
+  LEGAL_HOLD,
+  LOCK_MODE,
+  LOCK_UNTIL,
+  preconditionFailed,
+  retainUntilMs,
+  versionIdOf,
+} from '@azimuth/s3-protocol';
+import type { S3Response } from '@azimuth/s3-protocol';
 
 import { encryptionHeaders } from '../../headers/encryption-headers';
 import { expirationHeaders } from '../../headers/lifecycle-headers';

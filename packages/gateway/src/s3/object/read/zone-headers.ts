@@ -1,5 +1,5 @@
-import { spreadOf } from '@azimuth/bucket-rules';
 import type { FoundVersion } from '@azimuth/objects';
+import { spreadOf } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../../operation';
 

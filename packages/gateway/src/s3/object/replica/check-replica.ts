@@ -1,8 +1,13 @@
-import { ACL_PERMISSIONS, STORAGE_CLASSES } from '@azimuth/bucket-rules';
 import { jsonOf } from '@azimuth/common';
-import { checkedTags, isHeader, OBJECT_TAG_LIMIT } from '@azimuth/messages';
 import { REPLICA_AHEAD_MS_MAX } from '@azimuth/records';
 import type { ReplicaAttributes } from '@azimuth/records';
+import {
+  ACL_PERMISSIONS,
+  checkedTags,
+  isHeader,
+  OBJECT_TAG_LIMIT,
+  STORAGE_CLASSES,
+} from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { GRANTS_MAX } from '../../acl/acl-headers';

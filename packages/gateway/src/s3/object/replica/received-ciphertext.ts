@@ -7,8 +7,6 @@
  * a key that a reader brings ever opens the wrapped key.
  */
 import { jsonOf } from '@azimuth/common';
-import { invalidArgument, invalidRequest } from '@azimuth/messages';
-import type { Headers } from '@azimuth/messages';
 import type { ContentSource } from '@azimuth/objects';
 import {
   CHECKSUM_ALGORITHMS,
@@ -19,6 +17,8 @@ import {
   WRAPPED_KEY_HEADER,
 } from '@azimuth/records';
 import type { BucketRecord, VersionEncryption, WholeBody } from '@azimuth/records';
+import { invalidArgument, invalidRequest } from '@azimuth/s3-protocol';
+import type { Headers } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 import { isChecksumText, verifyDigests } from '../../checksums/checksum-headers';

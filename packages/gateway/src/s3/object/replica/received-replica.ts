@@ -1,7 +1,5 @@
-import { isReplicationUser, lockConditions } from '@azimuth/access';
-import type { Principal, RequestAccess } from '@azimuth/access';
-import { bucketConfiguration, hasLock, ownershipOf } from '@azimuth/bucket-rules';
-import { invalidArgument, S3Error } from '@azimuth/messages';
+import { isReplicationUser, lockConditions } from '@azimuth/iam';
+import type { Principal, RequestAccess } from '@azimuth/iam';
 import { newObjectTarget } from '@azimuth/objects';
 import type { ObjectLocation } from '@azimuth/objects';
 import {
@@ -21,6 +19,13 @@ import type {
   VersionHead,
   VersionLock,
 } from '@azimuth/records';
+import {
+  bucketConfiguration,
+  hasLock,
+  invalidArgument,
+  ownershipOf,
+  S3Error,
+} from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';

@@ -1,15 +1,6 @@
-import { IMPLIED, requestTagConditions } from '@azimuth/access';
-import { needsRestore } from '@azimuth/bucket-rules';
+import type { RangeReader } from '@azimuth/cluster-client';
 import { required } from '@azimuth/common';
-import type { RangeReader } from '@azimuth/data-path';
-import {
-  COPY_SOURCE_AT_HEADER,
-  copySourceNames,
-  invalidRequest,
-  preconditionFailed,
-  S3Error,
-} from '@azimuth/messages';
-import type { ByteRange, CopySource, ObjectTags } from '@azimuth/messages';
+import { IMPLIED, requestTagConditions } from '@azimuth/iam';
 import {
   bucketTarget,
   contentOf,
@@ -24,6 +15,15 @@ import {
   requireReading,
 } from '@azimuth/objects';
 import type { ContentSource, FoundVersion, ObjectLocation } from '@azimuth/objects';
+import {
+  COPY_SOURCE_AT_HEADER,
+  copySourceNames,
+  invalidRequest,
+  needsRestore,
+  preconditionFailed,
+  S3Error,
+} from '@azimuth/s3-protocol';
+import type { ByteRange, CopySource, ObjectTags } from '@azimuth/s3-protocol';
 
 import { requireBucketNamed } from '../../bucket-access';
 import { parseCustomerKey, SOURCE_CUSTOMER } from '../../headers/encryption-headers';

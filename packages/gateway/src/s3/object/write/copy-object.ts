@@ -1,3 +1,5 @@
+import { findVersion, storeVersion } from '@azimuth/objects';
+import type { ObjectLocation, VersionIntent } from '@azimuth/objects';
 import {
   COPY_SIZE_BYTES_MAX,
   copySourceTooLarge,
@@ -7,9 +9,7 @@ import {
   refuseVersionId,
   textElement,
   xmlDocument,
-} from '@azimuth/messages';
-import { findVersion, storeVersion } from '@azimuth/objects';
-import type { ObjectLocation, VersionIntent } from '@azimuth/objects';
+} from '@azimuth/s3-protocol';
 
 import { requireWritableObject, versionIdHeader } from '../../bucket-access';
 import { checksumElements, parseObjectAlgorithm } from '../../checksums/checksum-headers';

@@ -1,4 +1,4 @@
-import { ETAG_KEY_BYTES } from '@azimuth/encryption';
+import { ETAG_KEY_BYTES } from '@azimuth/cluster-client';
 import type { NewVersion, ObjectLocation } from '@azimuth/objects';
 import { ETAG_KEY_HEADER } from '@azimuth/records';
 import type { ReplicaAttributes } from '@azimuth/records';

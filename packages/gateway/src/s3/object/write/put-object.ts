@@ -1,6 +1,6 @@
-import { refuseVersionId } from '@azimuth/messages';
 import { storeVersion } from '@azimuth/objects';
 import { WRAPPED_KEY_HEADER } from '@azimuth/records';
+import { refuseVersionId } from '@azimuth/s3-protocol';
 
 import { requireWritableObject, uploadedVersion } from '../../bucket-access';
 import {

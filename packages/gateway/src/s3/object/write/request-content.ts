@@ -1,7 +1,7 @@
-import { S3Error } from '@azimuth/messages';
 import { contentOf } from '@azimuth/objects';
 import type { ContentSource } from '@azimuth/objects';
 import { CIPHERTEXT_HEADER, encryptedSize } from '@azimuth/records';
+import { S3Error } from '@azimuth/s3-protocol';
 
 import { verifyDigests } from '../../checksums/checksum-headers';
 import type { ExpectedDigests } from '../../checksums/checksum-headers';

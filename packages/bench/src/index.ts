@@ -1,2 +1,0 @@
-export { runBench, WORKLOADS } from './run-bench';
-export type { BenchOptions, WorkloadResult } from './run-bench';

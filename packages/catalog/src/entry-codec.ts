@@ -1,0 +1,95 @@
+import type { CommittedEntry } from '@azimuth/raft';
+import { decodeRecord, encodeRecord } from '@azimuth/records';
+import type { Command, FailedEntry } from '@azimuth/records';
+
+import type { ClockReading } from './log-time';
+
+/** A log entry is `[time, command, reading?]` in MessagePack. These mark the array and the time. */
+const ARRAY_OF_2 = 0x92;
+const ARRAY_OF_3 = 0x93;
+const FLOAT64 = 0xcb;
+const HEAD_BYTES = 10;
+const ERROR_LENGTH_MAX = 500;
+
+type ReadingFields = [wallMs: number, steadyMs: number, epoch: number, isStarting: boolean];
+
+export interface DecodedEntry {
+  /** The leader's time. */
+  readonly nowMs: number;
+  readonly command: Command;
+  readonly reading?: ClockReading;
+}
+
+/** Returns a copy, because the log keeps many entries in memory. */
+export function encodeEntry(nowMs: number, command: Command, reading?: ClockReading): Buffer {
+  return Buffer.from(
+    encodeRecord(reading === undefined ? [nowMs, command] : [nowMs, command, fieldsOf(reading)]),
+  );
+}
+
+/**
+ * Like {@link encodeEntry} for an encoded command: copies its bytes instead of encoding it again.
+ */
+export function encodeEntryOf(
+  nowMs: number,
+  commandBytes: Uint8Array,
+  reading?: ClockReading,
+): Buffer {
+  const tail = reading === undefined ? [] : encodeRecord(fieldsOf(reading));
+  const entry = Buffer.allocUnsafe(HEAD_BYTES + commandBytes.length + tail.length);
+  entry[0] = reading === undefined ? ARRAY_OF_2 : ARRAY_OF_3;
+  entry[1] = FLOAT64;
+  entry.writeDoubleBE(nowMs, 2);
+  entry.set(commandBytes, HEAD_BYTES);
+  entry.set(tail, HEAD_BYTES + commandBytes.length);
+  return entry;
+}
+
+function fieldsOf({ wallMs, steadyMs, epoch, isStarting }: ClockReading): ReadingFields {
+  return [wallMs, steadyMs, epoch, isStarting];
+}
+
+export function decodeEntry(data: Uint8Array): DecodedEntry {
+  const [nowMs, command, fields] = decodeRecord(data) as [number, Command, ReadingFields?];
+  if (fields === undefined) return { nowMs, command };
+  const [wallMs, steadyMs, epoch, isStarting] = fields;
+  return { nowMs, command, reading: { wallMs, steadyMs, epoch, isStarting } };
+}
+
+/** Describes an entry that could not be applied. It shows no other argument: some are secret. */
+export function describeFailure(
+  { index, term, data }: CommittedEntry,
+  cause: unknown,
+): FailedEntry {
+  const failure = { index, term, error: String(cause).slice(0, ERROR_LENGTH_MAX) };
+  try {
+    const { name, args } = decodeEntry(data).command;
+    const { bucketId, key } = args as { readonly bucketId?: string; readonly key?: string };
+    const address = JSON.stringify({ bucketId, key });
+    return { ...failure, command: bucketId === undefined ? name : `${name} ${address}` };
+  } catch {
+    return { ...failure, command: 'unreadable command' };
+  }
+}
+
+/** Finds the encoded command in the requests that propose to one group. */
+export class CommandFinder {
+  readonly #head: Buffer;
+
+  constructor(group: string) {
+    const request = { kind: 'propose', group, command: null };
+    const bytes = encodeRecord(request);
+    // Without the last byte, the nil in the place of the command.
+    this.#head = bytes.subarray(0, -1);
+  }
+
+  /**
+   * Returns the bytes of the command. The request must have been decoded before, which proves that
+   * nothing follows the command. Null when the request has other fields, or another field order.
+   */
+  find(body: Buffer): Buffer | null {
+    const { length } = this.#head;
+    if (body.length < length || this.#head.compare(body, 0, length) !== 0) return null;
+    return body.subarray(length);
+  }
+}

@@ -1,0 +1,519 @@
+import {
+  assert,
+  hasCode,
+  isResourceExhaustion,
+  required,
+  requireFormat,
+  StoreError,
+  sumOf,
+} from '@azimuth/common';
+import { ApplyError } from '@azimuth/raft';
+import type {
+  ChildGroup,
+  CommittedEntry,
+  KeptFile,
+  ResultListener,
+  StateFile,
+  StateMachine,
+} from '@azimuth/raft';
+import { decodeRecord, encodeRecord, RECOVER, serialOf } from '@azimuth/records';
+import type {
+  Command,
+  RecoverArgs,
+  SessionResponse,
+  SnapshotFile,
+  StateMark,
+} from '@azimuth/records';
+
+import type { CommandContext } from './command-context';
+import { CommandLedger } from './command-ledger';
+import { countersOf, counterValues } from './counters';
+import type { Counters } from './counters';
+import { CheckedStore } from './engine/checked-store';
+import type { KeyValueStore, StoreFiles } from './engine/key-value-store';
+import { ALL_RECORDS, StateScan } from './engine/state-scan';
+import { decodeEntry, describeFailure } from './entry-codec';
+import type { DecodedEntry } from './entry-codec';
+import { advanceLogTime, plainLogTime } from './log-time';
+import type { LogTime } from './log-time';
+
+const META_KEY = Buffer.from('m');
+const STATE_FORMAT_VERSION = 8;
+const NO_PAGE = new Uint8Array(0);
+/**
+ * Version of the code that applies entries. Raise it with every change to the effect of an entry or
+ * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
+ * compared.
+ */
+export const APPLY_VERSION = 28;
+/** Marks a digest chain whose entries were applied by more than one version. */
+const MIXED_VERSIONS = 0;
+/**
+ * A new digest chain begins after every multiple of this index. During a rolling upgrade, nodes
+ * apply the same entries with different versions. From the next chain on they can be compared
+ * again.
+ */
+const ENTRIES_PER_CHAIN = 100_000;
+/** Replicas are seldom at the same index, so they compare digests at multiples of this index. */
+const ENTRIES_PER_DIGEST = 1_000;
+const DIGESTS_MAX = 16;
+
+/** The commands and queries of one kind of group. */
+export interface CommandSet {
+  /**
+   * Computes and records the effect of a command, synchronously, from records and context alone.
+   *
+   * @throws StoreError the reason of a refusal, before anything was changed
+   */
+  execute(command: Command, context: CommandContext): unknown;
+  /** Called for every entry before its command, if it has one. */
+  enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
+  /** Called after a refusal, because the data of the command is not needed any more. */
+  abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
+  /** Applies the first entry of a recovery epoch. The counters still have the epoch before. */
+  recover?(args: RecoverArgs, nowMs: number): void;
+  /** Removes a bounded number of expired records. */
+  evict?(time: LogTime): void;
+  /** Makes the changes that precede a command, and that stay even if it is refused. */
+  prepare?(command: Command): void;
+  /** Called before the command of an entry whose time is earlier than that of the last entry. */
+  stepBack?(nowMs: number): void;
+  /** Loads the state that is kept in memory. Called after open, install and reset. */
+  load(index: number, nowMs: number): Promise<void>;
+  /** Called when everything up to `index` is written. */
+  afterApply?(index: number): void;
+  /** True when answers may leave before the write, because no proposer relies on `afterApply`. */
+  readonly answersEarly?: boolean;
+  /** See `StateMachine`. */
+  readonly children?: readonly ChildGroup[];
+}
+
+export type CommandSetFactory<T extends CommandSet> = (
+  records: CheckedStore,
+  counters: Counters,
+) => T;
+
+type Meta = [
+  version: number,
+  index: number,
+  nowMs: number,
+  digestHigh: number,
+  digestLow: number,
+  counters: number[],
+  /** The version that applied all entries of the digest chain. */
+  chainVersion: number,
+  openPage: Uint8Array,
+  /** Absent until an entry has carried a clock reading. */
+  time?: LogTime,
+];
+
+/**
+ * The common part of the replicated state machines: time, retries, one write for many entries, and
+ * snapshots. `apply` returns encoded `SessionResponse`s that are ready to be sent, and null for a
+ * no-op.
+ *
+ * A1 The state after an entry depends only on the state before it and on the entry.
+ * A2 The applied index is written together with the effects: after a crash either both are there or
+ *    neither is.
+ * A3 An entry that throws leaves nothing behind: its batch is dropped and applied again without it.
+ */
+export class GroupStateMachine<T extends CommandSet> implements StateMachine {
+  readonly #store: KeyValueStore;
+  readonly #records: CheckedStore;
+  readonly #counters: Counters;
+  readonly #ledger: CommandLedger;
+  readonly commands: T;
+  readonly stateScan: StateScan;
+  /** The version of this code, see {@link APPLY_VERSION}. */
+  readonly applyVersion: number;
+  #digests: StateMark[] = [];
+  #chainVersion: number;
+  #lastApplied = 0;
+  #visibleIndex = 0;
+  #time = plainLogTime(0);
+  #isDamaged = false;
+  #isRollingBack = false;
+
+  private constructor(
+    store: KeyValueStore,
+    create: CommandSetFactory<T>,
+    scanPeriodMs: number,
+    applyVersion: number,
+  ) {
+    this.applyVersion = applyVersion;
+    this.#chainVersion = applyVersion;
+    this.#store = store;
+    this.#records = new CheckedStore(store);
+    this.#counters = countersOf([]);
+    this.#ledger = new CommandLedger(this.#records, this.#counters);
+    this.commands = create(this.#records, this.#counters);
+    this.stateScan = new StateScan(this.#records, {
+      metaKey: META_KEY,
+      periodMs: scanPeriodMs,
+      indexOf: (content) => (decodeRecord(content) as Meta)[1],
+    });
+  }
+
+  /**
+   * Opens the state machine. A damaged store is emptied: a snapshot and the log restore its
+   * content. With a `scanPeriodMs`, the caller must read each scan that begins, because it holds a
+   * view of the store open.
+   */
+  static async open<T extends CommandSet>(
+    store: KeyValueStore,
+    create: CommandSetFactory<T>,
+    scanPeriodMs = Infinity,
+    applyVersion = APPLY_VERSION,
+  ): Promise<GroupStateMachine<T>> {
+    const machine = new GroupStateMachine(store, create, scanPeriodMs, applyVersion);
+    try {
+      // Without its index record, the store is new or a restore was interrupted.
+      if (store.get(META_KEY) === undefined) await store.clear();
+      await machine.#load();
+    } catch (error) {
+      if (!hasCode(error, 'STATE_CORRUPT')) throw error;
+      await machine.reset();
+    }
+    return machine;
+  }
+
+  lastApplied(): number {
+    return this.#lastApplied;
+  }
+
+  /**
+   * The last entry that reads see. It is ahead of `lastApplied` while its batch is being written.
+   */
+  get visibleIndex(): number {
+    return this.#visibleIndex;
+  }
+
+  /** The time of the last entry; the leader's clock continues from here. */
+  get nowMs(): number {
+    return this.#time.nowMs;
+  }
+
+  get time(): LogTime {
+    return this.#time;
+  }
+
+  get counters(): Readonly<Counters> {
+    return this.#counters;
+  }
+
+  /** True while the state in memory is loaded again (A3). Nobody may answer a read from it then. */
+  get isRollingBack(): boolean {
+    return this.#isRollingBack;
+  }
+
+  /**
+   * @throws ApplyError; StoreError STATE_CORRUPT: the store is marked as damaged, and this replica
+   *   must be opened again
+   */
+  async apply(
+    entries: readonly CommittedEntry[],
+    onResult?: ResultListener,
+  ): Promise<readonly (Buffer | null)[]> {
+    const answers: (Buffer | null)[] = [];
+    const lateRefusals = new Map<number, StoreError>();
+    const onEarlyResult = this.commands.answersEarly === true ? onResult : undefined;
+    let failure: EntryThrew | null = null;
+    let endIndex = Infinity;
+    let rest = entries;
+    do {
+      try {
+        answers.push(...(await this.#applyBatch(rest, lateRefusals, onEarlyResult)));
+      } catch (error) {
+        if (!(error instanceof EntryThrew)) throw error;
+        await this.#rollBack();
+        const { entry, cause } = error;
+        // A refusal follows from the state, so every replica gives the same one.
+        if (cause instanceof StoreError && !lateRefusals.has(entry.index)) {
+          lateRefusals.set(entry.index, cause);
+        } else {
+          [failure, endIndex] = [error, entry.index];
+        }
+      }
+      if (answers.length > 0 && this.#isSplitAt(this.#lastApplied)) return answers;
+      rest = entries.slice(answers.length).filter(({ index }) => index < endIndex);
+    } while (rest.length > 0);
+    if (failure === null) return answers;
+    throw new ApplyError(describeFailure(failure.entry, failure.cause), answers, failure.cause);
+  }
+
+  get children(): readonly ChildGroup[] | undefined {
+    return this.commands.children;
+  }
+
+  #isSplitAt(index: number): boolean {
+    return this.children?.at(-1)?.start?.index === index;
+  }
+
+  async #rollBack(): Promise<void> {
+    this.#isRollingBack = true;
+    await this.#markingDamage(this.#load());
+    this.#isRollingBack = false;
+  }
+
+  /**
+   * Digests at indexes that other replicas have too. The last digest describes the current state.
+   * Empty while the chain contains entries of another version, because other replicas may have
+   * applied those entries with another version.
+   */
+  get digests(): readonly StateMark[] {
+    if (this.#chainVersion === MIXED_VERSIONS) return [];
+    // During a write, the digest is already ahead of the last applied index.
+    return [...this.#digests, { index: this.#visibleIndex, hash: this.#hash() }];
+  }
+
+  /**
+   * Applies entries in one write. Stops before an entry where a scan must begin, because the scan
+   * reads the written state.
+   */
+  async #applyBatch(
+    entries: readonly CommittedEntry[],
+    refusals: ReadonlyMap<number, StoreError>,
+    onResult: ResultListener | undefined,
+  ): Promise<(Buffer | null)[]> {
+    const answers: (Buffer | null)[] = [];
+    let index = this.#lastApplied;
+    this.#records.beginBatch();
+    try {
+      for (const entry of entries) {
+        assert(entry.index === index + 1, 'entry does not follow the last applied');
+        try {
+          const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
+          const time = this.#timeAfter(decoded);
+          const isScanDue = this.stateScan.isDue(this.nowMs, time.nowMs);
+          if (isScanDue && answers.length > 0) break;
+          if (isScanDue) this.stateScan.begin();
+          index = entry.index;
+          this.#enter(entry, decoded, time);
+          answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
+        } catch (error) {
+          throw isLocalFault(error) ? error : new EntryThrew(entry, error);
+        }
+        if (index % ENTRIES_PER_DIGEST === 0) this.#noteDigest(index);
+        if (this.#isSplitAt(index)) break;
+      }
+      this.#putMeta(index);
+      this.#visibleIndex = index;
+      answers.forEach((answer, at) => onResult?.(required(entries[at], 'entry'), answer));
+      await this.#records.write();
+    } catch (error) {
+      throw this.#markIfCorrupt(error);
+    }
+    this.#lastApplied = index;
+    this.commands.afterApply?.(index);
+    return answers;
+  }
+
+  listFiles(): Promise<readonly StateFile[]> {
+    if (this.#isDamaged) return Promise.reject(new StoreError('STATE_CORRUPT'));
+    return this.#markingDamage(this.#files.list());
+  }
+
+  async restore(files: readonly KeptFile[]): Promise<void> {
+    // The time is unknown until the new content is loaded.
+    this.#time = plainLogTime(0);
+    await this.stateScan.discard();
+    await this.#markingDamage(this.#files.restore(files).then(() => this.#load()));
+    // A flipped byte in its key hides the record of the applied index.
+    if (this.#lastApplied === 0) throw new StoreError('STATE_CORRUPT', { record: 'm' });
+  }
+
+  async verify(): Promise<void> {
+    await this.#markingDamage(this.#files.verify());
+    await this.#markingDamage(this.#records.readAll(ALL_RECORDS, () => undefined));
+  }
+
+  flush(): Promise<void> {
+    return this.#markingDamage(this.#files.flush());
+  }
+
+  rewrittenBytes(files: readonly SnapshotFile[]): number {
+    const store = this.#files;
+    return sumOf(files.map(({ name, sizeBytes }) => (store.isRewritten(name) ? sizeBytes : 0)));
+  }
+
+  get #files(): StoreFiles {
+    return required(this.#store.files, 'files of the store');
+  }
+
+  async reclaim(): Promise<boolean> {
+    return (await this.#store.reclaim?.()) ?? true;
+  }
+
+  async reset(): Promise<void> {
+    this.#time = plainLogTime(0);
+    await this.stateScan.discard();
+    await this.#store.clear();
+    this.#isDamaged = false;
+    await this.#load();
+  }
+
+  stateHash(): Promise<string> {
+    return Promise.resolve(this.#hash());
+  }
+
+  /** Marks the content as damaged. After a restart it is rebuilt from a peer. */
+  markDamaged(): void {
+    this.#isDamaged = true;
+    this.#store.markDamaged();
+  }
+
+  async close(): Promise<void> {
+    await this.stateScan.discard();
+    await this.#store.close();
+  }
+
+  #timeAfter(decoded: DecodedEntry | null): LogTime {
+    return advanceLogTime(this.#time, decoded?.nowMs ?? 0, decoded?.reading);
+  }
+
+  #enter(entry: CommittedEntry, decoded: DecodedEntry | null, time: LogTime): void {
+    const isStepBack = time.nowMs < this.nowMs;
+    this.#time = time;
+    if (entry.index % ENTRIES_PER_CHAIN === 1) this.#beginChain();
+    this.commands.enter?.(entry, decoded?.command, this.nowMs);
+    if (isStepBack) this.commands.stepBack?.(this.nowMs);
+  }
+
+  #noteDigest(index: number): void {
+    this.#digests = [...this.#digests, { index, hash: this.#hash() }].slice(-DIGESTS_MAX);
+  }
+
+  #beginChain(): void {
+    if (this.#chainVersion === MIXED_VERSIONS) this.#digests = [];
+    this.#chainVersion = this.applyVersion;
+    this.#records.digest = { high: 0, low: 0 };
+  }
+
+  #hash(): string {
+    const { high, low } = this.#records.digest;
+    const bytes = Buffer.alloc(8);
+    bytes.writeInt32BE(high, 0);
+    bytes.writeInt32BE(low, 4);
+    return bytes.toString('hex');
+  }
+
+  /** Without the mark, each start would find the same damage again. */
+  #markingDamage<Result>(work: Promise<Result>): Promise<Result> {
+    return work.catch((error: unknown) => {
+      throw this.#markIfCorrupt(error);
+    });
+  }
+
+  #markIfCorrupt(error: unknown): unknown {
+    if (hasCode(error, 'STATE_CORRUPT')) this.markDamaged();
+    return error;
+  }
+
+  #applyCommand(
+    entry: CommittedEntry,
+    { command }: DecodedEntry,
+    refusal: StoreError | undefined,
+  ): Buffer | null {
+    if (command.name === RECOVER) {
+      // Nobody retries it, and it must not expire when the clock of its author was behind.
+      const args = command.args as RecoverArgs;
+      this.commands.recover?.(args, this.nowMs);
+      this.#counters.recoveryEpoch = args.recovery.epoch;
+      return null;
+    }
+    const { nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs } = this.#time;
+    const context = { index: serialOf(entry), nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs };
+    this.#ledger.evict(elapsedMs);
+    this.commands.evict?.(this.#time);
+    const recalled = this.#ledger.find(command.commandId);
+    if (recalled !== null) return recalled;
+    // An acceptance moves the very time against which it would be checked.
+    if (command.name !== 'AcceptClock' && this.#ledger.isExpired(command, context)) {
+      return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
+    }
+    this.commands.prepare?.(command);
+    const answer =
+      refusal === undefined
+        ? this.#execute(command, context)
+        : this.#refuse(command, context, refusal);
+    this.#ledger.add(command.commandId, answer, elapsedMs);
+    return answer;
+  }
+
+  #execute(command: Command, context: CommandContext): Buffer {
+    const before = this.#records.digest;
+    try {
+      const result = this.commands.execute(command, context) ?? null;
+      return encodeRecord({ ok: true, result } satisfies SessionResponse);
+    } catch (error) {
+      // A corrupt record or a bug is not an answer to the command.
+      if (!(error instanceof StoreError) || error.code === 'STATE_CORRUPT') throw error;
+      const after = this.#records.digest;
+      // The changes before the refusal must be rolled back first (A3).
+      if (before.high !== after.high || before.low !== after.low) throw error;
+      return this.#refuse(command, context, error);
+    }
+  }
+
+  #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
+    // After these, the gateway may commit the same data again, so the data must stay.
+    const isFinal = refusal.code !== 'VERSION_CHANGED' && refusal.code !== 'WRONG_GROUP';
+    if (isFinal) this.commands.abandon?.(command, context, refusal);
+    return refusalOf(refusal);
+  }
+
+  #putMeta(index: number): void {
+    const { high, low } = this.#records.digest;
+    const meta: Meta = [
+      STATE_FORMAT_VERSION,
+      index,
+      this.nowMs,
+      high,
+      low,
+      counterValues(this.#counters),
+      this.#chainVersion,
+      this.#ledger.open,
+    ];
+    if (this.#time.epoch > 0) meta.push(this.#time);
+    this.#records.putUnchained(META_KEY, encodeRecord(meta));
+  }
+
+  async #load(): Promise<void> {
+    this.#records.discard();
+    this.#digests = [];
+    const content = this.#records.get(META_KEY);
+    const [version, index, nowMs, high, low, counters, chainVersion, openPage, time]: Meta =
+      content === null
+        ? [STATE_FORMAT_VERSION, 0, 0, 0, 0, [], this.applyVersion, NO_PAGE]
+        : (decodeRecord(content) as Meta);
+    requireFormat('the metadata', version, STATE_FORMAT_VERSION);
+    this.#lastApplied = index;
+    this.#visibleIndex = index;
+    this.#time = time ?? plainLogTime(nowMs);
+    this.#records.digest = { high, low };
+    this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
+    Object.assign(this.#counters, countersOf(counters));
+    this.#ledger.load(openPage);
+    await this.commands.load(index, nowMs);
+  }
+}
+
+/** Leaves a batch at the entry that threw. */
+class EntryThrew extends Error {
+  readonly entry: CommittedEntry;
+
+  constructor(entry: CommittedEntry, cause: unknown) {
+    super('an entry threw', { cause });
+    this.entry = entry;
+  }
+}
+
+function refusalOf(error: StoreError): Buffer {
+  const response: SessionResponse = { ok: false, code: error.code, detail: error.detail };
+  return encodeRecord(response);
+}
+
+/** True for a failure of this replica, for which the entry is not to blame. */
+function isLocalFault(error: unknown): boolean {
+  return hasCode(error, 'STATE_CORRUPT') || isResourceExhaustion(error);
+}

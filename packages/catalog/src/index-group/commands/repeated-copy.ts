@@ -1,0 +1,57 @@
+import { StoreError } from '@azimuth/common';
+import type { CommitVersionResult, VersionAttributes } from '@azimuth/records';
+import { lockOf } from '@azimuth/s3-protocol';
+
+import type { CommandContext } from '../../command-context';
+import type { IndexState } from '../index-state';
+import { NULL_VERSION_ID } from '../versions/version-id';
+import { compareWritten } from '../versions/version-order';
+import type { KeyAddress } from '../versions/version-store';
+import { updateVersion } from './update-version';
+
+type Copy = VersionAttributes & { readonly etag: string };
+
+/**
+ * Handles the copy of a version that this region has already, or had until somebody deleted it
+ * (R-19). Null when the copy creates a version, as that of a repair does after a deletion (R-27).
+ *
+ * The repeated copy can bring a later change of tags or ACL, because its sender does not know that
+ * the first copy arrived. Of two versions with the id `null`, the one that was written last stays.
+ *
+ * @throws StoreError PRECONDITION_FAILED when another version has the same id, before any change
+ */
+export function acceptRepeatedCopy(
+  state: IndexState,
+  at: KeyAddress,
+  copy: Copy,
+  context: CommandContext,
+): CommitVersionResult | null {
+  const { replica, changed, tags, acl, foreignEtag: etag = copy.etag } = copy;
+  if (replica === undefined) return null;
+  const { versionId } = replica;
+  if (replica.isRepair !== true && state.deletedReplicas.has(at, replica))
+    return identityOf(replica);
+  const head = state.versions.find(at, versionId)?.head;
+  if (head === undefined) return null;
+  if (versionId !== NULL_VERSION_ID && head.etag !== etag) {
+    const condition = 'replica: another version has its id';
+    throw new StoreError('PRECONDITION_FAILED', { condition });
+  }
+  const difference = compareWritten(head, { ...replica, etag });
+  if (difference < 0) return null;
+  if (difference === 0 && changed !== undefined) {
+    const { bucketId, key } = at;
+    const remoteLock = lockOf(copy);
+    updateVersion(
+      state,
+      { bucketId, key, versionId, change: changed, tags, acl, remoteLock },
+      context,
+    );
+  }
+  return identityOf(head);
+}
+
+function identityOf(version: CommitVersionResult): CommitVersionResult {
+  const { versionId, sequence, lastModifiedMs } = version;
+  return { versionId, sequence, lastModifiedMs };
+}

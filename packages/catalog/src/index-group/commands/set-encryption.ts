@@ -1,0 +1,32 @@
+import { StoreError } from '@azimuth/common';
+import type { IndexCommands } from '@azimuth/records';
+import { lifecycleStamp } from '@azimuth/s3-protocol';
+
+import type { CommandContext } from '../../command-context';
+import { addressOf } from '../index-state';
+import type { IndexState } from '../index-state';
+import { replaceData } from './apply-lifecycle';
+
+/** SetEncryption. Id, time, ETag and lock of the version stay, and no other region learns of it. */
+export function setEncryption(
+  state: IndexState,
+  args: IndexCommands['SetEncryption']['args'],
+  context: CommandContext,
+): void {
+  const { stamp, expectedKey, encryption, data } = args;
+  const at = addressOf(args);
+  state.usage.checkOpen(args.bucketId);
+  const version = state.versions.find(at, args.versionId);
+  if (
+    version === null ||
+    version.head.isDeleteMarker ||
+    lifecycleStamp(version.head) !== stamp ||
+    (version.head.encryption?.wrappedKey ?? null) !== expectedKey ||
+    // A version gets its data key once, so a transition that runs meanwhile stays readable.
+    (expectedKey === null) === (data === null)
+  ) {
+    throw new StoreError('PRECONDITION_FAILED', { condition: 'encryption' });
+  }
+  const head = replaceData(state, at, { ...version.head, encryption }, data, context);
+  state.versions.replaceHead(at, version, head);
+}

@@ -1,0 +1,226 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { lookUp, StoreError } from '@azimuth/common';
+import { checkDecision, COPY_IDS_MAX, HOLD_REGIONS_MAX } from '@azimuth/records';
+import type {
+  AttributeChange,
+  IndexCommands,
+  LockDecision,
+  ReplicationState,
+  ReplicationUpdate,
+  VersionEventKind,
+  VersionHead,
+  VersionLock,
+} from '@azimuth/records';
+import {
+  activeEventHold,
+  changeHold,
+  changeRetention,
+  inheritsIntoMode,
+  isHeld as hasHold,
+  lockOf,
+  mayChangeRetention,
+  mergeLocks,
+} from '@azimuth/s3-protocol';
+
+import { refused } from '../../command-context';
+import type { CommandContext } from '../../command-context';
+import { addressOf } from '../index-state';
+import type { IndexState } from '../index-state';
+import type { StoredVersion } from '../record-codec';
+import type { KeyAddress, VersionStore } from '../versions/version-store';
+
+type Args = IndexCommands['UpdateVersion']['args'];
+
+/** Changes tags, ACL, lock or the states of the copies of a version, and keeps everything else. */
+export function updateVersion(
+  { versions, usage, events, region, locks, imports }: IndexState,
+  args: Args,
+  context: CommandContext,
+): { readonly versionId: string } {
+  usage.checkOpen(args.bucketId);
+  // A change that another region made, and the state of a copy, are not writes of a client.
+  if (changesAttributes(args) && typeof args.change !== 'object') region.check(undefined);
+  const at = addressOf(args);
+  const version = findVersion(versions, at, args);
+  const { head } = version;
+  const { versionId } = head;
+  // A marker has nothing to change but the states of its copies.
+  if (head.isDeleteMarker && (changesAttributes(args) || args.replication === undefined)) {
+    throw new StoreError('DELETE_MARKER', { versionId });
+  }
+  const lock = decideLock(head, args, context);
+  if (lock !== null) {
+    if (!isRelease(head, lock.after)) locks.requireAllowance(context);
+    locks.enforce(at, { versionId, action: 'change', before: head, ...lock }, context);
+  }
+  const updated = withStates(withAttributes(head, args, lock?.after, context), args.replication);
+  if (updated === head) return { versionId };
+  versions.replaceHead(at, version, updated);
+  if (head.isImported === true && changesAttributes(args)) imports.seal(at, context.nowMs);
+  const kinds = new Set([...changesIn(args), ...copyOutcomes(head, updated)]);
+  if (lock !== null) kinds.add('lock-changed');
+  for (const kind of kinds) events.append(kind, at, updated, context);
+  return { versionId };
+}
+
+function findVersion(versions: VersionStore, at: KeyAddress, args: Args): StoredVersion {
+  const version = versions.findOrCurrent(at, args.versionId);
+  checkDecision(args, version?.head ?? null);
+  const isSame =
+    args.sequence === undefined ||
+    version?.head.sequence === args.sequence ||
+    // Another region knows the sequence that it has there.
+    version?.head.replica?.sequence === args.sequence;
+  if (version === null || !isSame) throw new StoreError('KEY_NOT_FOUND');
+  return version;
+}
+
+function isRelease(before: VersionLock, after: VersionLock): boolean {
+  const hasEventHold = ({ retention }: VersionLock) => activeEventHold(retention) !== undefined;
+  const steps = [hasHold, hasEventHold].map((isOn) => Number(isOn(after)) - Number(isOn(before)));
+  return steps.includes(-1) && !steps.includes(1);
+}
+
+function changesAttributes({ tags, acl, retention, releasesEventHold, isHeld }: Args): boolean {
+  return [tags, acl, retention, releasesEventHold, isHeld].some((value) => value !== undefined);
+}
+
+/** Returns the lock that the command asks for; null when it leaves the lock alone. */
+function decideLock(
+  head: VersionHead,
+  { retention, releasesEventHold, isHeld, remoteLock, change }: Args,
+  { nowMs, trustedMs, actor }: CommandContext,
+): Pick<LockDecision, 'after' | 'isAllowed'> | null {
+  if (remoteLock !== undefined) {
+    const after = mergeLocks(head, remoteLock, nowMs, trustedMs);
+    if (isDeepStrictEqual(after, lockOf(head))) return null;
+    // Each merge could add counters, and the head would grow without end.
+    if (Object.keys(after.legalHold ?? {}).length > HOLD_REGIONS_MAX) {
+      throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: too many legal holds' });
+    }
+    return { after, isAllowed: true };
+  }
+  if ([retention, releasesEventHold, isHeld].every((value) => value === undefined)) return null;
+  if (typeof change !== 'string') {
+    throw refused('a change of a lock names its region');
+  }
+  const after = {
+    retention:
+      retention === null
+        ? undefined
+        : changeRetention(head.retention, retention, releasesEventHold === true, nowMs),
+    legalHold: isHeld === undefined ? head.legalHold : changeHold(head, change, isHeld),
+  };
+  const isAllowed = mayChangeRetention(head, after, trustedMs, actor?.bypassesGovernance === true);
+  return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, trustedMs) };
+}
+
+/** Of a change from another region that comes too late, only the lock counts. */
+function withAttributes(
+  head: VersionHead,
+  args: Args,
+  lock: VersionLock | undefined,
+  context: CommandContext,
+): VersionHead {
+  const locked = lock === undefined ? head : { ...head, ...lock };
+  const last = head.changed;
+  if (last === undefined || typeof args.change !== 'object' || isLater(args.change, last)) {
+    return withChange(locked, args, context);
+  }
+  if (lock === undefined || head.replica !== undefined) return locked;
+  // Third regions need the merged lock. The new time voids the answers to copies without it.
+  const changed = { ...last, timeMs: last.timeMs + 1 };
+  return { ...locked, ...pendingAgain(head.replication), changed };
+}
+
+function changesIn({ tags, acl, replication }: Args): readonly VersionEventKind[] {
+  const kinds: VersionEventKind[] = [];
+  if (tags !== undefined) kinds.push('tags-changed');
+  if (acl !== undefined) kinds.push('acl-changed');
+  const states = Object.values(replication?.states ?? {});
+  if (states.some(isRequest)) kinds.push('copy-requested');
+  return kinds;
+}
+
+function isRequest({ status, isOverdue }: ReplicationState): boolean {
+  return status === 'PENDING' && isOverdue !== true;
+}
+
+/** The events of S3 replication. A copy that arrives in time has none. */
+function copyOutcomes(before: VersionHead, after: VersionHead): readonly VersionEventKind[] {
+  return Object.entries(after.replication ?? {}).flatMap(([name, state]): VersionEventKind[] => {
+    const old = lookUp(before.replication, name);
+    if (state.status === 'FAILED' && old?.status !== 'FAILED') return ['copy-failed'];
+    if (old?.isOverdue === true) return state.status === 'COMPLETED' ? ['copy-arrived-late'] : [];
+    return state.isOverdue === true ? ['copy-overdue'] : [];
+  });
+}
+
+function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): VersionHead {
+  if (!changesAttributes(args)) return head;
+  const { tags = head.tags, acl = head.acl, change } = args;
+  const changed = { ...head, tags, acl };
+  if (change === undefined) return changed;
+  // The region where the version was written sends every change to all regions that have a copy.
+  // Another region may have none yet, and then gets the old tags from here.
+  if (typeof change === 'object') {
+    const copies = head.replica === undefined ? head.replication : undefined;
+    return { ...changed, ...pendingAgain(copies), changed: change };
+  }
+  // Later than the change before, also with a slow clock.
+  const timeMs = Math.max(nowMs, (head.changed?.timeMs ?? 0) + 1);
+  const copies = head.replica === undefined ? head.replication : args.replicaCopies;
+  return { ...changed, ...pendingAgain(copies), changed: { timeMs, region: change } };
+}
+
+/** Every region that has the version, or will get it, also gets the change (V-23). */
+function pendingAgain(states: VersionHead['replication'] = {}): Pick<VersionHead, 'replication'> {
+  const pending = Object.entries(states).map(
+    ([destination, { rule, copyIds, isRepair }]): [string, ReplicationState] => [
+      destination,
+      { rule, status: 'PENDING', ...(copyIds && { copyIds }), ...(isRepair && { isRepair }) },
+    ],
+  );
+  return pending.length === 0 ? {} : { replication: Object.fromEntries(pending) };
+}
+
+/** Two regions decide in the same way which of two changes stays. */
+function isLater(change: AttributeChange, last: AttributeChange): boolean {
+  if (change.timeMs > last.timeMs) return true;
+  return change.timeMs === last.timeMs && change.region > last.region;
+}
+
+function withStates(head: VersionHead, update: ReplicationUpdate | undefined): VersionHead {
+  if (update === undefined) return head;
+  const { changedMs, changedRegion = head.changed?.region } = update;
+  const isCopied =
+    changedMs === (head.changed?.timeMs ?? 0) && changedRegion === head.changed?.region;
+  const accepted = Object.entries(update.states).flatMap(([destination, state]) => {
+    const old = lookUp(head.replication, destination);
+    if (isRequest(state) || (isCopied && mayFollow(state, old))) {
+      const isRepair = state.status !== 'COMPLETED' && old?.isRepair === true;
+      const next = isRepair ? { ...state, isRepair } : state;
+      return [[destination, withCopyIds(next, old, state)] as const];
+    }
+    // The answer comes too late, but its copy exists, and needs the changes that follow.
+    return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
+  });
+  if (accepted.length === 0) return head;
+  return { ...head, replication: { ...head.replication, ...Object.fromEntries(accepted) } };
+}
+
+function withCopyIds(
+  state: ReplicationState,
+  old: ReplicationState | undefined,
+  { copyIds: added = [] }: ReplicationState,
+): ReplicationState {
+  const kept = (old?.copyIds ?? []).filter((id) => !added.includes(id));
+  const copyIds = [...kept, ...added].slice(-COPY_IDS_MAX);
+  return copyIds.length === 0 ? state : { ...state, copyIds };
+}
+
+/** A late or repeated answer never changes COMPLETED. */
+function mayFollow(state: ReplicationState, old: ReplicationState | undefined): boolean {
+  return old?.status === 'PENDING' || (old?.status === 'FAILED' && state.isOverdue !== true);
+}

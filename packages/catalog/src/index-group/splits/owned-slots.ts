@@ -1,0 +1,113 @@
+import { StoreError } from '@azimuth/common';
+import { groupsOfSplit, indexGroupOfSlot, splitsBetween } from '@azimuth/placement';
+import type { ChildGroup } from '@azimuth/raft';
+
+import type { CheckedStore } from '../../engine/checked-store';
+import { pastRecordsOfKey, slotOfRecord } from './record-slots';
+
+const KEY = Buffer.from('S');
+
+/** The last split that a group has taken part in. Parent and child store the same. */
+export interface LastSplit {
+  /** The number of index groups after it. */
+  readonly split: number;
+  /** The log index of its entry. */
+  readonly index: number;
+  readonly incarnations: readonly string[];
+  /** The sweep goes on at this record key. Null when no record of the other group is left. */
+  readonly sweepFrom: Uint8Array | null;
+}
+
+/**
+ * The slots of an index group. See docs/decisions/0038-groups-that-split.md.
+ *
+ * S1 The child starts with the very state of its parent. Only the name says which half is whose.
+ * S2 From the entry of the split on, a group refuses whatever concerns a slot of the other. Above
+ *    all, it never says that a blob of the other group is unreferenced.
+ * S3 Until the sweep has deleted the records of the other group, range reads pass over them.
+ */
+export class OwnedSlots {
+  readonly #records: CheckedStore;
+  readonly #group: string;
+  #last: LastSplit | null = null;
+  #children: readonly ChildGroup[] = [];
+
+  constructor(records: CheckedStore, group: string) {
+    this.#records = records;
+    this.#group = group;
+  }
+
+  get last(): LastSplit | null {
+    return this.#last;
+  }
+
+  /** 0 for a group that has never taken part in a split. */
+  get split(): number {
+    return this.#last?.split ?? 0;
+  }
+
+  /** True when the last split made this group. */
+  get isChild(): boolean {
+    return this.#last !== null && groupsOfSplit(this.#last.split).child === this.#group;
+  }
+
+  get children(): readonly ChildGroup[] {
+    return this.#children;
+  }
+
+  isParentOf(split: number): boolean {
+    return groupsOfSplit(split).parent === this.#group;
+  }
+
+  owns(slot: number): boolean {
+    return this.#last === null || indexGroupOfSlot(slot, this.#last.split) === this.#group;
+  }
+
+  /** False for a record of the other group. Records without a slot belong to both. */
+  ownsRecord(key: Buffer, content: Buffer): boolean {
+    const slot = slotOfRecord(key, content);
+    return slot === null || this.owns(slot);
+  }
+
+  /**
+   * S2. Checks a request that concerns the given slots, or with null the whole group.
+   *
+   * @param split the last split of this group that the caller knows
+   * @throws StoreError WRONG_GROUP; `detail.group` is where to send a request for one slot
+   */
+  check(slotsOf: () => readonly number[] | null, split = 0): void {
+    if (this.#last === null && split === 0) return;
+    const slots = slotsOf();
+    if (slots === null ? split === this.split : slots.every((slot) => this.owns(slot))) return;
+    const owner = slots?.length === 1 && { group: indexGroupOfSlot(slots[0] ?? 0, this.split) };
+    throw new StoreError('WRONG_GROUP', { reason: `${this.#group} has split`, ...owner });
+  }
+
+  store(last: LastSplit): void {
+    this.#records.putRecord(KEY, last);
+    this.#adopt(last);
+    if (last.sweepFrom !== null) this.updateFilter();
+  }
+
+  load(): void {
+    this.#adopt(this.#records.getRecord(KEY) as LastSplit | null);
+    this.updateFilter();
+  }
+
+  /** S3. Range reads see only what is written, so call this again after the write of a sweep. */
+  updateFilter(): void {
+    const isSweeping = this.#last?.sweepFrom != null;
+    const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);
+    this.#records.filter = isSweeping ? { passes, skipFrom: pastRecordsOfKey } : null;
+  }
+
+  #adopt(last: LastSplit | null): void {
+    this.#last = last;
+    this.#children = splitsBetween(1, last?.split ?? 1)
+      .filter((split) => this.isParentOf(split))
+      .map((split) => ({
+        name: groupsOfSplit(split).child,
+        start: split === last?.split ? last : null,
+      }));
+  }
+}

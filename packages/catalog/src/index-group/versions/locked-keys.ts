@@ -1,0 +1,58 @@
+import { decodeRecord } from '@azimuth/records';
+import type { VersionHead } from '@azimuth/records';
+import { HELD_UNTIL_MS, lockEndMs } from '@azimuth/s3-protocol';
+
+import type { CheckedStore } from '../../engine/checked-store';
+import { invertedSequence, plainKey } from '../record-keys';
+
+/**
+ * The locked versions of each KMS key, the longest lock first. So one read says how long a key is
+ * needed, however many versions there are. Other versions have no record.
+ */
+export class LockedKeys {
+  readonly #records: CheckedStore;
+
+  constructor(records: CheckedStore) {
+    this.#records = records;
+  }
+
+  /** Follows a head that comes, changes or goes. */
+  change(address: Buffer, before: VersionHead | null, after: VersionHead | null): void {
+    const [old, next] = [entryOf(address, before), entryOf(address, after)];
+    if (old !== null && next !== null && old.key.equals(next.key)) return;
+    if (old !== null) this.#records.delete(old.key);
+    if (next !== null) this.#records.putRecord(next.key, next.endMs);
+  }
+
+  /** Holds the key of a version while a recovery window keeps it. `serial` names its removal. */
+  hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
+    const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
+    if (entry === null) return;
+    if (isHeld) this.#records.putRecord(entry.key, entry.endMs);
+    else this.#records.delete(entry.key);
+  }
+
+  /** Returns the end of the longest lock, as `lockEndMs`. */
+  async endMs(keyArn: string): Promise<number> {
+    const from = prefixOf(keyArn);
+    const to = Buffer.concat([from, invertedSequence(0)]);
+    const [first] = await this.#records.readPage({ from, to }, 1);
+    return first === undefined ? 0 : (decodeRecord(first[1]) as number);
+  }
+}
+
+function entryOf(
+  address: Buffer,
+  head: VersionHead | null,
+  heldUntilMs?: number,
+): { readonly key: Buffer; readonly endMs: number } | null {
+  if (head?.encryption?.keyArn === undefined) return null;
+  const endMs = heldUntilMs ?? lockEndMs(head);
+  if (endMs <= 0) return null;
+  const place = [invertedSequence(endMs), address, invertedSequence(head.sequence)];
+  return { key: Buffer.concat([prefixOf(head.encryption.keyArn), ...place]), endMs };
+}
+
+function prefixOf(keyArn: string): Buffer {
+  return plainKey('z', Buffer.from(`${keyArn}\0`));
+}

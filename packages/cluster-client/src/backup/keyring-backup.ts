@@ -1,0 +1,61 @@
+import { hash } from 'node:crypto';
+
+import { sealText, tryOpenText } from '@azimuth/common';
+
+import { isValidKey } from '../encryption/keyring';
+import type { KeyRecord, Keyring } from '../encryption/keyring';
+
+const SIGNATURE_PURPOSE = 'keyring-restore';
+
+interface KeyringCopy {
+  readonly keys: readonly KeyRecord[];
+  readonly aliases: readonly (readonly [name: string, keyId: string])[];
+}
+
+/** Returns all keys and aliases. The material of the keys stays sealed by the root key. */
+export function encodeKeyring(keyring: Keyring): string {
+  const copy: KeyringCopy = {
+    keys: [...keyring.keys.all().values()],
+    aliases: [...keyring.aliases.all()],
+  };
+  return JSON.stringify(copy);
+}
+
+/** Authenticates an encoded keyring with the root key, for its way through the admin API. */
+export function signKeyring(text: string, rootKey: Buffer): string {
+  return sealText(rootKey, SIGNATURE_PURPOSE, hash('sha256', text));
+}
+
+/** True when `signature` is from `signKeyring`, for this text and one of these root keys. */
+export function isSignedKeyring(text: string, signature: string, rootKeys: Buffer): boolean {
+  return tryOpenText(rootKeys, SIGNATURE_PURPOSE, signature) === hash('sha256', text);
+}
+
+/**
+ * Adds the keys and aliases of a backup that the keyring lacks. Returns the ARNs of these keys. A
+ * client's key returns disabled, because somebody may have destroyed it on purpose.
+ *
+ * @param text must be authenticated: the sealed material covers neither policy nor owner of a key
+ * @throws StoreError before any change, when the root keys of `keyring` do not open a key
+ */
+export async function restoreKeyring(keyring: Keyring, text: string): Promise<string[]> {
+  const { keys, aliases } = JSON.parse(text) as KeyringCopy;
+  const restored: string[] = [];
+  // The backup may be from a time when the keyring had forged records.
+  const valid = keys.filter((each) => isValidKey(each.keyId, each));
+  for (const key of valid.map((each) => keyring.resealed(each))) {
+    const state = key.isManaged === true ? 'Enabled' : 'Disabled';
+    const back: KeyRecord = { ...key, state, deletionMs: undefined };
+    // A key never loses its material, so a record without it has only taken the id of this key.
+    const isImpostor = ({ materials }: KeyRecord): boolean =>
+      materials.length === 0 && key.materials.length > 0;
+    const stored = await keyring.keys.update(key.keyId, (present) =>
+      present === null || isImpostor(present) ? back : present,
+    );
+    if (stored !== back) continue;
+    restored.push(key.arn);
+    for (const [name, keyId] of aliases)
+      if (keyId === key.keyId) await keyring.aliases.update(name, (present) => present ?? keyId);
+  }
+  return restored;
+}

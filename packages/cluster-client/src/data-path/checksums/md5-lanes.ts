@@ -1,0 +1,138 @@
+import { required } from '@azimuth/common';
+import { instantiateWasm } from '@azimuth/erasure';
+
+import { KERNEL_WASM_BASE64 } from '../../gen/md5-wasm';
+
+const BLOCK_BYTES = 64;
+/** Room for a megabyte of each lane. */
+const PAGES = 128;
+const LANES = 8;
+/** The streams take turns after this many bytes, so that they run out together. */
+const TURN_BYTES = 64 * 1024;
+/** These limit the bookkeeping when many clients send tiny chunks. */
+const WAITING_MAX = 32;
+const PIECES_MAX = 256;
+/** The layout of kernel/md5.ts. The first two are indexes of u32 words. */
+const STATES = 64;
+const SOURCES = 96;
+const INPUT_OFFSET = 2048;
+/** RFC 1321, 3.3. */
+const INITIAL_STATE = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476];
+
+type Kernel = Readonly<Record<'md5x1' | 'md5x4' | 'md5x8', (lengthBytes: number) => void>>;
+
+interface Stream {
+  readonly state: Uint32Array;
+  /** Whole blocks in the kernel's memory that are not hashed yet. */
+  readonly pieces: { from: number; readonly to: number }[];
+  queuedBytes: number;
+  /** The bytes after the last whole block. */
+  readonly tail: Uint8Array;
+  sizeBytes: number;
+}
+
+/**
+ * Computes the MD5 of several uploads side by side. `update` only queues a copy of the bytes. They
+ * are hashed when the memory is full, or when a stream finishes. So no stream waits for another,
+ * and an abandoned stream needs no clean-up.
+ *
+ * @see Guilford et al., "Processing Multiple Buffers in Parallel to Increase Performance on Intel
+ *   Architecture Processors", 2010
+ */
+export class Md5Lanes {
+  readonly #kernel: Kernel;
+  readonly #memory: Uint8Array;
+  readonly #words: Uint32Array;
+  /** The streams that have pieces. */
+  #waiting: Stream[] = [];
+  #freeFrom = INPUT_OFFSET;
+
+  /** @param pages the size of the queue, in pages of 64 KiB */
+  constructor(pages = PAGES) {
+    const { memory, exports } = instantiateWasm(KERNEL_WASM_BASE64, pages);
+    this.#kernel = exports as Kernel;
+    this.#memory = memory;
+    this.#words = new Uint32Array(memory.buffer);
+    // RFC 1321, 3.4.
+    for (let step = 0; step < 64; step += 1)
+      this.#words[step] = Math.abs(Math.sin(step + 1)) * 2 ** 32;
+  }
+
+  /** Begins a stream. Call `finish` at most once. */
+  open(): { update(bytes: Uint8Array): void; finish(): Buffer } {
+    const stream = {
+      state: Uint32Array.from(INITIAL_STATE),
+      pieces: [],
+      queuedBytes: 0,
+      tail: new Uint8Array(BLOCK_BYTES),
+      sizeBytes: 0,
+    };
+    return { update: (bytes) => this.#update(stream, bytes), finish: () => this.#finish(stream) };
+  }
+
+  #update(stream: Stream, bytes: Uint8Array): void {
+    let tailBytes = stream.sizeBytes % BLOCK_BYTES;
+    let rest = bytes;
+    stream.sizeBytes += bytes.length;
+    while (tailBytes + rest.length >= BLOCK_BYTES) {
+      while (this.#freeFrom === this.#memory.length || this.#waiting.length > WAITING_MAX)
+        this.#turn();
+      const from = this.#freeFrom;
+      const wholeBytes = Math.floor((tailBytes + rest.length) / BLOCK_BYTES) * BLOCK_BYTES;
+      const pieceBytes = Math.min(wholeBytes, this.#memory.length - from);
+      this.#memory.set(stream.tail, from);
+      this.#memory.set(rest.subarray(0, pieceBytes - tailBytes), from + tailBytes);
+      this.#freeFrom += pieceBytes;
+      if (stream.queuedBytes === 0) this.#waiting.push(stream);
+      stream.pieces.push({ from, to: this.#freeFrom });
+      stream.queuedBytes += pieceBytes;
+      while (stream.pieces.length > PIECES_MAX) this.#turn(stream);
+      rest = rest.subarray(pieceBytes - tailBytes);
+      tailBytes = 0;
+    }
+    stream.tail.set(rest, tailBytes);
+  }
+
+  /** RFC 1321, 3.1 and 3.2: a one bit, zeroes, and the length in bits. */
+  #finish(stream: Stream): Buffer {
+    const padding = Buffer.alloc(BLOCK_BYTES - ((stream.sizeBytes + 8) % BLOCK_BYTES) + 8);
+    padding[0] = 0x80;
+    padding.writeBigUInt64LE(8n * BigInt(stream.sizeBytes), padding.length - 8);
+    this.#update(stream, padding);
+    while (stream.queuedBytes > 0) this.#turn(stream);
+    return Buffer.from(stream.state.buffer);
+  }
+
+  /** Hashes some bytes of `urgent` and of the streams with the longest queues. */
+  #turn(urgent?: Stream): void {
+    const need = (stream: Stream): number => (stream === urgent ? Infinity : stream.queuedBytes);
+    const waiting = this.#waiting.sort((a, b) => need(b) - need(a));
+    this.#advance(waiting.slice(0, LANES));
+    this.#waiting = waiting.filter(({ queuedBytes }) => queuedBytes > 0);
+    if (this.#waiting.length === 0) this.#freeFrom = INPUT_OFFSET;
+  }
+
+  #advance(streams: readonly Stream[]): void {
+    const words = this.#words;
+    let lengthBytes = TURN_BYTES;
+    // An unused lane hashes the start of the memory, and nobody reads its result.
+    words.fill(0, SOURCES, SOURCES + LANES);
+    streams.forEach(({ state, pieces }, lane) => {
+      const { from, to } = required(pieces[0], 'piece');
+      lengthBytes = Math.min(lengthBytes, to - from);
+      words[SOURCES + lane] = from;
+      for (let at = 0; at < 4; at += 1) words[STATES + at * LANES + lane] = state[at] as number;
+    });
+    if (streams.length === 1) this.#kernel.md5x1(lengthBytes);
+    else if (streams.length <= 4) this.#kernel.md5x4(lengthBytes);
+    else this.#kernel.md5x8(lengthBytes);
+    streams.forEach((stream, lane) => {
+      const piece = required(stream.pieces[0], 'piece');
+      piece.from += lengthBytes;
+      if (piece.from === piece.to) stream.pieces.shift();
+      stream.queuedBytes -= lengthBytes;
+      for (let at = 0; at < 4; at += 1)
+        stream.state[at] = words[STATES + at * LANES + lane] as number;
+    });
+  }
+}

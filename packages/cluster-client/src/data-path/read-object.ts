@@ -1,0 +1,241 @@
+import { assert, hasCode, StoreError } from '@azimuth/common';
+import type { ByteSink } from '@azimuth/common';
+import { stripeLayout } from '@azimuth/placement';
+import type { PlacementGroup, StripeLayout } from '@azimuth/placement';
+import type { BlobRef, VersionBody } from '@azimuth/records';
+
+import { freeBuffer } from '../adapters/free-buffer';
+import { PAGE_BYTES } from '../storage/storage-client';
+import { decompressingReader } from './compressed-blob';
+import type { ByteRange, StoredRange } from './data-path';
+import type { DataPathContext } from './data-path-context';
+import { StripeReader } from './stripe-reader';
+import type { ShardWindow } from './stripe-reader';
+
+/** Number of stripes in one request to each shard. Fewer while memory is scarce. */
+const WINDOW_STRIPES_MAX = 4;
+
+/** Without read-ahead memory, a read fetches at most this much at a time: one block. */
+const STEP_BYTES = 256 * 1024;
+/** A step is pushed and freed in pieces of this size, because ciphers and TLS copy each piece. */
+const PIECE_BYTES = 64 * 1024;
+
+const NO_BYTES = new Uint8Array(0);
+
+interface ReadRequest {
+  /** See `ShardWindow`. */
+  readonly group?: PlacementGroup;
+  readonly range: StoredRange;
+  readonly signal: AbortSignal;
+  readonly sender: string | undefined;
+}
+
+/**
+ * Reads the blobs of a body in order. The next window is read while the current one is pushed. The
+ * bytes that are stored inline come last; they may be a small last part of the body.
+ */
+export async function readObject(
+  context: DataPathContext,
+  body: VersionBody,
+  request: ReadRequest,
+  sink: ByteSink,
+): Promise<void> {
+  const { range } = request;
+  assert(range.from >= 0 && range.from <= range.to, 'invalid range');
+  if (body.streams !== undefined) throw new StoreError('DECRYPTION_FAILED', { reason: 'no key' });
+  let blobStart = 0;
+  for (const blob of body.blobs) {
+    const from = Math.max(range.from, blobStart) - blobStart;
+    const sizeBytes = blob.plainBytes ?? blob.sizeBytes;
+    const to = Math.min(range.to, blobStart + sizeBytes) - blobStart;
+    if (from < to)
+      await readPart(context, blob, { ...request, range: { ...range, from, to } }, sink);
+    blobStart += sizeBytes;
+  }
+  const inline = body.inline ?? NO_BYTES;
+  assert(range.to <= blobStart + inline.length, 'range beyond the body');
+  const [from, to] = [Math.max(range.from, blobStart) - blobStart, range.to - blobStart];
+  if (from < to) await sink(inline.subarray(from, to));
+}
+
+function readPart(
+  context: DataPathContext,
+  blob: BlobRef,
+  request: ReadRequest,
+  sink: ByteSink,
+): Promise<void> {
+  if (blob.plainBytes === undefined) return readBlob(context, blob, request, sink);
+  const read = decompressingReader(
+    (range, into) => readBlob(context, blob, { ...request, range }, into),
+    blob.plainBytes,
+  );
+  return read(request.range, sink);
+}
+
+interface OpenWindow {
+  readonly reader: StripeReader;
+  readonly isRead: Promise<void>;
+  /** The bytes of the blob that the window holds. */
+  readonly range: ByteRange;
+  /** False when the window lies in an I/O buffer, which must not wait for the sink. */
+  readonly isReadAhead: boolean;
+}
+
+/**
+ * Pushes a range of the stored bytes of one blob. While read-ahead memory is free, it pushes large
+ * windows without a copy. Otherwise it proceeds in small steps, so a slow client holds only one
+ * step.
+ */
+export async function readBlob(
+  context: DataPathContext,
+  blob: BlobRef,
+  request: ReadRequest,
+  sink: ByteSink,
+): Promise<void> {
+  const { signal, sender } = request;
+  const { to, isUnchecked } = request.range;
+  const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
+  const tryReadAhead = (from: number): OpenWindow | null => {
+    const count = context.memory.isReadAheadTight ? 1 : WINDOW_STRIPES_MAX;
+    const range = { from, to: Math.min(to, windowEnd(layout, from, count)) };
+    const window = shardWindow(blob, layout, range, request);
+    const reader = StripeReader.tryReadAhead(context, window, signal, sender);
+    return reader && { reader, isRead: reader.read(), range, isReadAhead: true };
+  };
+  const readStep = (from: number): OpenWindow => {
+    const range = { from, to: stepEnd(request.range, from) };
+    const window = shardWindow(blob, layout, range, request);
+    const reader = new StripeReader(context, window, signal, sender);
+    return { reader, isRead: reader.read(), range, isReadAhead: false };
+  };
+  let current: OpenWindow | null = null;
+  let next: OpenWindow | null = null;
+  context.memory.reads.add(sender, 1);
+  try {
+    for (let { from } = request.range; from < to; from = current.range.to) {
+      current = next ?? tryReadAhead(from) ?? readStep(from);
+      await current.isRead;
+      next = current.isReadAhead && current.range.to < to ? tryReadAhead(current.range.to) : null;
+      await (current.isReadAhead ? pushInPlace : pushCopy)(layout, current, sink);
+      if (signal.aborted) throw new StoreError('CANCELLED');
+      current.reader.release();
+    }
+  } catch (error) {
+    // The next read may choose other shards, and then nobody would report the damaged one.
+    if (isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
+      await current?.reader.findDamage();
+    throw error;
+  } finally {
+    context.memory.reads.add(sender, -1);
+    current?.reader.release();
+    next?.reader.release();
+  }
+}
+
+/** The offset in the blob at which a step ends that begins at `from`. */
+function stepEnd(range: StoredRange, from: number): number {
+  const { chunkBytes = Infinity } = range;
+  const chunkEnd = from - ((from - range.from) % chunkBytes) + chunkBytes;
+  return Math.min(range.to, chunkEnd, from - (from % STEP_BYTES) + STEP_BYTES);
+}
+
+/** The offset in the blob at which a window of `count` stripes ends that begins at `from`. */
+function windowEnd(layout: StripeLayout, from: number, count: number): number {
+  const stripeBytes = layout.profile.k * layout.blockBytes;
+  const endStripe = Math.floor(from / stripeBytes) + count;
+  // The tags of an encrypted body of a round size make a tiny last stripe. It joins this window.
+  const isTailNext = endStripe === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
+  return (endStripe + Number(isTailNext)) * stripeBytes;
+}
+
+async function pushInPlace(
+  layout: StripeLayout,
+  { reader, range }: OpenWindow,
+  sink: ByteSink,
+): Promise<void> {
+  for (const { shard, from, to } of blockParts(layout, range)) {
+    const wait = sink(reader.bytes(shard, from, to));
+    if (wait !== undefined) await wait;
+  }
+}
+
+/** Releases the window before it waits for the sink (B3 of `BodyMemory`). */
+async function pushCopy(
+  layout: StripeLayout,
+  { reader, range }: OpenWindow,
+  sink: ByteSink,
+): Promise<void> {
+  const pieces: Buffer[] = [];
+  for (const { shard, from, to } of blockParts(layout, range)) {
+    for (let at = from; at < to; at += PIECE_BYTES)
+      pieces.push(Buffer.from(reader.bytes(shard, at, Math.min(to, at + PIECE_BYTES))));
+  }
+  reader.release();
+  for (const piece of pieces) {
+    await sink(piece, false);
+    freeBuffer(piece);
+  }
+}
+
+/** A range of one data shard. */
+interface BlockPart extends ByteRange {
+  readonly shard: number;
+}
+
+/** The parts of the data blocks that make up `range` of the blob, in order. */
+function blockParts(layout: StripeLayout, range: ByteRange): BlockPart[] {
+  const { k } = layout.profile;
+  const stripeBytes = k * layout.blockBytes;
+  const parts: BlockPart[] = [];
+  for (
+    let stripe = Math.floor(range.from / stripeBytes);
+    stripe * stripeBytes < range.to;
+    stripe += 1
+  ) {
+    for (let shard = 0; shard < k; shard += 1) {
+      const part = blockPart(layout, { stripe, shard }, range);
+      if (part !== null) parts.push(part);
+    }
+  }
+  return parts;
+}
+
+/**
+ * The part of a block that is in `range` of the blob, as a range of the shard; null when it is
+ * empty.
+ */
+function blockPart(
+  layout: StripeLayout,
+  block: { readonly stripe: number; readonly shard: number },
+  range: ByteRange,
+): BlockPart | null {
+  const { profile, blockBytes, fullStripes, tailBlockBytes, sizeBytes } = layout;
+  const lengthBytes = block.stripe < fullStripes ? blockBytes : tailBlockBytes;
+  const blobStart = block.stripe * profile.k * blockBytes + block.shard * lengthBytes;
+  const from = Math.max(range.from, blobStart);
+  const to = Math.min(range.to, blobStart + lengthBytes, sizeBytes);
+  if (from >= to) return null;
+  const shardStart = block.stripe * blockBytes - blobStart;
+  return { shard: block.shard, from: shardStart + from, to: shardStart + to };
+}
+
+/** The smallest page-aligned part of the shards that contains `range` of the blob. */
+function shardWindow(
+  blob: BlobRef,
+  layout: StripeLayout,
+  range: ByteRange,
+  request: ReadRequest,
+): ShardWindow {
+  const parts = blockParts(layout, range);
+  assert(parts.length > 0, 'window without bytes');
+  const from = Math.min(...parts.map((part) => part.from));
+  const to = Math.max(...parts.map((part) => part.to));
+  return {
+    blob,
+    group: request.group,
+    fromBytes: Math.floor(from / PAGE_BYTES) * PAGE_BYTES,
+    toBytes: Math.min(layout.shardSizeBytes, Math.ceil(to / PAGE_BYTES) * PAGE_BYTES),
+    wanted: new Set(parts.map(({ shard }) => shard)),
+    isUnchecked: request.range.isUnchecked,
+  };
+}

@@ -1,0 +1,562 @@
+import {
+  GuardedAbortController,
+  hasCode,
+  offAbort,
+  onAbort,
+  required,
+  StoreError,
+  throwDeferred,
+} from '@azimuth/common';
+import { VECTOR_BYTES } from '@azimuth/erasure';
+import { chooseReaders, isDiskReadable, isGivenUp } from '@azimuth/placement';
+import type { DiskId, PlacementGroup, ShardReader } from '@azimuth/placement';
+import type { BlobRef } from '@azimuth/records';
+
+import { PAGE_BYTES } from '../storage/storage-client';
+import type { ReadShardOptions } from '../storage/storage-client';
+import type { DataPathContext } from './data-path-context';
+import type { Allocation } from './stripe-pool';
+
+/** A range of every shard of a blob, and the data shards that are wanted. */
+export interface ShardWindow {
+  readonly blob: BlobRef;
+  /** Where the shards are. Default: in the group that the cluster map has now. */
+  readonly group?: PlacementGroup | undefined;
+  /** The range starts at a page boundary. It ends at a page boundary or at the end of the shard. */
+  readonly fromBytes: number;
+  readonly toBytes: number;
+  readonly wanted: ReadonlySet<number>;
+  /** See `StoredRange`. */
+  readonly isUnchecked?: boolean | undefined;
+}
+
+const ROUNDS_MAX = 3;
+const ROUND_PAUSE_MS = 150;
+/**
+ * After this silence a shard is hedged even when the budget has no tokens left (see `ReadPacing`).
+ */
+const STALL_MS = 750;
+/**
+ * How often we look again at a stalled read that could not be hedged. By then the leader may have
+ * marked its node down.
+ */
+const STALL_AGAIN_MS = 250;
+const GROUP_WAIT_MS = 1_000;
+/** Without a reason, each abort builds an exception with a stack trace. */
+const RELEASED = new StoreError('CANCELLED');
+
+interface ShardRead {
+  readonly reader: ShardReader;
+  readonly abort: AbortController;
+  readonly startedMs: number;
+}
+
+/**
+ * Reads one window of a blob into the codec's memory.
+ *
+ * R1: it succeeds only with every wanted data shard, either read and verified, or computed from k
+ *     verified shards. In an unchecked window the caller verifies them.
+ * R2: a failed shard, or one whose node is marked down meanwhile, is replaced at once. A slow shard
+ *     is hedged within the budget.
+ * R3: memory is freed only when no read can write into it any more.
+ * R4: a shard is never read twice at the same time. The second read would write unverified bytes
+ *     into the same memory after the first has ended and its bytes count as verified.
+ * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
+ *     stalled, because its node may be held down, or be cut off from the root leader only.
+ * R6: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of `BodyMemory`).
+ *     A window with read-ahead memory frees that buffer when it is read. Any other window must be
+ *     released without waiting for a client.
+ */
+export class StripeReader {
+  readonly #context: DataPathContext;
+  readonly #window: ShardWindow;
+  readonly #lengthBytes: number;
+  readonly #abort = new AbortController();
+  readonly #signal = this.#abort.signal;
+  readonly #parent: AbortSignal;
+  readonly #sender: string | undefined;
+  readonly #cancel = (): void => {
+    this.#abort.abort(RELEASED);
+    this.#wake?.();
+  };
+  /** Arena offset of each shard's bytes. */
+  readonly #offsets = new Map<number, number>();
+  #readAhead: Allocation | null = null;
+  #io: Allocation | null = null;
+  /** Each frees the read-ahead memory, or memory that a node has lent. */
+  readonly #frees: (() => void)[] = [];
+  /** The bytes are at their offset, or in lent memory. */
+  readonly #done = new Map<number, { readonly reader: ShardReader; readonly bytes: Uint8Array }>();
+  readonly #reading = new Map<number, ShardRead>();
+  readonly #settling: Promise<void>[] = [];
+  /** Shards whose disk answered that they are missing or corrupt. It is useless to ask again. */
+  readonly #damaged = new Set<number>();
+  /** Disks whose node refused or cut the last connection. Other failures may be caused by load. */
+  readonly #unreached = new Set<DiskId>();
+  /** R5: disks that were marked down and did fail. Another round would only wait for them again. */
+  readonly #confirmedDown = new Set<DiskId>();
+  #candidates: ShardReader[] = [];
+  #isRead = false;
+  #isHedgeDue = false;
+  #running: Promise<void> = Promise.resolve();
+  #lastError: unknown = null;
+  #wake: (() => void) | null = null;
+  readonly #onBug = (error: unknown): void => throwDeferred(this.#context.clock, error);
+
+  constructor(context: DataPathContext, window: ShardWindow, signal: AbortSignal, sender?: string) {
+    this.#context = context;
+    this.#sender = sender;
+    this.#window = window;
+    this.#lengthBytes = window.toBytes - window.fromBytes;
+    this.#parent = signal;
+    onAbort(signal, this.#cancel);
+  }
+
+  /** Returns a reader with read-ahead memory for the wanted shards, or null when none is free. */
+  static tryReadAhead(
+    context: DataPathContext,
+    window: ShardWindow,
+    signal: AbortSignal,
+    sender?: string,
+  ): StripeReader | null {
+    const sizeBytes = window.wanted.size * strideBytesOf(window);
+    const buffer = context.memory.tryReadAhead(sizeBytes, sender);
+    if (buffer === null) return null;
+    const reader = new StripeReader(context, window, signal, sender);
+    reader.#readAhead = buffer;
+    reader.#frees.push(() => buffer.free());
+    return reader;
+  }
+
+  /** Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. Always call `release` afterwards. */
+  read(): Promise<void> {
+    const reading = this.#read();
+    // R6: a failed read-ahead is released only when the client has taken the window before it.
+    this.#running = reading.catch(() => this.#giveUpReads().then(() => this.#freeIo()));
+    return reading;
+  }
+
+  async #read(): Promise<void> {
+    this.#throwIfAborted();
+    for (let round = 1; ; round += 1) {
+      const group = this.#window.group ?? (await this.#group());
+      const readers = this.#choose(group);
+      this.#probeSlow(readers);
+      // R4: leave out shards that were read or are being read.
+      this.#candidates = readers.filter(
+        ({ shardIndex }) => !this.#isAsked(shardIndex) && !this.#damaged.has(shardIndex),
+      );
+      await this.#startPrimaries();
+      if (await this.#readUntilEnough()) break;
+      this.#throwIfAborted();
+      if (round === ROUNDS_MAX) throw this.#tooFew(group);
+      await this.#context.clock.sleep(ROUND_PAUSE_MS * round, this.#signal);
+    }
+    if (this.#reading.size > 0) await this.#giveUpReads();
+    this.#throwIfAborted();
+    this.#decode();
+    if (this.#readAhead !== null && this.#io !== null) {
+      this.#moveCopyTo(this.#readAhead);
+      this.#freeIo();
+    }
+    this.#isRead = true;
+  }
+
+  /** The copy of a replicated blob that arrived first may lie in the I/O buffer. */
+  #moveCopyTo({ offset }: Allocation): void {
+    if (this.#window.blob.profile.k > 1) return;
+    const [first] = this.#done.values();
+    const { reader, bytes } = required(first, 'a copy');
+    this.#offsets.set(reader.shardIndex, offset);
+    const target = this.#targetOf(reader.shardIndex);
+    target.set(bytes);
+    this.#done.set(reader.shardIndex, { reader, bytes: target });
+  }
+
+  #freeIo(): void {
+    this.#io?.free();
+    this.#io = null;
+  }
+
+  /**
+   * The error for too few shards. For a group inside one zone it tells two causes apart (S-4).
+   * ZONE_OUT: the nodes are down by the map, or this read could not connect to them, and the data
+   * will return with the zone. TOO_FEW_SHARDS: load, damage, or disks that were given up.
+   */
+  #tooFew({ zone, slots, profile }: PlacementGroup): StoreError {
+    const map = this.#context.view.map();
+    const detail = { blobId: this.#window.blob.blobId, read: this.#done.size };
+    const kept = slots.filter((diskId) => !isGivenUp(map, diskId));
+    const reached = kept.filter(
+      (diskId) => isDiskReadable(map, diskId) && !this.#unreached.has(diskId),
+    );
+    const isZoneOut = kept.length >= profile.k && reached.length < profile.k;
+    return zone !== undefined && isZoneOut
+      ? new StoreError('ZONE_OUT', { ...detail, zone }, this.#lastError)
+      : new StoreError('TOO_FEW_SHARDS', detail, this.#lastError);
+  }
+
+  /** True when the shard was read or is being read. */
+  #isAsked(shardIndex: number): boolean {
+    return this.#done.has(shardIndex) || this.#reading.has(shardIndex);
+  }
+
+  /** Bytes `[from, to)` of a wanted shard. */
+  bytes(shardIndex: number, from: number, to: number): Uint8Array {
+    const { blob, fromBytes } = this.#window;
+    const [anyCopy] = this.#done.keys();
+    const source = blob.profile.k === 1 ? required(anyCopy, 'a copy') : shardIndex;
+    const bytes = this.#done.get(source)?.bytes ?? this.#targetOf(source);
+    return bytes.subarray(from - fromBytes, to - fromBytes);
+  }
+
+  #targetOf(shardIndex: number): Uint8Array {
+    const offset = required(this.#offsets.get(shardIndex), 'shard offset');
+    return this.#context.codec.memory.subarray(offset, offset + this.#lengthBytes);
+  }
+
+  /** Reads the same shards again with their checksums, and reports the damaged. Never rejects. */
+  async findDamage(): Promise<void> {
+    const reads = [...this.#done.values()].map(({ reader }) =>
+      this.#readShard(reader, false, { signal: this.#parent }).catch((error: unknown) => {
+        if (isDamage(error)) this.#noteDamage(reader, error);
+      }),
+    );
+    await Promise.all(reads);
+  }
+
+  /** Frees the memory when no read writes into it any more. Never throws. */
+  release(): void {
+    offAbort(this.#parent, this.#cancel);
+    const free = (): void => {
+      for (const each of this.#frees.splice(0)) each();
+      this.#freeIo();
+    };
+    if (this.#isRead) {
+      free();
+    } else {
+      this.#cancel();
+      void this.#running.then(free);
+    }
+  }
+
+  async #group(): Promise<PlacementGroup> {
+    const { view } = this.#context;
+    const { pgId, blobId } = this.#window.blob;
+    for (let attempt = 0; attempt < ROUNDS_MAX; attempt += 1) {
+      const group = view.map().groups.get(pgId);
+      if (group !== undefined) return group;
+      await view.waitForChange(GROUP_WAIT_MS);
+      this.#throwIfAborted();
+    }
+    throw new StoreError('TOO_FEW_SHARDS', { blobId, pgId, reason: 'unknown group' });
+  }
+
+  #choose(group: PlacementGroup): readonly ShardReader[] {
+    const { view, zone, random, pacing } = this.#context;
+    return chooseReaders(view.map(), group, {
+      zone,
+      isSuspect: (diskId) => view.isSuspect(diskId) || pacing.isSlow(diskId),
+      includesDown: true,
+      random,
+    }).filter(({ isDown, diskId }) => !isDown || !this.#confirmedDown.has(diskId));
+  }
+
+  /** Sends small reads to disks that were slow, into separate memory. Nobody waits for them. */
+  #probeSlow(readers: readonly ShardReader[]): void {
+    const { pacing, storage, clock } = this.#context;
+    const { blobId } = this.#window.blob;
+    for (const { diskId, node, shardIndex, isDown } of readers) {
+      if (isDown || !pacing.takeProbe(diskId)) continue;
+      const startedMs = clock.monotonicMs();
+      const lengthBytes = Math.min(PAGE_BYTES, this.#window.toBytes);
+      storage
+        .readShard({ node, diskId, blobId, shardIndex }, { offsetBytes: 0, lengthBytes })
+        .then(
+          () => pacing.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
+          (error: unknown) => {
+            // Report the damage here, because other reads avoid this disk. The disk still counts as
+            // slow: the answer that a shard is missing does not show how long a read takes.
+            if (isDamage(error)) this.#noteDamage({ shardIndex, diskId }, error);
+          },
+        )
+        .catch(() => undefined);
+    }
+  }
+
+  /** Reads only the wanted shards when all of them look healthy, else the first k shards. */
+  async #startPrimaries(): Promise<void> {
+    const { blob, wanted } = this.#window;
+    const { k } = blob.profile;
+    const primaries = this.#choosePrimaries();
+    await this.#place(primaries);
+    const needed = [...wanted].filter((shard) => !this.#done.has(shard)).length;
+    this.#context.pacing.earn(k > 1 ? Math.min(needed, primaries.length) : primaries.length);
+    for (const reader of primaries) this.#start(reader);
+  }
+
+  /** Reads beyond the wanted shards count as extra requests, whether a disk is out or only slow. */
+  #choosePrimaries(): readonly ShardReader[] {
+    const { blob, wanted } = this.#window;
+    const { view, pacing } = this.#context;
+    const any = this.#candidates.slice(0, Math.max(0, this.#shortfall()));
+    if (blob.profile.k === 1) return any;
+    const direct = this.#candidates.filter(
+      ({ shardIndex, isDown }) => !isDown && wanted.has(shardIndex),
+    );
+    const isPossible = [...wanted].every(
+      (shard) => this.#isAsked(shard) || direct.some(({ shardIndex }) => shardIndex === shard),
+    );
+    if (isPossible && direct.every(({ isSuspect }) => !isSuspect)) return direct;
+    const extra = Math.max(0, any.length - direct.length);
+    const isOnlySlow = isPossible && direct.every(({ diskId }) => !view.isSuspect(diskId));
+    if (isOnlySlow && extra > 0) return pacing.trySpend(extra) ? any : direct;
+    pacing.replace(extra);
+    return any;
+  }
+
+  /** Returns true when enough shards are read, and false when all available shards were tried. */
+  async #readUntilEnough(): Promise<boolean> {
+    const { clock, pacing } = this.#context;
+    const delayMs = pacing.hedgeDelayMs(this.#lengthBytes);
+    const onDue = (): void => {
+      this.#isHedgeDue = true;
+      this.#wake?.();
+    };
+    let cancelTimer = clock.schedule(delayMs, onDue);
+    let isStalled = false;
+    try {
+      for (;;) {
+        this.#throwIfAborted();
+        if (this.#isEnough()) return true;
+        if (!this.#canBecomeEnough()) {
+          const count = Math.min(this.#shortfall(), this.#candidates.length);
+          pacing.replace(count);
+          await this.#startMore(count);
+          if (!this.#canBecomeEnough()) return this.#isEnough();
+        }
+        if (this.#isHedgeDue) {
+          this.#isHedgeDue = false;
+          this.#abandonDown(isStalled);
+          await this.#hedge(isStalled);
+          const againMs = isStalled ? STALL_AGAIN_MS : Math.max(1, STALL_MS - delayMs);
+          isStalled = true;
+          cancelTimer = clock.schedule(againMs, onDue);
+        }
+        if (!this.#isEnough() && this.#canBecomeEnough() && !this.#signal.aborted) {
+          await this.#nextEvent();
+        }
+      }
+    } finally {
+      cancelTimer();
+    }
+  }
+
+  #isEnough(): boolean {
+    const { blob, wanted } = this.#window;
+    if (this.#done.size >= blob.profile.k) return true;
+    return blob.profile.k > 1 && [...wanted].every((shard) => this.#done.has(shard));
+  }
+
+  /** True when the reads in progress can be enough. */
+  #canBecomeEnough(): boolean {
+    const { blob, wanted } = this.#window;
+    if (this.#shortfall() <= 0) return true;
+    if (blob.profile.k === 1) return false;
+    return [...wanted].every((shard) => this.#isAsked(shard));
+  }
+
+  /** The number of further reads that are needed for k shards. */
+  #shortfall(): number {
+    return this.#window.blob.profile.k - this.#done.size - this.#reading.size;
+  }
+
+  /**
+   * Reads as many other shards as are still missing. Shards of other zones come first, because a
+   * cut link may be the cause of the silence. Repeated when these are silent too.
+   */
+  async #hedge(isStalled: boolean): Promise<void> {
+    const silent = new Set([...this.#reading.values()].map(({ reader }) => reader.node.zone));
+    this.#candidates.sort(
+      (a, b) =>
+        Number(a.isDown) - Number(b.isDown) ||
+        Number(silent.has(a.node.zone)) - Number(silent.has(b.node.zone)),
+    );
+    const extra = this.#window.blob.profile.k - this.#done.size;
+    const usable = this.#candidates.filter(({ isDown }) => isStalled || !isDown);
+    const count = Math.min(extra, usable.length);
+    if (count > 0 && !this.#context.pacing.trySpend(count, isStalled)) return;
+    await this.#startMore(count);
+  }
+
+  /**
+   * Aborts reads of nodes that are marked down. A frozen node never ends a read, and the leader
+   * notices it before our time-out. A last resort (R5) gets the whole time-out, unless this process
+   * has just seen it fail: reads of an unreachable zone must not fill the memory.
+   */
+  #abandonDown(isStalled: boolean): void {
+    const { view } = this.#context;
+    for (const { reader, abort } of this.#reading.values()) {
+      if (isDiskReadable(view.map(), reader.diskId)) continue;
+      if (!reader.isDown || (isStalled && view.isSuspect(reader.diskId))) abort.abort();
+    }
+  }
+
+  async #startMore(count: number): Promise<void> {
+    const readers = this.#candidates.slice(0, Math.max(0, count));
+    await this.#place(readers);
+    for (const reader of readers) this.#start(reader);
+  }
+
+  /** Gives these shards, and the wanted ones, their memory (R6). */
+  async #place(readers: readonly ShardReader[]): Promise<void> {
+    const { blob, wanted } = this.#window;
+    const { k, m } = blob.profile;
+    const strideBytes = strideBytesOf(this.#window);
+    const assign = (shards: readonly number[], { offset }: Allocation): void =>
+      shards.forEach((shard, index) => this.#offsets.set(shard, offset + index * strideBytes));
+    const asked = readers.map(({ shardIndex }) => shardIndex);
+    if (this.#readAhead !== null && this.#offsets.size === 0)
+      assign(k === 1 ? asked.slice(0, 1) : [...wanted], this.#readAhead);
+    if (asked.every((shard) => this.#offsets.has(shard))) return;
+    const rest = [...Array(k + m).keys()].filter((shard) => !this.#offsets.has(shard));
+    const { memory } = this.#context;
+    const sizeBytes = rest.length * strideBytes;
+    this.#io = await memory.allocateIo('reading', sizeBytes, this.#sender, this.#signal);
+    assign(rest, this.#io);
+  }
+
+  #start(reader: ShardReader): void {
+    const { shardIndex } = reader;
+    const { clock } = this.#context;
+    this.#candidates = this.#candidates.filter((other) => other.shardIndex !== shardIndex);
+    const abort = new GuardedAbortController(this.#onBug);
+    if (this.#signal.aborted) abort.abort();
+    const reading = this.#readShard(reader, this.#window.isUnchecked, {
+      target: this.#targetOf(shardIndex),
+      signal: abort.signal,
+      onLent: (giveBack) => void this.#frees.push(giveBack),
+    });
+    const settled = reading.then(
+      (bytes) => this.#onRead(shardIndex, bytes),
+      (error: unknown) => this.#onRead(shardIndex, null, error),
+    );
+    this.#reading.set(shardIndex, { reader, abort, startedMs: clock.monotonicMs() });
+    this.#settling.push(settled);
+  }
+
+  #readShard(
+    { shardIndex, node, diskId }: ShardReader,
+    isUnchecked: boolean | undefined,
+    options: ReadShardOptions,
+  ): Promise<Uint8Array> {
+    const { blob, fromBytes } = this.#window;
+    return this.#context.storage.readShard(
+      { node, diskId, blobId: blob.blobId, shardIndex, sender: this.#sender },
+      { offsetBytes: fromBytes, lengthBytes: this.#lengthBytes, isUnchecked },
+      options,
+    );
+  }
+
+  #onRead(shardIndex: number, bytes: Uint8Array | null, error?: unknown): void {
+    const read = this.#reading.get(shardIndex);
+    if (read === undefined) return;
+    this.#reading.delete(shardIndex);
+    try {
+      if (bytes !== null) this.#recordPace(read);
+      if (bytes !== null) this.#done.set(shardIndex, { reader: read.reader, bytes });
+      else this.#onFailure(read.reader, error);
+    } catch (bug) {
+      this.#onBug(bug);
+    }
+    this.#wake?.();
+  }
+
+  #onFailure({ shardIndex, diskId, isDown }: ShardReader, error: unknown): void {
+    const { view } = this.#context;
+    this.#lastError = error;
+    if (isDown && !hasCode(error, 'OVERLOADED')) this.#confirmedDown.add(diskId);
+    if (isUnreached(error)) this.#unreached.add(diskId);
+    else if (!hasCode(error, 'CANCELLED')) this.#unreached.delete(diskId);
+    if (isDamage(error)) {
+      this.#damaged.add(shardIndex);
+      this.#noteDamage({ shardIndex, diskId }, error);
+    } else if (!hasCode(error, 'CANCELLED', 'OVERLOADED', 'INTERNAL')) {
+      view.reportDiskFailure(diskId);
+    }
+  }
+
+  #noteDamage(
+    { shardIndex, diskId }: Pick<ShardReader, 'shardIndex' | 'diskId'>,
+    error: StoreError,
+  ): void {
+    const { onShardDamaged, logger } = this.#context;
+    const { blob } = this.#window;
+    logger.warn({ blobId: blob.blobId, shardIndex, diskId, code: error.code }, 'shard damaged');
+    onShardDamaged?.(blob, shardIndex);
+  }
+
+  #recordPace({ reader, startedMs }: ShardRead): void {
+    const elapsedMs = this.#context.clock.monotonicMs() - startedMs;
+    this.#context.pacing.record(reader.diskId, this.#lengthBytes, elapsedMs);
+  }
+
+  /** Aborts the reads in progress and waits until they no longer write into the memory. */
+  async #giveUpReads(): Promise<void> {
+    for (const [shardIndex, read] of [...this.#reading]) {
+      this.#reading.delete(shardIndex);
+      const elapsedMs = this.#context.clock.monotonicMs() - read.startedMs;
+      this.#context.pacing.recordGivenUp(read.reader.diskId, this.#lengthBytes, elapsedMs);
+      read.abort.abort();
+    }
+    await Promise.all(this.#settling);
+  }
+
+  #decode(): void {
+    const { blob, wanted } = this.#window;
+    const { k, m } = blob.profile;
+    const missing = [...wanted].filter((shard) => !this.#done.has(shard));
+    if (k === 1 || missing.length === 0) return;
+    for (const [shard, { bytes }] of this.#done) {
+      const target = this.#targetOf(shard);
+      if (bytes.buffer !== target.buffer) target.set(bytes);
+    }
+    const blocks = Array.from({ length: k + m }, (_, shard) =>
+      this.#done.has(shard) ? required(this.#offsets.get(shard), 'shard offset') : null,
+    );
+    const targets = missing.map((shardIndex) => ({
+      shardIndex,
+      offset: required(this.#offsets.get(shardIndex), 'target offset'),
+    }));
+    this.#context.codec.reconstruct({ k, m }, blocks, targets, this.#lengthBytes);
+  }
+
+  #nextEvent(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+
+  #throwIfAborted(): void {
+    if (this.#signal.aborted) throw new StoreError('CANCELLED');
+  }
+}
+
+/** The distance between two shards of a window in memory. */
+function strideBytesOf({ fromBytes, toBytes }: ShardWindow): number {
+  return Math.ceil((toBytes - fromBytes) / VECTOR_BYTES) * VECTOR_BYTES;
+}
+
+/** True when the disk answered that the shard is missing or corrupt. */
+function isDamage(error: unknown): error is StoreError {
+  return hasCode(error, 'SHARD_NOT_FOUND', 'SHARD_CORRUPT', 'SHARD_SIZE_MISMATCH');
+}
+
+/**
+ * True when the node could not be reached. An overloaded node still accepts connections, because
+ * its operating system does.
+ */
+function isUnreached(error: unknown): boolean {
+  if (hasCode(error, 'TIMEOUT')) return error.detail['phase'] === 'connect';
+  return hasCode(error, 'UNAVAILABLE');
+}

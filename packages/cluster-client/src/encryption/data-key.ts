@@ -1,0 +1,73 @@
+import { createCipheriv, createDecipheriv } from 'node:crypto';
+
+import { secureBytes } from '@azimuth/common';
+import type { EncryptionMode } from '@azimuth/records';
+
+import type { DataPath } from '../data-path/data-path';
+import { encryptedDataPath } from '../data-path/encrypted-data-path';
+
+const KEY_BYTES = 32;
+export const ETAG_KEY_BYTES = 16;
+
+export function newEtagKey(): Buffer {
+  return secureBytes(ETAG_KEY_BYTES);
+}
+
+/** The secret of one version: one key (two for DSSE-KMS), and the key of an opaque ETag (E-5). */
+export class DataKey {
+  /** Private, so that no log line can contain it. */
+  readonly #secret: Buffer;
+  /** Bucket id and object key. The wrapping and every encrypted chunk are bound to them. */
+  readonly name: string;
+  /** As in `BodyKey`. */
+  readonly #isForeign: boolean;
+
+  constructor(secret: Buffer, name: string, isForeign = false) {
+    this.#isForeign = isForeign;
+    this.#secret = secret;
+    this.name = name;
+  }
+
+  static create(name: string, mode: EncryptionMode, etagKey: Buffer | null): DataKey {
+    const keys = secureBytes(mode === 'DSSE-KMS' ? 2 * KEY_BYTES : KEY_BYTES);
+    return new DataKey(etagKey === null ? keys : Buffer.concat([keys, etagKey]), name);
+  }
+
+  get secret(): Buffer {
+    return this.#secret;
+  }
+
+  /** Null when the ETag is the MD5. */
+  get etagKey(): Buffer | null {
+    return this.#secret.length % KEY_BYTES === 0 ? null : this.#secret.subarray(-ETAG_KEY_BYTES);
+  }
+
+  /** The data path for the plain bytes of the version, or of one of its parts. */
+  over(stored: DataPath, partNumber = 0): DataPath {
+    const secret = this.#secret;
+    const innerKey =
+      secret.length < 2 * KEY_BYTES ? null : secret.subarray(KEY_BYTES, 2 * KEY_BYTES);
+    return encryptedDataPath(
+      stored,
+      { key: secret.subarray(0, KEY_BYTES), innerKey, name: this.name, isForeign: this.#isForeign },
+      partNumber,
+    );
+  }
+
+  /** An opaque ETag is the MD5 as one AES block, so that replication can still send Content-MD5. */
+  etagOf(md5: string): string {
+    const { etagKey } = this;
+    return etagKey === null
+      ? md5
+      : createCipheriv('aes-128-ecb', etagKey, null).update(md5, 'hex', 'hex');
+  }
+
+  md5Of(etag: string): string {
+    const { etagKey } = this;
+    return etagKey === null
+      ? etag
+      : createDecipheriv('aes-128-ecb', etagKey, null)
+          .setAutoPadding(false)
+          .update(etag, 'hex', 'hex');
+  }
+}

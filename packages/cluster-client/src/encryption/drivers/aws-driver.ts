@@ -1,0 +1,59 @@
+import { secretSchema, StoreError } from '@azimuth/common';
+import type { NetworkContext, StoreErrorCode } from '@azimuth/common';
+import { S3Session } from '@azimuth/s3-protocol';
+import * as z from 'zod';
+
+import { dataKeySchema, KEY_SERVER_TIMEOUT_MS } from './key-driver';
+import type { KeyDriver } from './key-driver';
+
+export const awsSchema = z.strictObject({
+  driver: z.literal('aws'),
+  url: z.url(),
+  region: z.string(),
+  accessKey: z.string(),
+  secretKey: secretSchema,
+});
+
+const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
+  ['NotFoundException', 'KMS_KEY_NOT_FOUND'],
+  ['DisabledException', 'KMS_KEY_DISABLED'],
+  // The owner has withdrawn the permission. local-kms also says this for a disabled key.
+  ['AccessDeniedException', 'KMS_KEY_DISABLED'],
+  ['KMSInvalidStateException', 'KMS_KEY_PENDING_DELETION'],
+  ['InvalidCiphertextException', 'DECRYPTION_FAILED'],
+]);
+
+/** @see https://docs.aws.amazon.com/kms/latest/APIReference/API_GenerateDataKey.html */
+export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkContext): KeyDriver {
+  const session = new S3Session({ ...config, service: 'kms' }, context, {
+    silentMsMax: KEY_SERVER_TIMEOUT_MS,
+    socketsMax: 32,
+  });
+  const post = async (action: string, input: object): Promise<unknown> => {
+    const headers = {
+      'content-type': 'application/x-amz-json-1.1',
+      'x-amz-target': `TrentService.${action}`,
+    };
+    const body = JSON.stringify({ ...input, EncryptionContext: { service: 'azimuth' } });
+    const answer = await session.post(headers, body);
+    const output = JSON.parse(answer.body.toString()) as { readonly __type?: string };
+    if (answer.status === 200) return output;
+    const type = output.__type?.split('#').at(-1) ?? `status ${answer.status}`;
+    throw new StoreError(REFUSALS.get(type) ?? 'UNAVAILABLE', {
+      reason: `The key server answered ${type}.`,
+    });
+  };
+  const opened = z.object({ Plaintext: dataKeySchema });
+  const generated = opened.extend({ CiphertextBlob: z.base64() });
+  return {
+    async generate(KeyId) {
+      const { Plaintext, CiphertextBlob } = generated.parse(
+        await post('GenerateDataKey', { KeyId, KeySpec: 'AES_256' }),
+      );
+      return { plaintext: Plaintext, wrapped: Buffer.from(CiphertextBlob, 'base64') };
+    },
+    // Without the name: an alias may point to another key by now.
+    unwrap: async (_keyName, wrapped) =>
+      opened.parse(await post('Decrypt', { CiphertextBlob: wrapped.toString('base64') })).Plaintext,
+  };
+}

@@ -1,0 +1,334 @@
+import { createHash } from 'node:crypto';
+
+import {
+  formatUuid,
+  hasCode,
+  openSealedText,
+  sealText,
+  secureBytes,
+  StoreError,
+} from '@azimuth/common';
+import type { Clock, Siblings } from '@azimuth/common';
+import { DAY_MS } from '@azimuth/s3-protocol';
+
+import { ChangePace } from '../view/change-pace';
+import type { ClusterView } from '../view/cluster-view';
+import { Documents } from '../view/documents';
+import type { DocumentAccess } from '../view/documents';
+import { RootKey } from './root-key';
+
+/** The shortest wait of `ScheduleKeyDeletion`. */
+export const PENDING_DAYS_MIN = 7;
+
+const KEY_BYTES = 32;
+const KEY_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+const ARN = /^arn:aws:kms:([a-z0-9-]+):(\d{12}):(?:key\/(.+)|(alias\/.+))$/;
+const S3_ALIAS = 'alias/aws/s3';
+/** The key of SSE-S3 belongs to no real account, so no client can see or use it. */
+const NO_ACCOUNT = '0'.repeat(12);
+
+/** A KMS key. Its material is in the record, sealed by the root key, or in a key server. */
+export interface KeyRecord {
+  readonly keyId: string;
+  readonly arn: string;
+  readonly accountId: string;
+  readonly description: string;
+  readonly createdMs: number;
+  readonly state: 'Enabled' | 'Disabled' | 'PendingDeletion';
+  readonly deletionMs?: number | undefined;
+  /** Set while the key rotates by itself. */
+  readonly rotation?: { readonly days: number; readonly nextMs: number } | undefined;
+  /** Oldest first. The last one encrypts. Empty for an external key. */
+  readonly materials: readonly {
+    readonly sealed: string;
+    readonly createdMs: number;
+    readonly cause?: RotationCause | undefined;
+  }[];
+  /** The name of the key in the key server. */
+  readonly externalKey?: string | undefined;
+  /** Azimuth created the key for S3, and no client can change it. */
+  readonly isManaged?: true;
+  /** With bound principals, as the policy of a bucket. */
+  readonly policy: string;
+  readonly grants: readonly KeyGrant[];
+  readonly tags: Readonly<Record<string, string>>;
+}
+
+export interface KeyGrant {
+  readonly grantId: string;
+  readonly name: string;
+  readonly createdMs: number;
+  /** Unique ids of users and roles, or ids of accounts. */
+  readonly grantee: string;
+  readonly retirer?: string | undefined;
+  readonly operations: readonly string[];
+  readonly constraints: Partial<
+    Record<
+      'EncryptionContextEquals' | 'EncryptionContextSubset',
+      Readonly<Record<string, string>> | undefined
+    >
+  >;
+}
+
+type RotationCause = 'AUTOMATIC' | 'ON_DEMAND';
+type NewKey = Pick<
+  KeyRecord,
+  'accountId' | 'description' | 'policy' | 'tags' | 'externalKey' | 'isManaged'
+>;
+
+export interface KeyringOptions extends DocumentAccess {
+  readonly view: DocumentAccess['view'] & Pick<ClusterView, 'knownBucket'>;
+  readonly rootKey?: Buffer | null | undefined;
+  /** The key in the key server that protects the managed keys. */
+  readonly defaultExternalKey?: string | undefined;
+  readonly clock: Clock;
+  readonly siblings?: Siblings | undefined;
+}
+
+/** The KMS keys of a region and their aliases, in the root group (E-11). */
+export class Keyring {
+  readonly keys: Documents<KeyRecord>;
+  /** `ACCOUNT:alias/NAME` → key id. */
+  readonly aliases: Documents<string>;
+  readonly rootKey: RootKey;
+  /** For the changes that accounts ask for. */
+  readonly pace: ChangePace;
+  readonly #options: KeyringOptions;
+
+  constructor(options: KeyringOptions) {
+    this.#options = options;
+    this.rootKey = new RootKey(options, options.rootKey);
+    this.pace = new ChangePace(options);
+    this.keys = new Documents(options, 'kms-key');
+    this.aliases = new Documents(options, 'kms-alias');
+  }
+
+  /** `arn:aws:kms:REGION:` */
+  get arnPrefix(): string {
+    return `arn:aws:kms:${this.#options.view.map().settings.region}:`;
+  }
+
+  /**
+   * Finds a key by its id, its ARN, an alias or the ARN of an alias. Any other name counts as an
+   * alias without its prefix, because clients of other stores name keys that way.
+   *
+   * @param accountId the account for a name that is not an ARN.
+   * @throws StoreError KMS_KEY_NOT_FOUND
+   */
+  async resolve(accountId: string, name = S3_ALIAS): Promise<KeyRecord> {
+    const [, region, owner = accountId, keyId, alias] = ARN.exec(name) ?? [];
+    if (region !== undefined && !name.startsWith(this.arnPrefix)) throw keyNotFound(name);
+    const local = keyId ?? alias ?? name;
+    if (local === S3_ALIAS && owner === accountId)
+      return this.#managed(owner, 'Default key that protects S3 objects');
+    const id = KEY_ID.test(local)
+      ? local
+      : await this.aliases.find(`${owner}:${local.replace(/^(alias\/)?/, 'alias/')}`);
+    const key = id === null ? null : await this.keys.find(id);
+    if (key?.accountId !== owner) throw keyNotFound(name);
+    return key;
+  }
+
+  /** The key that wraps the bucket keys of SSE-S3. */
+  s3Key(): Promise<KeyRecord> {
+    return this.#managed(NO_ACCOUNT, 'SSE-S3');
+  }
+
+  /** Returns the existing key when `id` is taken. */
+  create(fields: NewKey, id = secureBytes(16)): Promise<KeyRecord> {
+    const keyId = formatUuid(id);
+    const arn = `${this.arnPrefix}${fields.accountId}:key/${keyId}`;
+    const createdMs = this.#options.clock.wallMs();
+    const key: KeyRecord = {
+      keyId,
+      arn,
+      createdMs,
+      state: 'Enabled',
+      materials: [],
+      grants: [],
+      ...fields,
+    };
+    const store = () =>
+      this.keys.update(
+        keyId,
+        (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
+        // An account has one managed key, and its first `aws:kms` upload must not fail.
+        () => (key.isManaged === true ? undefined : key.accountId),
+      );
+    return key.isManaged === true
+      ? store()
+      : this.pace.changeDocument(key.accountId, store, () => key);
+  }
+
+  /** @throws StoreError KMS_KEY_NOT_FOUND, OVERLOADED; the errors of `change` */
+  async change(keyId: string, change: (key: KeyRecord) => KeyRecord): Promise<KeyRecord> {
+    const { accountId = NO_ACCOUNT } = (await this.keys.find(keyId)) ?? {};
+    const store = () =>
+      this.keys.update(
+        keyId,
+        (key) => {
+          if (key === null) throw keyNotFound(keyId);
+          return change(key);
+        },
+        // An account without room can still disable a key, or schedule its deletion.
+        (next, before) => (next.state === before?.state ? next.accountId : undefined),
+      );
+    return this.pace.changeDocument(accountId, store, () => this.keys.all().get(keyId));
+  }
+
+  /** Returns the key with new material. The old material still decrypts. */
+  rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
+    // A node with another root key would seal material that no other node can open.
+    const witness = [key, ...this.keys.all().values()].find(
+      ({ materials }) => materials.length > 0,
+    );
+    if (witness !== undefined) this.material(witness, 0);
+    const sealed = this.#seal(key, secureBytes(KEY_BYTES));
+    return {
+      ...key,
+      materials: [...key.materials, { sealed, cause, createdMs: this.#options.clock.wallMs() }],
+    };
+  }
+
+  /** Returns the key with all its material sealed by the root key that seals now. */
+  resealed(key: KeyRecord): KeyRecord {
+    const materials = key.materials.map((each, version) => ({
+      ...each,
+      sealed: this.#seal(key, this.material(key, version)),
+    }));
+    return { ...key, materials };
+  }
+
+  /** @throws StoreError KMS_UNAVAILABLE without the right root key; DECRYPTION_FAILED */
+  material({ keyId, materials }: KeyRecord, version: number): Buffer {
+    const [material, rootKey] = [materials[version], this.rootKey.opening()];
+    if (material === undefined) throw new StoreError('DECRYPTION_FAILED', { keyId, version });
+    try {
+      return Buffer.from(openSealedText(rootKey, `kms-key:${keyId}`, material.sealed), 'base64');
+    } catch (error) {
+      throw new StoreError(
+        'KMS_UNAVAILABLE',
+        { reason: 'the root key does not open the keyring' },
+        error,
+      );
+    }
+  }
+
+  /**
+   * Destroys and rotates the keys that are due. Returns the ids of the destroyed keys.
+   *
+   * @param windowMs a key stays at least so long after its deletion was asked for
+   * @param lockEndOf as `lockEndOfKey`. A version can get its lock while its key is pending
+   *   deletion. The key then stays until the lock ends (E-12).
+   */
+  async maintain(
+    nowMs: number,
+    lockEndOf: (keyArn: string) => Promise<number>,
+    windowMs = 0,
+  ): Promise<readonly string[]> {
+    const delayMs = Math.max(0, windowMs - PENDING_DAYS_MIN * DAY_MS);
+    const isDoomed = ({ deletionMs = Infinity }: KeyRecord): boolean =>
+      deletionMs + delayMs <= nowMs;
+    const isOld = ({ state, rotation }: KeyRecord): boolean =>
+      state === 'Enabled' && (rotation?.nextMs ?? Infinity) <= nowMs;
+    const destroyed: string[] = [];
+    for (const due of [...this.keys.all().values()].filter((key) => isDoomed(key) || isOld(key))) {
+      const { keyId, arn } = due;
+      const mayGo = isDoomed(due) && (await lockEndOf(arn)) <= nowMs;
+      if (!mayGo && !isOld(due)) continue;
+      const changed = this.keys.update(keyId, (key) => {
+        if (key === null || (mayGo && isDoomed(key))) return null;
+        if (key.rotation === undefined || !isOld(key)) return key;
+        const { days } = key.rotation;
+        return {
+          ...this.rotated(key, 'AUTOMATIC'),
+          rotation: { days, nextMs: nowMs + days * DAY_MS },
+        };
+      });
+      // An account that keeps changing its key must not hold up the keys of the others.
+      const left = await changed.catch((error: unknown) => {
+        if (hasCode(error, 'OVERLOADED')) return due;
+        throw error;
+      });
+      if (left === null) destroyed.push(keyId);
+    }
+    for (const [name, keyId] of this.aliases.all()) {
+      if ((await this.keys.find(keyId)) === null)
+        await this.aliases.update(name, (now) => (now === keyId ? null : now));
+    }
+    return destroyed;
+  }
+
+  /** The id follows from the purpose, so that gateways that race create one key. */
+  async #managed(accountId: string, description: string): Promise<KeyRecord> {
+    const { view, defaultExternalKey: externalKey } = this.#options;
+    const id = createHash('sha256')
+      .update(JSON.stringify([view.map().settings.clusterId, accountId, externalKey]))
+      .digest();
+    return (
+      this.keys.all().get(formatUuid(id)) ??
+      this.create(
+        {
+          accountId,
+          description,
+          externalKey,
+          isManaged: true,
+          tags: {},
+          policy: managedPolicy(accountId),
+        },
+        id,
+      )
+    );
+  }
+
+  #seal({ keyId }: KeyRecord, material: Buffer): string {
+    return sealText(this.rootKey.sealing(), `kms-key:${keyId}`, material.toString('base64'));
+  }
+}
+
+/** Everybody in the account may use the key, but only through S3. */
+function managedPolicy(accountId: string): string {
+  const Condition = {
+    StringEquals: { 'kms:CallerAccount': accountId },
+    StringLike: { 'kms:ViaService': 's3.*' },
+  };
+  const Statement = [
+    { Effect: 'Allow', Principal: { AWS: '*' }, Action: 'kms:*', Resource: '*', Condition },
+    {
+      Effect: 'Allow',
+      Principal: { AWS: accountId },
+      Action: ['kms:Describe*', 'kms:Get*', 'kms:List*'],
+      Resource: '*',
+    },
+  ];
+  return JSON.stringify({ Version: '2012-10-17', Statement });
+}
+
+/**
+ * True when the record under `name` could have come from `Keyring.create`. Release 1.0 let callers
+ * of the admin API store arbitrary JSON as a key.
+ */
+export function isValidKey(name: string, key: KeyRecord): boolean {
+  const { keyId, arn, accountId, description, policy, externalKey = '', materials } = key;
+  return (
+    [keyId, arn, accountId, description, policy, externalKey].every(
+      (each) => typeof each === 'string',
+    ) &&
+    keyId === name &&
+    KEY_ID.test(keyId) &&
+    arn.endsWith(`:${accountId}:key/${keyId}`) &&
+    (materials.length > 0 || externalKey !== '')
+  );
+}
+
+export function keyNotFound(name: string): StoreError {
+  return new StoreError('KMS_KEY_NOT_FOUND', { reason: `Key '${name}' does not exist` });
+}
+
+/** @throws StoreError KMS_KEY_DISABLED, KMS_KEY_PENDING_DELETION */
+export function requireEnabled({ state, arn }: KeyRecord): void {
+  if (state === 'Disabled')
+    throw new StoreError('KMS_KEY_DISABLED', { reason: `${arn} is disabled.` });
+  if (state === 'PendingDeletion')
+    throw new StoreError('KMS_KEY_PENDING_DELETION', { reason: `${arn} is pending deletion.` });
+}

@@ -1,0 +1,73 @@
+import { BEAT_MS, StoreError, untilBeatMs } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+
+import { WATCH_AGE_MAX_MS } from '../view/cluster-view';
+import type { ClusterView } from '../view/cluster-view';
+import type { RootKey } from './root-key';
+
+/** A node that lacks a root key repeats its report this often. */
+export const ROOT_KEY_REPORT_MS = 20_000;
+/** The first checks come soon: until there is a record, gateways can seal with different keys. */
+const FIRST_CHECK_MS = 20;
+
+interface WatchOptions {
+  readonly role: 'gateway' | 'curator' | 'replication';
+  readonly nodeId: string;
+  readonly view: Pick<ClusterView, 'ageMs'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Tells the cluster when this node lacks a root key, and answers roll calls. With the right keys
+ * it sends nothing. Returns the function that stops it.
+ */
+export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => void {
+  const { view, clock, logger } = options;
+  let [isStopped, pauseMs] = [false, FIRST_CHECK_MS];
+  const turn = async (): Promise<void> => {
+    const isFresh = view.ageMs() <= WATCH_AGE_MAX_MS;
+    try {
+      if (isFresh) await check(rootKey, options);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      logger.debug({ error }, 'cannot report the root key yet; will retry');
+    }
+    if (isFresh) pauseMs = Math.min(2 * pauseMs, BEAT_MS);
+    const delayMs = pauseMs < BEAT_MS ? pauseMs : untilBeatMs(clock);
+    if (!isStopped) cancel = clock.schedule(delayMs, () => void turn());
+  };
+  let cancel = clock.schedule(0, () => void turn());
+  return () => {
+    isStopped = true;
+    cancel();
+  };
+}
+
+/** What a node that lacks a root key waits for; null when it has all that the cluster needs. */
+export function awaitedRootKey(rootKey: RootKey): string | null {
+  const missing = rootKey.missing();
+  if (missing.length === 0) return null;
+  return `a restart with the root key ${missing.join()}, which sealed secrets of this cluster; a rotation needs NEW,OLD until \`azimuth kms reseal\` has ended`;
+}
+
+async function check(rootKey: RootKey, options: WatchOptions): Promise<void> {
+  const { role, nodeId, clock, logger } = options;
+  const { record, held, reports } = rootKey;
+  if (record === null) {
+    if (role === 'gateway') await rootKey.change((now) => now ?? { needed: held.slice(0, 1) });
+    return;
+  }
+  const [name, timeMs, waitsFor] = [`${role}/${nodeId}`, clock.wallMs(), awaitedRootKey(rootKey)];
+  const { rollCall } = record;
+  const last = reports.all().get(name);
+  if (waitsFor === null && rollCall === undefined) {
+    if (last !== undefined) await reports.update(name, () => null);
+    return;
+  }
+  const isSaid =
+    last !== undefined && last.rollCall === rollCall && String(last.held) === String(held);
+  if (isSaid && (waitsFor === null || Math.abs(timeMs - last.timeMs) < ROOT_KEY_REPORT_MS)) return;
+  if (waitsFor !== null) logger.error({ held, waitsFor }, 'wrong root key');
+  await reports.update(name, () => ({ held, rollCall, timeMs }));
+}

@@ -1,2 +1,0 @@
-export { systemHost } from './adapters/system-host';
-export type { Host } from './host';

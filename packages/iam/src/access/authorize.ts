@@ -1,0 +1,117 @@
+import type { Clock } from '@azimuth/common';
+import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
+import { S3Error } from '@azimuth/s3-protocol';
+
+import type { PrincipalMatch } from './policy/policy-principal';
+import type { Principal } from './principals/principal';
+import { Turns } from './turns';
+
+/** The resource that an action applies to. */
+export interface AccessTarget {
+  /** Null for ListBuckets and for a bucket that does not exist yet. */
+  readonly bucket: BucketRecord | null;
+  readonly bucketName: string | null;
+  readonly key: string | null;
+  readonly versionId: string | null;
+  /** This request writes the object. Where ACLs are enabled, its writer will own it. */
+  readonly isNew?: boolean;
+  /**
+   * Only the body names the object or its tags. The question is then whether any could be allowed.
+   */
+  readonly isUnknown?: boolean;
+  /** ARN of the resource, for actions of other services than S3. */
+  readonly arn?: string;
+  /** Set for a KMS key. Its policy or a grant must allow the action, even to its own account. */
+  readonly kmsKey?: {
+    readonly accountId: string;
+    readonly policy: string;
+    readonly grant: PrincipalMatch;
+  };
+  /**
+   * The stored version. It is looked up only when a rule needs its ACL or its tags. Absent for
+   * actions on buckets. Null when there is no such version.
+   */
+  readonly object?: () => Promise<VersionHead | null>;
+  /** The upload that the request names. It is looked up only when it matters who began it. */
+  readonly upload?: () => Promise<UploadRecord | null>;
+}
+
+/** The `sourceIp` of a client for which a trusted proxy reports no address (RFC 7239, 6.2). */
+export const UNKNOWN_SOURCE_IP = 'unknown';
+
+/** Properties of the request and of its connection, for conditions. */
+export interface RequestFacts {
+  readonly sourceIp: string;
+  readonly isSecure: boolean;
+  /** Such as `1.3`. Absent when a proxy ended TLS, and without TLS. */
+  readonly tlsVersion?: string;
+  readonly nowMs: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly query: ReadonlyMap<string, string>;
+  readonly signature: SignatureFacts | null;
+}
+
+export interface SignatureFacts {
+  /** `AWS4-HMAC-SHA256` or `AWS`. */
+  readonly version: string;
+  readonly type: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
+  /** Milliseconds since the request was signed. */
+  readonly ageMs: number;
+  readonly contentSha256: string;
+}
+
+/** One action for which the principal needs permission. */
+export interface AccessRequest {
+  readonly principal: Principal;
+  /** `s3:PutObject` */
+  readonly action: string;
+  readonly target: AccessTarget;
+  readonly facts: RequestFacts;
+  /** Condition keys for this action only, such as `s3:RequestObjectTag/team` → values. */
+  readonly conditions?: Conditions | undefined;
+}
+
+/**
+ * A condition key of our own. It is true where a permission is asked for as a part of a request
+ * that other permissions decide: the tags, ACL and lock of a new object or bucket, the tags of the
+ * source of a copy, and the list of only those buckets that the caller may use. MinIO does not ask
+ * there, and a translated policy needs the key to allow this and no more.
+ */
+export const IMPLIED_KEY = 'azimuth:Implied';
+export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
+
+/** Decides whether an action is allowed. */
+export interface Authorizer {
+  isAllowed(request: AccessRequest): boolean | Promise<boolean>;
+}
+
+/**
+ * Decides on permissions for one request, with a fixed caller and fixed facts. So an operation can
+ * also ask about the other objects that it touches (P-2: copy sources, each key of DeleteObjects).
+ */
+export interface RequestAccess {
+  /** @throws S3Error AccessDenied */
+  require(action: string, target: AccessTarget, conditions?: Conditions): Promise<void>;
+  isAllowed(action: string, target: AccessTarget, conditions?: Conditions): Promise<boolean>;
+}
+
+export type Conditions = Readonly<Record<string, readonly string[]>>;
+
+export function accessOf(
+  authorizer: Authorizer,
+  principal: Principal,
+  facts: RequestFacts,
+  clock: Clock,
+): RequestAccess {
+  const turns = new Turns(clock);
+  const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
+    await turns.take();
+    return authorizer.isAllowed({ principal, action, target, facts, conditions });
+  };
+  return {
+    isAllowed,
+    async require(action, target, conditions) {
+      if (!(await isAllowed(action, target, conditions))) throw new S3Error('AccessDenied');
+    },
+  };
+}

@@ -1,0 +1,281 @@
+import {
+  asksForBucketLock,
+  asksForBypass,
+  AT_HEADER,
+  LEGAL_HOLD,
+  parseTaggingHeader,
+  RETENTION_HEADERS,
+} from '@azimuth/s3-protocol';
+import type { RequestHead } from '@azimuth/s3-protocol';
+
+import { IMPLIED } from './authorize';
+import type { Conditions } from './authorize';
+import { requestTagConditions } from './request-tags';
+
+/** One permission that an operation needs. */
+export interface RequiredAccess {
+  /** `s3:GetObject` */
+  readonly action: string;
+  readonly on: 'service' | 'bucket' | 'object';
+  /** This request writes the object, so the caller will own it. */
+  readonly isNew?: boolean;
+  readonly conditions?: Conditions;
+}
+
+type RequestDetail = Pick<RequestHead, 'headers' | 'query'>;
+
+/** The permissions that an operation needs before it runs. */
+interface OperationAccess {
+  /** Empty when only the operation can know them. It then asks through `request.access`. */
+  readonly required: readonly RequiredAccess[];
+  /** Replaces `required` when the request names a version (V-13). */
+  readonly requiredForVersion?: readonly RequiredAccess[];
+  /** Replaces `required` when the request names a time. Default: `requiredForVersion`. */
+  readonly requiredAtTime?: readonly RequiredAccess[];
+  /** Additional permissions that the headers make necessary. */
+  readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
+  /** Actions for which the operation may ask after it has read the body. */
+  readonly actionsOfBody?: readonly string[];
+  /** The tags in the headers are also condition values for writing the object. */
+  readonly isTagged?: boolean;
+}
+
+type Entries = readonly (readonly [operation: string, access: OperationAccess])[];
+
+function onService(action: string): OperationAccess {
+  return { required: [{ action: `s3:${action}`, on: 'service' }] };
+}
+
+function onBucket(action: string): OperationAccess {
+  return { required: [{ action: `s3:${action}`, on: 'bucket' }] };
+}
+
+function onObject(action: string, extra?: OperationAccess['extra']): OperationAccess {
+  return { required: [objectAccess(action)], extra };
+}
+
+/** Each pair has the action without a version, and the action with a version. */
+function onVersion(...pairs: readonly (readonly [string, string])[]): OperationAccess {
+  return {
+    required: pairs.map(([action]) => objectAccess(action)),
+    requiredForVersion: pairs.map(([, action]) => objectAccess(action)),
+  };
+}
+
+function objectAccess(action: string): RequiredAccess {
+  return { action: `s3:${action}`, on: 'object' };
+}
+
+/** For permissions that depend on what the operation reads: keys, form, new tags or an upload. */
+function askedByOperation(...actionsOfBody: readonly string[]): OperationAccess {
+  return { required: [], actionsOfBody: actionsOfBody.map((action) => `s3:${action}`) };
+}
+
+const GRANT_PREFIX = 'x-amz-grant-';
+
+function hasAclHeader({ headers }: RequestDetail): boolean {
+  if (headers.has('x-amz-acl')) return true;
+  for (const name of headers.keys()) if (name.startsWith(GRANT_PREFIX)) return true;
+  return false;
+}
+
+const TAGGING = 'x-amz-tagging';
+const OWNERSHIP = 'x-amz-object-ownership';
+
+/**
+ * PutObject, CopyObject and CreateMultipartUpload can also set things that have their own
+ * operations. Then the request needs the permissions of those operations too.
+ */
+function extraOfNewObject(request: RequestDetail): readonly RequiredAccess[] {
+  const { headers } = request;
+  const extra: RequiredAccess[] = [];
+  if (hasAclHeader(request)) extra.push(objectAccess('PutObjectAcl'));
+  if (headers.has(TAGGING)) {
+    const conditions = requestTagConditions(parseTaggingHeader(headers));
+    extra.push({ ...objectAccess('PutObjectTagging'), conditions });
+  }
+  if (RETENTION_HEADERS.some((name) => headers.has(name)))
+    extra.push(objectAccess('PutObjectRetention'));
+  if (headers.has(LEGAL_HOLD)) extra.push(objectAccess('PutObjectLegalHold'));
+  return extra.map((each) => ({ ...each, isNew: true }));
+}
+
+function extraOfBypass({ headers }: RequestDetail): readonly RequiredAccess[] {
+  return asksForBypass(headers) ? [objectAccess('BypassGovernanceRetention')] : [];
+}
+
+function extraOfNewBucket(request: RequestDetail): readonly RequiredAccess[] {
+  const { headers } = request;
+  const actions: string[] = [];
+  if (hasAclHeader(request)) actions.push('PutBucketAcl');
+  if (asksForBucketLock(headers)) {
+    actions.push('PutBucketObjectLockConfiguration', 'PutBucketVersioning');
+  }
+  if (headers.has(OWNERSHIP)) actions.push('PutBucketOwnershipControls');
+  return actions.map((action) => ({ action: `s3:${action}`, on: 'bucket', conditions: IMPLIED }));
+}
+
+const PREPARES_OBJECT: OperationAccess = {
+  required: [
+    { ...objectAccess('PutObject'), conditions: { 's3:ObjectCreationOperation': ['false'] } },
+  ],
+};
+
+const GET_OBJECT = ['GetObject', 'GetObjectVersion'] as const;
+
+/**
+ * Get, Put and Delete of a bucket's configuration. Where AWS has no permission for Delete, Delete
+ * needs the one for Put.
+ */
+function configuration(operation: string, action: string, deleteAction = `Put${action}`): Entries {
+  return [
+    [`Get${operation}`, onBucket(`Get${action}`)],
+    [`Put${operation}`, onBucket(`Put${action}`)],
+    [`Delete${operation}`, onBucket(deleteAction)],
+  ];
+}
+
+/** Like `configuration`, for configurations that a bucket can have several of, and can list. */
+function identified(name: string): Entries {
+  const action = `${name}Configuration`;
+  return [
+    ...configuration(`Bucket${name}Configuration`, action),
+    [`ListBucket${name}Configurations`, onBucket(`Get${action}`)],
+  ];
+}
+
+const LISTING: OperationAccess = {
+  ...onBucket('ListBucket'),
+  requiredAtTime: onBucket('ListBucketVersions').required,
+};
+
+const BUCKETS: Entries = [
+  ['ListBuckets', askedByOperation('ListAllMyBuckets')],
+  ['ListDirectoryBuckets', onService('ListAllMyDirectoryBuckets')],
+  ['GetAccountPublicAccessBlock', onService('GetAccountPublicAccessBlock')],
+  ['PutAccountPublicAccessBlock', onService('PutAccountPublicAccessBlock')],
+  ['DeleteAccountPublicAccessBlock', onService('PutAccountPublicAccessBlock')],
+  ['ListTagsForResource', onBucket('ListTagsForResource')],
+  ['TagResource', askedByOperation('TagResource')],
+  ['UntagResource', askedByOperation('UntagResource')],
+  ['CreateBucket', { ...askedByOperation('CreateBucket'), extra: extraOfNewBucket }],
+  ['DeleteBucket', onBucket('DeleteBucket')],
+  ['HeadBucket', onBucket('ListBucket')],
+  ['GetBucketLocation', onBucket('GetBucketLocation')],
+  ['ListObjects', LISTING],
+  ['ListObjectsV2', LISTING],
+  ['ListObjectVersions', onBucket('ListBucketVersions')],
+  ['ListMultipartUploads', onBucket('ListBucketMultipartUploads')],
+  ['ListenBucketNotification', onBucket('ListenBucketNotification')],
+  ['ListenNotification', onService('ListenNotification')],
+  ['CreateSession', onBucket('CreateSession')],
+  ['GetBucketPolicyStatus', onBucket('GetBucketPolicyStatus')],
+  ['DeleteBucketLifecycle', onBucket('PutLifecycleConfiguration')],
+  ['GetObjectLockConfiguration', onBucket('GetBucketObjectLockConfiguration')],
+  ['PutObjectLockConfiguration', onBucket('PutBucketObjectLockConfiguration')],
+  ...configuration('BucketAbac', 'BucketAbac'),
+  ...configuration('BucketAccelerateConfiguration', 'AccelerateConfiguration'),
+  ...configuration('BucketAcl', 'BucketAcl'),
+  ...configuration('BucketCors', 'BucketCORS'),
+  ...configuration('BucketDefaultStorageClass', 'BucketDefaultStorageClass'),
+  ...configuration('BucketEncryption', 'EncryptionConfiguration'),
+  ...configuration('BucketLifecycleConfiguration', 'LifecycleConfiguration'),
+  ...configuration('BucketLogging', 'BucketLogging'),
+  ...configuration('BucketNotificationConfiguration', 'BucketNotification'),
+  ...configuration('BucketOwnershipControls', 'BucketOwnershipControls'),
+  ...configuration('BucketPolicy', 'BucketPolicy', 'DeleteBucketPolicy'),
+  ...configuration('PublicAccessBlock', 'BucketPublicAccessBlock'),
+  ...configuration('BucketReplication', 'ReplicationConfiguration'),
+  ...configuration('BucketRequestPayment', 'BucketRequestPayment'),
+  ...configuration('BucketTagging', 'BucketTagging'),
+  ['PutBucketTagging', askedByOperation('PutBucketTagging')],
+  ...configuration('BucketVersioning', 'BucketVersioning'),
+  ...configuration('BucketWebsite', 'BucketWebsite', 'DeleteBucketWebsite'),
+  ...['Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].flatMap(identified),
+  ...['BucketMetadataConfiguration', 'BucketMetadataTableConfiguration'].flatMap((name) =>
+    ['Create', 'Get', 'Delete'].map(
+      (verb) => [`${verb}${name}`, onBucket(`${verb}BucketMetadataTableConfiguration`)] as const,
+    ),
+  ),
+  ...['Annotation', 'Inventory', 'Journal'].map((name) => {
+    const operation = `UpdateBucketMetadata${name}TableConfiguration`;
+    return [operation, onBucket(operation)] as const;
+  }),
+];
+
+const OBJECTS: Entries = [
+  ['GetObject', onVersion(GET_OBJECT)],
+  ['HeadObject', onVersion(GET_OBJECT)],
+  [
+    'GetObjectAttributes',
+    onVersion(GET_OBJECT, ['GetObjectAttributes', 'GetObjectVersionAttributes']),
+  ],
+  ['SelectObjectContent', onObject('GetObject')],
+  ['GetPart', askedByOperation('GetObject', 'GetObjectVersion')],
+  ['GetObjectTorrent', onVersion(['GetObjectTorrent', 'GetObjectVersionTorrent'])],
+  ['PutObject', { ...onObject('PutObject', extraOfNewObject), isTagged: true }],
+  ['CopyObject', onObject('PutObject', extraOfNewObject)],
+  ['RenameObject', onObject('PutObject')],
+  ['PostObject', askedByOperation()],
+  ['DeleteObject', { ...onVersion(['DeleteObject', 'DeleteObjectVersion']), extra: extraOfBypass }],
+  ['DeleteObjects', askedByOperation('DeleteObject', 'DeleteObjectVersion')],
+  ['CreateMultipartUpload', { ...PREPARES_OBJECT, extra: extraOfNewObject, isTagged: true }],
+  ['UploadPart', PREPARES_OBJECT],
+  ['UploadPartCopy', PREPARES_OBJECT],
+  ['CompleteMultipartUpload', onObject('PutObject')],
+  ['AbortMultipartUpload', onObject('AbortMultipartUpload')],
+  ['ListParts', onObject('ListMultipartUploadParts')],
+  ['GetObjectAcl', onVersion(['GetObjectAcl', 'GetObjectVersionAcl'])],
+  ['PutObjectAcl', onVersion(['PutObjectAcl', 'PutObjectVersionAcl'])],
+  ['GetObjectTagging', onVersion(['GetObjectTagging', 'GetObjectVersionTagging'])],
+  ['PutObjectTagging', askedByOperation('PutObjectTagging', 'PutObjectVersionTagging')],
+  ['DeleteObjectTagging', onVersion(['DeleteObjectTagging', 'DeleteObjectVersionTagging'])],
+  ['GetObjectRetention', onObject('GetObjectRetention')],
+  ['PutObjectRetention', askedByOperation('PutObjectRetention')],
+  ['GetObjectLegalHold', onObject('GetObjectLegalHold')],
+  ['PutObjectLegalHold', askedByOperation('PutObjectLegalHold')],
+  ['RestoreObject', onObject('RestoreObject')],
+  ['UpdateObjectEncryption', onObject('UpdateObjectEncryption')],
+  ['GetObjectAnnotation', onObject('GetObjectAnnotation')],
+  ['PutObjectAnnotation', onObject('PutObjectAnnotation')],
+  ['DeleteObjectAnnotation', onObject('DeleteObjectAnnotation')],
+  ['ListObjectAnnotations', onObject('ListObjectAnnotations')],
+  [
+    'WriteGetObjectResponse',
+    { required: [{ action: 's3-object-lambda:WriteGetObjectResponse', on: 'service' }] },
+  ],
+];
+
+/** Operation → the permissions that it needs. Only this table has IAM names of S3 operations. */
+export const OPERATION_ACCESS: ReadonlyMap<string, OperationAccess> = new Map([
+  ...BUCKETS,
+  ...OBJECTS,
+]);
+
+/**
+ * Returns all permissions that a request of this operation needs. The only query parameter that
+ * matters is `versionId`. So a parameter that selects no API cannot select a weaker permission.
+ *
+ * @throws S3Error for an `x-amz-tagging` header that cannot be read.
+ */
+export function requiredAccess(
+  operation: string,
+  request: RequestDetail,
+): readonly RequiredAccess[] {
+  const access = OPERATION_ACCESS.get(operation);
+  // An operation that is not in the table is allowed only to callers who may do everything.
+  if (access === undefined) return [{ action: `s3:${operation}`, on: 'bucket' }];
+  const { requiredForVersion, requiredAtTime = requiredForVersion, isTagged = false } = access;
+  const required =
+    (request.headers.has(AT_HEADER) ? requiredAtTime : undefined) ??
+    (request.query.has('versionId') ? requiredForVersion : undefined) ??
+    access.required;
+  const extra = access.extra?.(request) ?? [];
+  if (extra.length === 0) return required;
+  if (!isTagged || !request.headers.has(TAGGING)) return [...required, ...extra];
+  const conditions = requestTagConditions(parseTaggingHeader(request.headers));
+  return [
+    ...required.map((each) => ({ ...each, conditions: { ...each.conditions, ...conditions } })),
+    ...extra,
+  ];
+}

@@ -1,0 +1,323 @@
+import type { IdentitySnapshot } from '@azimuth/cluster-client';
+import { lookUp, normalizedIp } from '@azimuth/common';
+import { identityName, PERIOD_DAYS_MAX } from '@azimuth/records';
+import type { VersionHead, VersionLock } from '@azimuth/records';
+import {
+  activeEventHold,
+  COPY_SOURCE_HEADER,
+  copySourceNames,
+  DAY_MS,
+  EVENT_HOLD,
+  EVENT_HOLD_PERIOD,
+  isHeld,
+  LOCK_UNTIL,
+  parseCopySource,
+  periodMsOf,
+  periodsIn,
+  retainUntilMs,
+} from '@azimuth/s3-protocol';
+
+import { IMPLIED_KEY } from '../../authorize';
+import type { AccessRequest, Conditions } from '../../authorize';
+import { oidcProviderArn, parseIamArn } from '../../principals/arn';
+import { subjectOf } from '../../principals/lineage';
+import type { VariableSource } from '../policy-pattern';
+import { OBJECT_TAG } from './condition';
+
+/** All data that conditions and variables of policies can use. */
+export interface ConditionSources {
+  readonly request: AccessRequest;
+  /** ARN of a session's role. */
+  readonly roleArn: string | null;
+  readonly region: string;
+  /** Account id of the bucket's owner. Null for actions without a bucket. */
+  readonly resourceAccountId: string | null;
+  /** The version that the action applies to, when a policy needs its tags. */
+  readonly object: VersionHead | null;
+  /** The identities, for actions whose target is a user, role, policy or provider. */
+  readonly identities?: IdentitySnapshot;
+}
+
+type Read = (sources: ConditionSources) => string | null | undefined;
+
+const PRINCIPAL_TYPES = {
+  anonymous: 'Anonymous',
+  root: 'Account',
+  user: 'User',
+  'assumed-role': 'AssumedRole',
+} as const;
+
+/** Keys about the caller and the connection. */
+const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
+  ['aws:SourceIp', ({ request }) => normalizedIp(request.facts.sourceIp) || null],
+  ['aws:SecureTransport', ({ request }) => String(request.facts.isSecure)],
+  ['aws:CurrentTime', ({ request }) => new Date(request.facts.nowMs).toISOString()],
+  ['aws:EpochTime', ({ request }) => String(Math.floor(request.facts.nowMs / 1000))],
+  ['aws:UserAgent', ({ request }) => request.facts.headers.get('user-agent')],
+  ['aws:Referer', ({ request }) => request.facts.headers.get('referer')],
+  ['aws:PrincipalArn', ({ request, roleArn }) => roleArn ?? named(request)?.arn],
+  ['aws:PrincipalAccount', ({ request }) => named(request)?.accountId],
+  ['aws:PrincipalType', ({ request }) => PRINCIPAL_TYPES[request.principal.kind]],
+  ['aws:username', ({ request }) => request.principal.userName],
+  ['aws:userid', ({ request }) => request.principal.userId],
+  ['aws:TokenIssueTime', ({ request }) => issueTime(request)],
+  ['aws:SourceIdentity', ({ request }) => request.principal.session?.claims['sts:SourceIdentity']],
+  ['aws:FederatedProvider', ({ request }) => federatedProvider(request)],
+  // This server has no second factor. AWS sets this key only for temporary credentials.
+  ['aws:MultiFactorAuthPresent', ({ request }) => request.principal.session && 'false'],
+  ['aws:RequestedRegion', ({ region }) => region],
+  ['aws:ViaAWSService', () => 'false'],
+  ['aws:PrincipalIsAWSService', ({ request }) => String(request.principal.service !== undefined)],
+  ['aws:PrincipalServiceName', ({ request }) => request.principal.service],
+  ['aws:ResourceAccount', ({ resourceAccountId }) => resourceAccountId],
+  ['s3:ResourceAccount', ({ resourceAccountId }) => resourceAccountId],
+  ['s3:TlsVersion', ({ request }) => request.facts.tlsVersion],
+  ['s3:authType', ({ request }) => request.facts.signature?.type],
+  ['s3:signatureversion', ({ request }) => request.facts.signature?.version],
+  ['s3:signatureAge', ({ request }) => signatureAge(request)],
+  ['s3:x-amz-content-sha256', ({ request }) => request.facts.signature?.contentSha256],
+];
+
+/** Condition key → the request header with its value. No other header can be read in this way. */
+const HEADER_KEYS: Readonly<Record<string, string>> = {
+  's3:x-amz-acl': 'x-amz-acl',
+  's3:x-amz-grant-full-control': 'x-amz-grant-full-control',
+  's3:x-amz-grant-read': 'x-amz-grant-read',
+  's3:x-amz-grant-read-acp': 'x-amz-grant-read-acp',
+  's3:x-amz-grant-write': 'x-amz-grant-write',
+  's3:x-amz-grant-write-acp': 'x-amz-grant-write-acp',
+  's3:x-amz-metadata-directive': 'x-amz-metadata-directive',
+  's3:x-amz-object-ownership': 'x-amz-object-ownership',
+  's3:x-amz-server-side-encryption': 'x-amz-server-side-encryption',
+  's3:x-amz-server-side-encryption-aws-kms-key-id': 'x-amz-server-side-encryption-aws-kms-key-id',
+  's3:x-amz-server-side-encryption-customer-algorithm':
+    'x-amz-server-side-encryption-customer-algorithm',
+  's3:x-amz-storage-class': 'x-amz-storage-class',
+  's3:x-amz-website-redirect-location': 'x-amz-website-redirect-location',
+  's3:object-lock-mode': 'x-amz-object-lock-mode',
+  's3:object-lock-event-hold': EVENT_HOLD,
+  's3:object-lock-legal-hold': 'x-amz-object-lock-legal-hold',
+  's3:if-match': 'if-match',
+};
+
+const LIST_ACTIONS: ReadonlySet<string> = new Set([
+  's3:ListBucket',
+  's3:ListBucketVersions',
+  's3:ListBucketMultipartUploads',
+]);
+
+/**
+ * P-11: keys about the request. Without a prefix, a listing has the prefix '' and lists everything.
+ */
+const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
+  ['s3:prefix', ({ request }) => prefixOf(request)],
+  ['s3:delimiter', ({ request }) => listed(request, 'delimiter')],
+  ['s3:max-keys', ({ request }) => listed(request, 'max-keys')],
+  ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
+  [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
+  ['iam:PermissionsBoundary', currentBoundary],
+  // The operations that only prepare an object override it.
+  [
+    's3:ObjectCreationOperation',
+    ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
+  ],
+  ['s3:VersionId', ({ request }) => request.target.versionId],
+  [
+    's3:LocationConstraint',
+    ({ request, region }) =>
+      request.action === 's3:CreateBucket' && hasBody(request) ? region : null,
+  ],
+  ['s3:object-lock-retain-until-date', ({ request }) => retainUntil(request)],
+  ['s3:object-lock-event-hold-duration-days', ({ request }) => holdDays(request)?.toString()],
+  ['s3:object-lock-remaining-retention-days', ({ request }) => remainingDays(request)],
+];
+
+const READERS: ReadonlyMap<string, Read> = new Map(
+  [
+    ...GLOBAL_KEYS,
+    ...REQUEST_KEYS,
+    ...Object.entries(HEADER_KEYS).map(([key, header]): readonly [string, Read] => [
+      key,
+      ({ request }) => request.facts.headers.get(header),
+    ]),
+  ].map(([key, read]) => [key.toLowerCase(), read]),
+);
+
+const PRINCIPAL_TAG = 'aws:principaltag/';
+const COPY_SOURCE = 's3:x-amz-copy-source';
+const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
+/** The actions for which AWS supplies the boundary that their user or role has now. */
+const BOUNDED_ACTION =
+  /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
+
+/** True for a lower-case key that is read from any request, without the help of its operation. */
+export function isRequestKey(key: string): boolean {
+  return (
+    READERS.has(key) ||
+    key === COPY_SOURCE ||
+    key.startsWith(OBJECT_TAG) ||
+    key.startsWith(PRINCIPAL_TAG)
+  );
+}
+
+/** Returns the values of a condition key, by lower-case name. They are read only when needed. */
+export function conditionContext(sources: ConditionSources): VariableSource {
+  return (key) => {
+    // The values from the operation are more reliable than the headers.
+    const given = valuesOf(sources.request.conditions, key);
+    if (given !== undefined) return given;
+    if (key === COPY_SOURCE) return copySources(sources.request);
+    if (key.startsWith(OBJECT_TAG)) {
+      return valuesOfTag(sources.object?.tags, key.slice(OBJECT_TAG.length));
+    }
+    if (key.startsWith(PRINCIPAL_TAG)) {
+      return valuesOfTag(sources.request.principal.tags, key.slice(PRINCIPAL_TAG.length));
+    }
+    const read = READERS.get(key);
+    if (read !== undefined) {
+      const value = read(sources);
+      return value == null ? undefined : [value];
+    }
+    if (RESOURCE_TAG.test(key))
+      return valuesOfTag(targetEntity(sources)?.tags, key.replace(RESOURCE_TAG, ''));
+    return claimed(sources, key);
+  };
+}
+
+function valuesOf(
+  conditions: AccessRequest['conditions'],
+  key: string,
+): readonly string[] | undefined {
+  if (conditions === undefined) return undefined;
+  for (const name of Object.keys(conditions)) {
+    if (name.toLowerCase() === key) return lookUp(conditions, name);
+  }
+  return undefined;
+}
+
+function valuesOfTag(
+  tags: Readonly<Record<string, string>> | null | undefined,
+  key: string,
+): readonly string[] | undefined {
+  const values = Object.entries(tags ?? {})
+    .filter(([name]) => name.toLowerCase() === key)
+    .map(([, value]) => value);
+  return values.length === 0 ? undefined : values;
+}
+
+/** Returns a value from the identity provider. A provider cannot set the keys of AWS and S3. */
+function claimed({ request }: ConditionSources, key: string): readonly string[] | undefined {
+  const claims = request.principal.session?.claims;
+  if (claims === undefined || key.startsWith('aws:') || key.startsWith('s3:')) return undefined;
+  const found = Object.entries(claims).find(([name]) => name.toLowerCase() === key);
+  return found === undefined ? undefined : [found[1]];
+}
+
+/** The IAM record that the action applies to. */
+function targetEntity({ request, identities }: ConditionSources) {
+  const arn = parseIamArn(request.target.arn ?? '');
+  const kind = (['user', 'role', 'policy', 'oidc-provider'] as const).find(
+    (each) => each === arn?.type,
+  );
+  if (arn === null || kind === undefined) return null;
+  const name = kind === 'oidc-provider' ? arn.path.slice(1) + arn.name : arn.name;
+  return identities?.get(kind, identityName(arn.accountId, name)) ?? null;
+}
+
+function currentBoundary(sources: ConditionSources): string | null {
+  const entity = BOUNDED_ACTION.test(sources.request.action) ? targetEntity(sources) : null;
+  return entity !== null && 'permissionsBoundaryArn' in entity
+    ? entity.permissionsBoundaryArn
+    : null;
+}
+
+function federatedProvider({ principal: { accountId, session } }: AccessRequest): string | null {
+  const url = subjectOf(session?.claims)?.[0].replace(/:sub$/, '');
+  return url === undefined ? null : oidcProviderArn({ accountId, url });
+}
+
+function copySources({ facts }: AccessRequest): readonly string[] | undefined {
+  if (!facts.headers.has(COPY_SOURCE_HEADER)) return undefined;
+  const { bucket, key } = parseCopySource(facts.headers);
+  return copySourceNames(bucket, key);
+}
+
+function named({ principal }: AccessRequest): AccessRequest['principal'] | null {
+  return principal.kind === 'anonymous' ? null : principal;
+}
+
+function issueTime({ principal }: AccessRequest): string | null {
+  return principal.session === null ? null : new Date(principal.session.issuedMs).toISOString();
+}
+
+function signatureAge({ facts }: AccessRequest): string | null {
+  return facts.signature === null ? null : String(Math.max(0, facts.signature.ageMs));
+}
+
+/** In a write only `*` protects an object, so nothing else satisfies a policy that demands it. */
+function ifNoneMatchOf({ action, facts }: AccessRequest): string | null {
+  const value = facts.headers.get('if-none-match') ?? '';
+  return value === '*' || (value !== '' && action !== 's3:PutObject') ? value : null;
+}
+
+function isList({ action }: AccessRequest): boolean {
+  return LIST_ACTIONS.has(action);
+}
+
+/** A listener obeys the prefix too, but neither a delimiter nor a number of keys. */
+function prefixOf(request: AccessRequest): string | null {
+  const hasPrefix = isList(request) || request.action === 's3:ListenBucketNotification';
+  return hasPrefix ? (request.facts.query.get('prefix') ?? '') : null;
+}
+
+function listed(request: AccessRequest, parameter: string): string | undefined {
+  return isList(request) ? request.facts.query.get(parameter) : undefined;
+}
+
+function hasBody({ facts }: AccessRequest): boolean {
+  const length = facts.headers.get('content-length');
+  return length !== undefined ? length !== '0' : facts.headers.has('transfer-encoding');
+}
+
+/** The condition values of a lock that is not in the headers of its request (O-20). */
+export function lockConditions(lock: VersionLock, nowMs: number): Conditions {
+  const conditions: Record<string, readonly string[]> = {};
+  if (lock.legalHold !== undefined)
+    conditions['s3:object-lock-legal-hold'] = [isHeld(lock) ? 'ON' : 'OFF'];
+  if (lock.retention === undefined) return conditions;
+  const [hold, untilMs] = [activeEventHold(lock.retention), retainUntilMs(lock.retention, nowMs)];
+  conditions['s3:object-lock-mode'] = [lock.retention.mode];
+  if (lock.retention.eventHold !== undefined)
+    conditions['s3:object-lock-event-hold'] = [hold ? 'ON' : 'OFF'];
+  if (hold !== undefined)
+    conditions['s3:object-lock-event-hold-duration-days'] = [String(periodMsOf(hold) / DAY_MS)];
+  conditions['s3:object-lock-retain-until-date'] = [new Date(untilMs).toISOString()];
+  conditions['s3:object-lock-remaining-retention-days'] = [daysUntil(untilMs, nowMs)];
+  return conditions;
+}
+
+function daysUntil(untilMs: number, nowMs: number): string {
+  return String(Math.ceil((untilMs - nowMs) / DAY_MS));
+}
+
+/** Undefined also for a period that the operation will refuse. */
+function holdDays({ facts }: AccessRequest): number | undefined {
+  const [period] = periodsIn((unit) => facts.headers.get(EVENT_HOLD_PERIOD[unit]));
+  const days = period === undefined ? NaN : periodMsOf(period) / DAY_MS;
+  return days >= 1 && days <= PERIOD_DAYS_MAX ? days : undefined;
+}
+
+/**
+ * O-33: an event hold counts as if it were released now. Else it would get around a limit on dates.
+ */
+function retainUntil(request: AccessRequest): string | undefined {
+  const { headers, nowMs } = request.facts;
+  const [date, days] = [headers.get(LOCK_UNTIL), holdDays(request)];
+  if (days === undefined || Date.parse(date ?? '') >= nowMs + days * DAY_MS) return date;
+  return new Date(nowMs + days * DAY_MS).toISOString();
+}
+
+function remainingDays(request: AccessRequest): string | null {
+  const untilMs = Date.parse(retainUntil(request) ?? '');
+  return Number.isNaN(untilMs) ? null : daysUntil(untilMs, request.facts.nowMs);
+}

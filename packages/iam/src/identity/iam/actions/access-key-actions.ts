@@ -1,0 +1,132 @@
+import { sealText } from '@azimuth/common';
+import { accessKeyPurpose } from '@azimuth/records';
+import type { AccessKeyRecord } from '@azimuth/records';
+import { element, optionalElement, textElement } from '@azimuth/s3-protocol';
+
+import { subjectOf } from '../../../access/principals/lineage';
+import { dateElement } from '../../query/query-document';
+import type { Children } from '../../query/query-document';
+import { QueryError } from '../../query/query-error';
+import { asMembers, pageOf } from '../../query/query-page';
+import { requireModifiable } from '../account-identities';
+import { answer, derivedBy, done, newCredentials } from '../iam-action';
+import type { IamActions, IamCall } from '../iam-action';
+import { requireRoom } from '../iam-input';
+import { ACCESS_KEY_ID, ACCESS_KEYS_PER_USER_MAX } from '../iam-limits';
+import { ROLES, USERS } from '../policy-holder';
+import { keptIdentity, namedRole, webIdentityOf } from '../web-identity-keys';
+import { ownResource, userNameOrOwn, userOrRoot } from './user-actions';
+
+export const ACCESS_KEY_ACTIONS: IamActions = {
+  CreateAccessKey: {
+    resource: keyResource,
+    run(call) {
+      const { account, random, rootKey, nowMs } = call;
+      const userName = holderOf(call);
+      requireRoom(account.keysOf(userName).length, ACCESS_KEYS_PER_USER_MAX, 'AccessKeysPerUser');
+      const { accessKeyId, secretKey } = newCredentials('AKIA', random);
+      const holder = { accessKeyId, accountId: account.accountId, userName };
+      const key: AccessKeyRecord = {
+        ...holder,
+        sealedSecretKey: sealText(rootKey.sealing(), accessKeyPurpose(holder), secretKey),
+        isActive: true,
+        createdMs: nowMs,
+        isDeclared: false,
+        ...(webIdentityOf(call) !== null && { webIdentity: keptIdentity(call) }),
+        ...derivedBy(call, webIdentityOf(call) === null ? nowMs : null),
+      };
+      if (account.hasAccessKey(accessKeyId)) throw new QueryError('ServiceFailure');
+      // The secret is shown only here, and never again.
+      return answer([element('AccessKey', keyElements(key, secretKey))], account.put(key));
+    },
+  },
+  ListAccessKeys: {
+    resource: keyResource,
+    run(call) {
+      const keys = keysOfNamedRole(call) ?? call.account.keysOf(holderOf(call));
+      const render = asMembers('AccessKeyMetadata', (key: AccessKeyRecord) =>
+        keyElements(key, null),
+      );
+      const page = pageOf(call.parameters, keys, (key) => key.accessKeyId, render);
+      const isOfUser = (webIdentityOf(call) ?? namedRole(call)) === null;
+      return answer([optionalElement('UserName', isOfUser ? userNameOrOwn(call) : null), ...page]);
+    },
+  },
+  UpdateAccessKey: {
+    resource: keyResource,
+    run(call) {
+      const accessKeyId = keyIdOf(call);
+      call.parameters.required('Status');
+      const isActive =
+        call.parameters.optionalChoice('Status', ['Active', 'Inactive']) === 'Active';
+      const key = modifiableKey(call, accessKeyId);
+      // An administrator may have disabled it.
+      if (isActive && !key.isActive && webIdentityOf(call) !== null)
+        throw new QueryError('AccessDenied', 'Delete this key, and create a new one.');
+      return done(call.account.put({ ...key, isActive }));
+    },
+  },
+  DeleteAccessKey: {
+    resource: keyResource,
+    run: (call) => done(call.account.remove(modifiableKey(call, keyIdOf(call)))),
+  },
+  /** The last use of a key is not recorded, because this would need a write for every read. */
+  GetAccessKeyLastUsed: {
+    resource(call) {
+      const key = call.account.accessKey(keyIdOf(call));
+      return key?.userName == null ? call.caller.arn : USERS.arnOf(call.account, key.userName);
+    },
+    run(call) {
+      const key = call.account.accessKey(keyIdOf(call));
+      if (key === null) {
+        const message = `The Access Key with id ${keyIdOf(call)} does not belong to this account.`;
+        throw new QueryError('AccessDenied', message);
+      }
+      const use = [textElement('ServiceName', 'N/A'), textElement('Region', 'N/A')];
+      return answer([optionalElement('UserName', key.userName), element('AccessKeyLastUsed', use)]);
+    },
+  },
+};
+
+function keyResource(call: IamCall): string {
+  const role = namedRole(call);
+  if (role !== null) return ROLES.arnOf(call.account, role);
+  return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
+}
+
+/** Null unless the call names a role. @throws QueryError NoSuchEntity */
+function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
+  const role = namedRole(call);
+  return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
+}
+
+/** The name of the stored user, so that a key has the same spelling. Null for the root. */
+function holderOf(call: IamCall): string | null {
+  return webIdentityOf(call) ?? userOrRoot(call)?.userName ?? null;
+}
+
+function keyIdOf({ parameters }: IamCall): string {
+  return parameters.requiredText('AccessKeyId', ACCESS_KEY_ID);
+}
+
+/** Finds a key of the user that the call is about. @throws QueryError */
+function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
+  const keys =
+    keysOfNamedRole(call) ?? call.account.keysOf(webIdentityOf(call) ?? userNameOrOwn(call));
+  const key = keys.find((each) => each.accessKeyId === accessKeyId);
+  if (key === undefined) {
+    throw new QueryError('NoSuchEntity', `The Access Key with id ${accessKeyId} cannot be found.`);
+  }
+  requireModifiable(key, `Access key ${accessKeyId}`);
+  return key;
+}
+
+function keyElements(key: AccessKeyRecord, secretKey: string | null): Children {
+  return [
+    optionalElement('UserName', subjectOf(key.webIdentity?.claims)?.[1] ?? key.userName),
+    textElement('AccessKeyId', key.accessKeyId),
+    textElement('Status', key.isActive ? 'Active' : 'Inactive'),
+    optionalElement('SecretAccessKey', secretKey),
+    dateElement('CreateDate', key.createdMs),
+  ];
+}

@@ -1,0 +1,90 @@
+import type { RootKey } from '@azimuth/cluster-client';
+import type { Random } from '@azimuth/common';
+import { LINEAGE_LENGTH_MAX } from '@azimuth/records';
+import type { IdentityChange, Lineage } from '@azimuth/records';
+
+import type { Conditions } from '../../access/authorize';
+import type { Principal } from '../../access/principals/principal';
+import type { Children } from '../query/query-document';
+import { QueryError } from '../query/query-error';
+import type { QueryParameters } from '../query/query-parameters';
+import type { AccountIdentities } from './account-identities';
+
+/** A call of the IAM API. It concerns only the account of the caller. */
+export interface IamCall {
+  readonly caller: Principal;
+  readonly parameters: QueryParameters;
+  readonly account: AccountIdentities;
+  readonly nowMs: number;
+  readonly random: Random;
+  readonly rootKey: RootKey;
+  /** OpenID Connect providers may have `http:` URLs. This is for tests. */
+  readonly allowsHttpProviders: boolean;
+  /** False during an upgrade from release 1.0, whose metadata nodes refuse a lineage. */
+  readonly storesLineage: boolean;
+}
+
+export interface IamOutcome {
+  /** All are committed or none, and only if nothing has changed since the snapshot of the call. */
+  readonly changes: readonly IdentityChange[];
+  /** Null for actions that return no result. */
+  readonly result: Children | null;
+}
+
+/** One action of the IAM API: a pure function from the call to its changes and its answer. */
+export interface IamAction {
+  /** ARN of the entity that the action applies to, whether it exists or not. */
+  resource(call: IamCall): string;
+  /** Condition keys for this action only. */
+  readonly conditions?: (call: IamCall) => Conditions;
+  /** @throws QueryError */
+  run(call: IamCall): IamOutcome;
+}
+
+/** By their exact API names. The permission for an action is `iam:` followed by its name. */
+export type IamActions = Readonly<Record<string, IamAction>>;
+
+export function answer(result: Children, ...changes: readonly IdentityChange[]): IamOutcome {
+  return { changes, result };
+}
+
+export function done(...changes: readonly IdentityChange[]): IamOutcome {
+  return { changes, result: null };
+}
+
+/**
+ * The lineage to store with a key or a trust policy that the caller creates.
+ *
+ * @param timeMs null for a key that continues the caller's session
+ * @throws QueryError LimitExceeded, because dropping an ancestor would escape its revocation
+ */
+export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {
+  const { lineage = [] } = call.caller;
+  if (!call.storesLineage) return {};
+  if (lineage.length > LINEAGE_LENGTH_MAX)
+    throw new QueryError(
+      'LimitExceeded',
+      `These credentials derive from more than ${LINEAGE_LENGTH_MAX} principals. Use others.`,
+    );
+  return { lineage: lineage.map((each) => ({ ...each, timeMs: each.timeMs ?? timeMs })) };
+}
+
+const ID_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
+const ID_RANDOM_LENGTH = 17;
+const KEY_ID_RANDOM_LENGTH = 16;
+const SECRET_BYTES = 30;
+
+/** `AIDA` and 17 random letters and digits. These are 85 bits, so no id occurs twice. */
+export function newId(prefix: 'AIDA' | 'AGPA' | 'AROA' | 'ANPA', random: Random): string {
+  return `${prefix}${randomLetters(random, ID_RANDOM_LENGTH)}`;
+}
+
+/** A new access key: `AKIA…` for a stored one, `ASIA…` for a session. */
+export function newCredentials(prefix: 'AKIA' | 'ASIA', random: Random) {
+  const accessKeyId = `${prefix}${randomLetters(random, KEY_ID_RANDOM_LENGTH)}`;
+  return { accessKeyId, secretKey: random.bytes(SECRET_BYTES).toString('base64') };
+}
+
+function randomLetters(random: Random, length: number): string {
+  return Array.from({ length }, () => ID_ALPHABET[random.below(ID_ALPHABET.length)]).join('');
+}

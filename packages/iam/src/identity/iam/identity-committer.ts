@@ -1,0 +1,83 @@
+import type { ClusterView, IdentitySnapshot, MetadataClient } from '@azimuth/cluster-client';
+import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+import type { IdentityChange } from '@azimuth/records';
+
+/** How many changes of one sender may wait for their turn. */
+const WAITING_MAX = 256;
+/** How often we compute the changes when other changes are committed first. */
+const ATTEMPTS_MAX = 8;
+/** How long we wait until the view of this gateway contains a committed revision. */
+const SEEN_TIMEOUT_MS = 5_000;
+
+interface CommitterOptions {
+  readonly metadata: Pick<MetadataClient, 'root'>;
+  readonly view: Pick<ClusterView, 'identities' | 'waitForChange'>;
+  readonly clock: Clock;
+}
+
+/**
+ * Commits changes one after the other. So the changes of one gateway never conflict with each
+ * other, however many arrive at once. Senders take turns.
+ */
+export class IdentityCommitter {
+  readonly view: CommitterOptions['view'];
+  readonly #options: CommitterOptions;
+  readonly #turns = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
+
+  constructor(options: CommitterOptions) {
+    this.view = options.view;
+    this.#options = options;
+  }
+
+  /**
+   * Computes changes from the current identities, and commits all of them or none. It computes them
+   * again when something else was committed in between. Afterwards, the view of this gateway
+   * contains them.
+   *
+   * @param plan must be a pure function.
+   * @param sender see `controlSenderOf`; empty for the system.
+   * @throws what `plan` throws; StoreError PRECONDITION_FAILED when other changes always came
+   *   first, OVERLOADED, INVALID_ARGUMENT with `detail.limit`, and what commands throw.
+   */
+  async commit<Plan extends { readonly changes: readonly IdentityChange[] }>(
+    plan: (snapshot: IdentitySnapshot) => Plan,
+    signal: AbortSignal,
+    sender = '',
+  ): Promise<Plan> {
+    // A plan without changes does not have to wait.
+    const early = plan(this.view.identities());
+    if (early.changes.length === 0) return early;
+    return this.#turns.run(async () => {
+      signal.throwIfAborted();
+      for (let attempt = 1; ; attempt += 1) {
+        const snapshot = this.view.identities();
+        const planned = plan(snapshot);
+        if (planned.changes.length === 0) return planned;
+        try {
+          const args = { expectedRevision: snapshot.revision, changes: planned.changes };
+          const { revision } = await this.#options.metadata.root('CommitIdentities', args, {
+            signal,
+          });
+          await this.#waitForRevision(revision, signal);
+          return planned;
+        } catch (error) {
+          if (!hasCode(error, 'PRECONDITION_FAILED') || attempt >= ATTEMPTS_MAX) throw error;
+          await this.#waitForRevision(Number(error.detail['revision']), signal);
+        }
+      }
+    }, sender);
+  }
+
+  /** @throws StoreError UNAVAILABLE when the watch does not deliver the revision in time. */
+  async #waitForRevision(revision: number, signal: AbortSignal): Promise<void> {
+    const { view, clock } = this.#options;
+    const deadlineMs = clock.monotonicMs() + SEEN_TIMEOUT_MS;
+    while (view.identities().revision < revision) {
+      signal.throwIfAborted();
+      const leftMs = deadlineMs - clock.monotonicMs();
+      if (leftMs <= 0) throw new StoreError('UNAVAILABLE', { reason: 'identities are behind' });
+      await view.waitForChange(leftMs);
+    }
+  }
+}

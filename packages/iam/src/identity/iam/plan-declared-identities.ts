@@ -1,0 +1,231 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import type { IdentitySnapshot } from '@azimuth/cluster-client';
+import { sealText, tryOpenText } from '@azimuth/common';
+import type { Random } from '@azimuth/common';
+import { accessKeyPurpose, identityName } from '@azimuth/records';
+import type { IdentityChange, IdentityKind, IdentityRecords } from '@azimuth/records';
+
+import {
+  bindPrincipals,
+  principalIdOf,
+  principalNames,
+} from '../../access/policy/bound-principals';
+import type { DeclaredAccount, DeclaredIdentities } from './declared-identities';
+import { newId } from './iam-action';
+import { placeOf } from './identity-place';
+import type { OwnedRecord } from './identity-place';
+
+/** Most changes in one command. */
+export const CHANGES_PER_COMMIT_MAX = 1_000;
+
+export interface Sources {
+  readonly snapshot: IdentitySnapshot;
+  readonly nowMs: number;
+  readonly random: Random;
+  readonly rootKey: Buffer;
+}
+
+/** The records that the file declares, by kind and name. */
+type Declared = Map<string, IdentityChange>;
+
+const idOfPlace = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
+
+/**
+ * Returns the changes that make the identities match a declared file. It writes records that are
+ * missing or different, and removes declared records that are no longer in the file. It leaves
+ * records alone that the API created. An existing record keeps its id and its creation time. The
+ * result is empty when everything matches.
+ */
+export function planDeclaredIdentities(
+  { accounts }: DeclaredIdentities,
+  sources: Sources,
+): readonly IdentityChange[] {
+  const { snapshot } = sources;
+  const puts = accounts
+    .flatMap((account) => recordsOf(account, sources))
+    .map((record) => ({ ...placeOf(record), record }));
+  const desired: Declared = new Map(puts.map((put) => [idOfPlace(put), put]));
+  bindTrustPolicies(desired, snapshot);
+  const changes = [...desired.values()].filter(
+    ({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record),
+  );
+  // Removals come first. If the rest is cut off, a new user must not get the old keys of that name.
+  return [...removals(snapshot, desired), ...changes];
+}
+
+/** Puts ids into the trust policies, when every declared identity has an id. */
+function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void {
+  const get: IdentitySnapshot['get'] = <Kind extends IdentityKind>(kind: Kind, name: string) =>
+    (desired.get(idOfPlace({ kind, name }))?.record ?? null) as IdentityRecords[Kind] | null;
+  for (const [name, { record, ...change }] of desired) {
+    if (record === null || !('roleId' in record)) continue;
+    const { assumeRolePolicy: declared } = record;
+    const before = snapshot.get('role', change.name);
+    const bound =
+      before?.declaredTrustPolicy === declared
+        ? boundNames(declared, before.assumeRolePolicy)
+        : null;
+    // An identity that the API created is bound when the policy is new. A successor with the same
+    // name needs a new policy, as on AWS.
+    const idOf = (arn: string): string | null =>
+      principalIdOf(arn, { get }) ?? bound?.get(arn) ?? principalIdOf(arn, snapshot);
+    const assumeRolePolicy = bindPrincipals(declared, { idOf });
+    const role = { ...record, assumeRolePolicy, declaredTrustPolicy: declared };
+    desired.set(name, { ...change, record: role });
+  }
+}
+
+/**
+ * Returns the ids that replaced names in a stored policy. Names without an identity are left out.
+ */
+function boundNames(declared: string, bound: string): ReadonlyMap<string, string> {
+  const ids = principalNames(bound);
+  const pairs = principalNames(declared).map((name, index) => [name, ids[index] ?? name] as const);
+  return new Map(pairs.filter(([name, id]) => name !== id));
+}
+
+const DECLARED_KINDS = ['account', 'user', 'group', 'role', 'policy', 'access-key'] as const;
+
+function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange[] {
+  const isInFile = (record: OwnedRecord): boolean => desired.has(idOfPlace(placeOf(record)));
+  const isGone = (kind: 'user' | 'group', accountId: string, name: string): boolean => {
+    const record = snapshot.get(kind, identityName(accountId, name));
+    return record === null || (record.isDeclared && !isInFile(record));
+  };
+  const changes: IdentityChange[] = [];
+  // First remove what the API created for a declared user or group that is gone. Otherwise a
+  // successor with the same name would get it.
+  for (const key of snapshot.list('access-key', '')) {
+    if (key.userName === null || key.isDeclared) continue;
+    if (isGone('user', key.accountId, key.userName))
+      changes.push({ ...placeOf(key), record: null });
+  }
+  for (const user of snapshot.list('user', '')) {
+    if (user.isDeclared || isInFile(user)) continue;
+    const groups = user.groups.filter((name) => !isGone('group', user.accountId, name));
+    if (groups.length < user.groups.length)
+      changes.push({ ...placeOf(user), record: { ...user, groups } });
+  }
+  for (const record of DECLARED_KINDS.flatMap((kind) => snapshot.list(kind, ''))) {
+    if (record.isDeclared && !isInFile(record)) changes.push({ ...placeOf(record), record: null });
+  }
+  return changes;
+}
+
+/** The sources, for the records of one account. */
+type Scope = Sources & { readonly accountId: string };
+
+function recordsOf(account: DeclaredAccount, sources: Sources): OwnedRecord[] {
+  const { id: accountId, canonicalId, displayName, email } = account;
+  const scope = { ...sources, accountId };
+  const existing = sources.snapshot.get('account', accountId);
+  const publicAccessBlock = existing?.publicAccessBlock ?? null;
+  return [
+    { ...commonFields(existing, scope), canonicalId, displayName, email, publicAccessBlock },
+    ...account.keys.map((key) => keyRecord(key, null, scope)),
+    ...account.users.flatMap((user) => [
+      userRecord(user, scope),
+      ...user.keys.map((key) => keyRecord(key, user.name, scope)),
+    ]),
+    ...account.groups.map((group) => groupRecord(group, scope)),
+    ...account.roles.map((role) => roleRecord(role, scope)),
+    ...account.managedPolicies.map((policy) => policyRecord(policy, scope)),
+  ];
+}
+
+function commonFields(existing: OwnedRecord | null, { accountId, nowMs }: Scope) {
+  return { accountId, createdMs: existing?.createdMs ?? nowMs, isDeclared: true };
+}
+
+function holderFields({ path, policies, attachedPolicies }: DeclaredAccount['groups'][number]) {
+  return { path, inlinePolicies: policies, attachedPolicyArns: attachedPolicies };
+}
+
+function keyRecord(
+  { accessKey: accessKeyId, secretKey }: DeclaredAccount['keys'][number],
+  userName: string | null,
+  scope: Scope,
+): OwnedRecord {
+  const { snapshot, accountId } = scope;
+  return {
+    ...commonFields(snapshot.get('access-key', accessKeyId), scope),
+    accessKeyId,
+    sealedSecretKey: sealedSecret({ accessKeyId, accountId, userName }, secretKey, scope),
+    userName,
+    isActive: true,
+  };
+}
+
+/** Seals a secret key, unless it is stored already. A new sealing would look like a change. */
+export function sealedSecret(
+  holder: Parameters<typeof accessKeyPurpose>[0],
+  secretKey: string,
+  { snapshot, rootKey }: Sources,
+): string {
+  const stored = snapshot.get('access-key', holder.accessKeyId)?.sealedSecretKey;
+  const purpose = accessKeyPurpose(holder);
+  const isSame = stored !== undefined && tryOpenText(rootKey, purpose, stored) === secretKey;
+  return isSame ? stored : sealText(rootKey, purpose, secretKey);
+}
+
+function userRecord(user: DeclaredAccount['users'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('user', identityName(scope.accountId, user.name));
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(user),
+    userName: user.name,
+    userId: existing?.userId ?? newId('AIDA', scope.random),
+    groups: user.groups,
+    permissionsBoundaryArn: user.permissionsBoundary,
+    tags: user.tags,
+  };
+}
+
+function groupRecord(group: DeclaredAccount['groups'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('group', identityName(scope.accountId, group.name));
+  const groupId = existing?.groupId ?? newId('AGPA', scope.random);
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(group),
+    groupName: group.name,
+    groupId,
+  };
+}
+
+function roleRecord(role: DeclaredAccount['roles'][number], scope: Scope): OwnedRecord {
+  const existing = scope.snapshot.get('role', identityName(scope.accountId, role.name));
+  return {
+    ...commonFields(existing, scope),
+    ...holderFields(role),
+    roleName: role.name,
+    roleId: existing?.roleId ?? newId('AROA', scope.random),
+    description: role.description,
+    assumeRolePolicy: role.trustPolicy,
+    maxSessionSeconds: role.maxSessionSeconds,
+    permissionsBoundaryArn: role.permissionsBoundary,
+    tags: role.tags,
+  };
+}
+
+function policyRecord(
+  policy: DeclaredAccount['managedPolicies'][number],
+  scope: Scope,
+): OwnedRecord {
+  const { snapshot, accountId, nowMs, random } = scope;
+  const { name, path, description, document } = policy;
+  const existing = snapshot.get('policy', identityName(accountId, name));
+  const version = existing?.versions[0];
+  const isSame = existing?.versions.length === 1 && version?.document === document;
+  return {
+    ...commonFields(existing, scope),
+    policyName: name,
+    policyId: existing?.policyId ?? newId('ANPA', random),
+    path,
+    description,
+    updatedMs: isSame ? existing.updatedMs : nowMs,
+    defaultVersionId: 'v1',
+    versions: [{ versionId: 'v1', document, createdMs: isSame ? version.createdMs : nowMs }],
+    tags: {},
+  };
+}

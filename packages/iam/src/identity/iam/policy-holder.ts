@@ -1,0 +1,127 @@
+import type { IdentityRecords } from '@azimuth/records';
+
+import { iamArn } from '../../access/principals/arn';
+import type { Children } from '../query/query-document';
+import { QueryError } from '../query/query-error';
+import { asMembers, pageOf } from '../query/query-page';
+import { requireModifiable } from './account-identities';
+import type { AccountIdentities } from './account-identities';
+import { answer, done } from './iam-action';
+import type { IamAction, IamCall, IamOutcome } from './iam-action';
+import { pathOf, pathPrefixOf, requireRoom } from './iam-input';
+import { HOLDER_LIMITS } from './iam-limits';
+import { describeHolder } from './identity-place';
+import type { HolderName, HolderRecord } from './identity-place';
+
+/**
+ * Users, groups or roles as holders of policies. IAM has separate actions for each of them
+ * (PutUserPolicy, PutGroupPolicy, PutRolePolicy). This class lets them share one implementation.
+ * Its methods throw QueryError.
+ */
+export class HolderKind<Kind extends HolderName> {
+  readonly kind: Kind;
+  /** `User`, for example. It is part of the names of actions, and of the parameter `UserName`. */
+  readonly entity: string;
+  readonly limits: (typeof HOLDER_LIMITS)[HolderName];
+
+  constructor(kind: Kind, entity: Capitalize<Kind>) {
+    this.kind = kind;
+    this.entity = entity;
+    this.limits = HOLDER_LIMITS[kind];
+  }
+
+  /** Returns the ARN of a holder that may not exist. A request contains only its name. */
+  arnOf(account: AccountIdentities, name: string): string {
+    const holder = account.get(this.kind, name);
+    const storedName = holder === null ? name : describeHolder(holder).name;
+    return iamArn(account.accountId, this.kind, holder?.path ?? '/', storedName);
+  }
+
+  /** The ARN of the holder that a call names. */
+  readonly resource = (call: IamCall): string => this.arnOf(call.account, this.#name(call));
+
+  /** The ARN of the holder that a call creates. */
+  readonly newResource = (call: IamCall): string =>
+    iamArn(call.account.accountId, this.kind, pathOf(call.parameters), this.#newName(call));
+
+  /** Returns the holder that a call names. */
+  readonly find = (call: IamCall): IdentityRecords[Kind] =>
+    call.account.require(this.kind, this.#name(call));
+
+  /** Like `find`, for a change of the holder. */
+  findModifiable(call: IamCall): IdentityRecords[Kind] {
+    const holder = this.find(call);
+    requireModifiable(holder, `${this.entity} ${describeHolder(holder).name}`);
+    return holder;
+  }
+
+  requireFreeName(account: AccountIdentities, name: string): void {
+    if (account.get(this.kind, name) === null) return;
+    throw new QueryError('EntityAlreadyExists', `${this.entity} with name ${name} already exists.`);
+  }
+
+  /** Returns the name of the holder that a call creates, and the fields that all kinds have. */
+  prepare(call: IamCall) {
+    const { account, parameters, nowMs } = call;
+    const name = this.#newName(call);
+    this.requireFreeName(account, name);
+    requireRoom(account.list(this.kind).length, this.limits.countMax, `${this.entity}sPerAccount`);
+    const fields = {
+      accountId: account.accountId,
+      path: pathOf(parameters),
+      createdMs: nowMs,
+      isDeclared: false,
+      inlinePolicies: {},
+      attachedPolicyArns: [],
+    };
+    return [name, fields] as const;
+  }
+
+  /** ListUsers, ListGroups or ListRoles. */
+  listAction(
+    render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
+  ): IamAction {
+    return {
+      resource: ({ account }) => this.arnOf(account, ''),
+      run: (call) => {
+        const prefix = pathPrefixOf(call.parameters);
+        const holders = call.account.list(this.kind).filter(({ path }) => path.startsWith(prefix));
+        return answer(this.page(call, holders, render));
+      },
+    };
+  }
+
+  /** `<Users>` with one page of the holders. */
+  page(
+    { parameters, account }: IamCall,
+    holders: readonly IdentityRecords[Kind][],
+    render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
+  ): Children {
+    const nameOf = (holder: HolderRecord): string => describeHolder(holder).name.toLowerCase();
+    const elementsOf = (holder: IdentityRecords[Kind]): Children => render(holder, account);
+    return pageOf(parameters, holders, nameOf, asMembers(`${this.entity}s`, elementsOf));
+  }
+
+  #name({ parameters }: IamCall): string {
+    return parameters.requiredText(`${this.entity}Name`, this.limits.existingName);
+  }
+
+  #newName({ parameters }: IamCall): string {
+    return parameters.requiredText(`${this.entity}Name`, this.limits.newName);
+  }
+}
+
+export const USERS = new HolderKind('user', 'User');
+export const GROUPS = new HolderKind('group', 'Group');
+export const ROLES = new HolderKind('role', 'Role');
+
+/** Deletes a holder that has no policies. @throws QueryError DeleteConflict */
+export function deleteHolder({ account }: IamCall, holder: HolderRecord): IamOutcome {
+  if (Object.keys(holder.inlinePolicies).length > 0) throw deleteConflict('delete policies');
+  if (holder.attachedPolicyArns.length > 0) throw deleteConflict('detach all policies');
+  return done(account.remove(holder));
+}
+
+export function deleteConflict(step: string): QueryError {
+  return new QueryError('DeleteConflict', `Cannot delete entity, must ${step} first.`);
+}

@@ -1,0 +1,71 @@
+import { IdentityTable } from '@azimuth/cluster-client';
+import type { MetadataAdministration } from '@azimuth/cluster-client';
+import { StoreError } from '@azimuth/common';
+import type { Clock, Random } from '@azimuth/common';
+
+import { clusterRootPrincipal } from '../../access/principals/credentials';
+import { changeIdentities, commitsOf } from '../iam/change-identities';
+import { importedDigests } from './imported-digest';
+import type { MinioIdentities } from './minio-export';
+import { planImportedIdentities } from './plan-imported-identities';
+import type { IdentityImport } from './plan-imported-identities';
+import { translateIdentities } from './translate-identities';
+
+/** For an admin operation: `{ ...call, rootKey: await requireRootKey(call) }`. */
+export interface IdentityImportContext {
+  readonly metadata: Pick<MetadataAdministration, 'root' | 'watch'>;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  /** The verified root keys of the cluster; the one that seals comes first. */
+  readonly rootKey: Buffer;
+  /** The access key of the configuration. It would hide an imported key with the same id. */
+  readonly rootAccessKeyId?: string | undefined;
+  readonly random: Random;
+}
+
+export interface IdentityImportOptions {
+  readonly accountId: string;
+  /** Changes nothing, and returns what a real run would return. */
+  readonly dryRun: boolean;
+  /**
+   * A name for this MinIO that stays the same from run to run; at most 512 bytes. A run removes the
+   * identities of its source that the export lacks, so two sources of an account need two names.
+   */
+  readonly source: string;
+  /** The key that has read the export. Without it, the root's service accounts are left out. */
+  readonly sourceAccessKey?: string;
+  /**
+   * A write-ahead record, which tells half a run from a change by somebody else. Before a change it
+   * gets the digest of the imported identities, followed by that after each command. At the end it
+   * gets the last one alone. It may throw to stop the run. A dry run calls it only the first time.
+   */
+  readonly announce?: (digests: readonly string[]) => Promise<unknown>;
+}
+
+/**
+ * Makes the users, groups, service accounts and policies of a MinIO exist in an account, with the
+ * same keys. A later run follows the changes at the source, and completes a run that has failed.
+ * Identities that no run for this source has created stay as they are.
+ *
+ * @throws StoreError NOT_FOUND for an unknown account; INVALID_ARGUMENT with `detail.limit` when
+ *   the cluster has no room for them; the errors of the command `CommitIdentities`
+ */
+export async function importMinioIdentities(
+  { metadata, clock, rootKey, rootAccessKeyId, random }: IdentityImportContext,
+  identities: MinioIdentities,
+  { accountId, dryRun, source, sourceAccessKey, announce }: IdentityImportOptions,
+): Promise<IdentityImport> {
+  const wanted = translateIdentities(identities, sourceAccessKey);
+  const scope = { accountId, source, rootKey, rootAccessKeyId, random, nowMs: clock.wallMs() };
+  const { result, digests } = await changeIdentities(metadata, async (map) => {
+    const snapshot = IdentityTable.of(map.identityRevision, map.identities);
+    const isOfCluster = accountId === clusterRootPrincipal(map.settings.clusterId).accountId;
+    if (!isOfCluster && snapshot.get('account', accountId) === null)
+      throw new StoreError('NOT_FOUND', { reason: `there is no account ${accountId}` });
+    const plan = planImportedIdentities(wanted, { ...scope, snapshot });
+    const steps = importedDigests(source, map.identities, commitsOf(plan.changes));
+    await announce?.(steps);
+    return dryRun ? { ...plan, changes: [], digests: [] } : { ...plan, digests: steps };
+  });
+  if (digests.length > 1) await announce?.(digests.slice(-1));
+  return result;
+}

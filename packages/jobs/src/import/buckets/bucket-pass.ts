@@ -1,0 +1,377 @@
+/**
+ * Passes over one bucket. See docs/decisions/0041-import.md.
+ *
+ * P1 A pass stores its position, and all keys up to it are done. So any gateway can go on with it.
+ * P2 A pass removes a version only at its end, when it knows how much the source has. A source that
+ *    has lost a mount looks like one whose clients have deleted everything.
+ * P3 A requested pass does not rely on the listing that was copied from. It first copies each key
+ *    of ListObjectsV2, so that its walk notices those that ListObjectVersions omits.
+ */
+import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/cluster-client';
+import type { CallOptions } from '@azimuth/cluster-client';
+import { groupBy, required, sumOf } from '@azimuth/common';
+import { locateObject } from '@azimuth/objects';
+import { compareKeys } from '@azimuth/records';
+import type { BucketRecord, ImportedKey, VersionHead } from '@azimuth/records';
+
+import type { BucketWork, ImportContext } from '../import-context';
+import { addCounts, boundedLines, NO_COUNTS, SOURCE } from '../import-documents';
+import type {
+  BucketImport,
+  Disagreements,
+  ImportDocuments,
+  Pass,
+  PassCounts,
+} from '../import-documents';
+import { planKey } from '../keys/plan-key';
+import { isRetryDue, needsWork, recordOf, stampOf, syncKey, versionsHere } from '../keys/sync-key';
+import type { KeyView } from '../keys/sync-key';
+import { listCurrentObjects, listKeys } from '../source/source-listing';
+import type { SourceEntry, SourceKey } from '../source/source-listing';
+import { isBelowMinioObject } from '../source/source-version';
+import { ListingAudit } from './listing-audit';
+
+/** Then other buckets get the slot. */
+const TURN_MS = 5 * 60_000;
+export const CHECKPOINT_MS = 5_000;
+const KEYS_IN_FLIGHT_MAX = 128;
+/** So many keys can pass one that takes long. */
+const KEYS_AHEAD_MAX = 20_000;
+const PAGE_RECORDS = 100;
+/** Listings go wrong between pages, so each walk by folder ends its pages at other entries. */
+const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
+const UNTRACKED =
+  'too many keys are listed out of order to tell whether the listing of all versions omits one';
+const SHRINK_VERSIONS_MAX = 100;
+const SHRINK_SHARE_MAX = 0.1;
+
+type Position = Partial<Pick<Pass, 'afterKey' | 'crossCheck'>>;
+
+/** The work for one key. It is absent when the key is as it should be. */
+interface KeyTask {
+  /** Where the pass can resume once this task and all earlier ones are done. */
+  readonly position: Position;
+  readonly counts?: Partial<PassCounts>;
+  readonly run?: () => Promise<{ readonly counts: Partial<PassCounts> }>;
+}
+
+/** True when an operator waits for a pass that has not ended. */
+export function isRequested({ request, last }: BucketImport): boolean {
+  return request.id > (last?.id ?? 0);
+}
+
+/** P2. */
+export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pass): boolean {
+  const lost = acceptsDeletions ? 0 : peakVersions - counts.versions;
+  const isEmptied = counts.versions === 0 && lost > SHRINK_VERSIONS_MAX * SHRINK_SHARE_MAX;
+  return isEmptied || lost > Math.max(SHRINK_VERSIONS_MAX, SHRINK_SHARE_MAX * peakVersions);
+}
+
+/** Begins a pass or goes on with one, for some minutes. Returns the pass if it has ended. */
+export async function takeTurn(
+  work: BucketWork,
+  documents: ImportDocuments,
+  record: BucketImport,
+): Promise<Pass | null> {
+  const { bucket, context, remarks } = work;
+  const { clock } = context;
+  const untilMs = clock.monotonicMs() + TURN_MS;
+  let pass = passOf(record, clock.wallMs());
+  const atStart = pass;
+  const audit = new ListingAudit(pass);
+  // Only progress ends a failure. A turn may take long to fail again, for example on a full disk.
+  const save = (change: Partial<BucketImport>) =>
+    documents.change(bucket, (now) => ({
+      ...change,
+      failure: isSamePosition(pass, atStart) && change.last === undefined ? now.failure : null,
+      remarks: boundedLines([...now.remarks, ...remarks]),
+    }));
+  const isOver = (): boolean => {
+    const { request = record.request, isClosing } = documents.buckets.all().get(bucket.name) ?? {};
+    const source = documents.sources.all().get(SOURCE);
+    const isOtherLink = source?.sealedSecretKey !== work.link.record.sealedSecretKey;
+    return (
+      isOtherLink ||
+      (clock.monotonicMs() > untilMs && audit.isResumable) ||
+      request.id > record.request.id ||
+      isClosing === true
+    );
+  };
+  const walk = (tasks: AsyncIterable<KeyTask>): Promise<boolean> =>
+    runTasks(tasks, clock, {
+      isOver,
+      onDone: (position, counts) =>
+        (pass = { ...pass, ...position, counts: addCounts(pass.counts, counts) }),
+      save: () => save({ running: { ...pass, ...audit.disagreements() } }),
+    });
+  if (pass.crossCheck != null && !(await walk(crossCheckTasks(work, pass, audit)))) return null;
+  if (pass.phase === 'keys') {
+    if (!(await walk(keyTasks(work, pass, audit, record.last === null)))) return null;
+    pass = { ...pass, phase: 'reports', afterKey: null };
+  }
+  const mayRemove = !hasShrunk(record.peakVersions, pass);
+  if (!(await walk(reportTasks(work, pass, { mayRemove, isEager: isRequested(record) }))))
+    return null;
+  const peakVersions = mayRemove ? pass.counts.versions : record.peakVersions;
+  const last = { ...pass, endedMs: clock.wallMs() };
+  await save({ running: null, last, peakVersions, ...verdictOf(bucket, record, pass, audit) });
+  return pass;
+}
+
+function isSamePosition(a: Pass, b: Pass): boolean {
+  return a.phase === b.phase && a.afterKey === b.afterKey && a.crossCheck === b.crossCheck;
+}
+
+/** Only a requested pass gives a verdict, and a flat listing does not overrule a walk by folder. */
+function verdictOf(
+  bucket: BucketRecord,
+  record: BucketImport,
+  pass: Pass,
+  audit: ListingAudit,
+): Disagreements {
+  if (pass.crossCheck === undefined) return {};
+  const found = audit.disagreements();
+  const { omittedKeys = found.omittedKeys } = walksByFolder(bucket, pass) ? found : record;
+  return { ...found, omittedKeys };
+}
+
+/** True when the pass lists the source folder by folder, instead of with one flat listing. */
+function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
+  // ListObjectsV2 shows no history, so only the walk by folder cross-checks that.
+  return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
+}
+
+/** A request replaces the running pass, except for the first, which does most of the copying. */
+function passOf(record: BucketImport, startedMs: number): Pass {
+  const { running, request, last } = record;
+  if (running !== null && (last === null || running.id === request.id)) return running;
+  const ordinary = { id: last?.id ?? 0, depth: 'listing', acceptsDeletions: false } as const;
+  const start = { startedMs, phase: 'keys', afterKey: null, counts: NO_COUNTS } as const;
+  return {
+    ...(last !== null && isRequested(record) ? { ...request, crossCheck: {} } : ordinary),
+    ...start,
+  };
+}
+
+/** Runs the tasks side by side, and tells of them in their order (P1). True when all are done. */
+async function runTasks(
+  tasks: AsyncIterable<KeyTask>,
+  clock: ImportContext['clock'],
+  progress: {
+    isOver(): boolean;
+    onDone(position: Position, counts: Partial<PassCounts>): unknown;
+    save(): Promise<void>;
+  },
+): Promise<boolean> {
+  const queue = new Set<{ readonly position: Position; counts: PassCounts | null }>();
+  const failures: unknown[] = [];
+  let [inFlight, savedMs, isAtEnd] = [0, clock.monotonicMs(), false];
+  let wake = (): void => undefined;
+  const waitUntil = async (isReady: () => boolean): Promise<void> => {
+    for (;;) {
+      for (const item of queue) {
+        if (item.counts === null) break;
+        queue.delete(item);
+        progress.onDone(item.position, item.counts);
+      }
+      if (clock.monotonicMs() - savedMs > CHECKPOINT_MS) {
+        await progress.save().catch((error: unknown) => failures.push(error));
+        savedMs = clock.monotonicMs();
+      } else if (isReady()) return;
+      else await new Promise<void>((resolve) => (wake = resolve));
+    }
+  };
+  const begin = async ({ position, counts = {}, run }: KeyTask): Promise<void> => {
+    const item = { position, counts: null as PassCounts | null };
+    queue.add(item);
+    inFlight += 1;
+    try {
+      item.counts = addCounts(addCounts(NO_COUNTS, counts), (run && (await run()))?.counts ?? {});
+    } catch (error) {
+      failures.push(error);
+    }
+    inFlight -= 1;
+    wake();
+  };
+  const hasRoom = (): boolean => inFlight < KEYS_IN_FLIGHT_MAX && queue.size < KEYS_AHEAD_MAX;
+  const feed = async (): Promise<void> => {
+    for await (const task of tasks) {
+      void begin(task);
+      await waitUntil(() => hasRoom() || failures.length > 0);
+      if (failures.length > 0 || progress.isOver()) return;
+    }
+    isAtEnd = true;
+  };
+  await feed().catch((error: unknown) => failures.push(error));
+  await waitUntil(() => inFlight === 0);
+  if (failures.length > 0) throw failures[0];
+  if (!isAtEnd) await progress.save();
+  return isAtEnd;
+}
+
+/** P3. Point lookups make it independent of the order of the listing. */
+async function* crossCheckTasks(
+  work: BucketWork,
+  pass: Pass,
+  audit: ListingAudit,
+): AsyncGenerator<KeyTask> {
+  const { bucket, context, caller, there } = work;
+  const check = async ({ key, etag, sizeBytes }: SourceEntry) => {
+    const location = locateObject(bucket, key, context);
+    const query = { ...location.address, versionId: null, withBody: false };
+    const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
+    const head = found?.head.isDeleteMarker === false ? found.head : null;
+    if (head?.etag === etag && head.sizeBytes === sizeBytes) return { counts: {} };
+    // The last phase retries each key that has a report.
+    if ((await recordOf(work, location))?.report !== undefined) return { counts: {} };
+    const outcome = await syncKey(work, key, {
+      depth: 'listing',
+      mayGoBack: pass.acceptsDeletions,
+    });
+    audit.resolveListed(key, outcome.view);
+    return outcome;
+  };
+  const listing = { bucket: there.name, start: pass.crossCheck ?? null };
+  for await (const { entries, next } of listCurrentObjects(there.source, listing, there.signal)) {
+    for (const entry of entries) yield { position: {}, run: () => check(entry) };
+    yield { position: { crossCheck: next } };
+  }
+}
+
+async function* keyTasks(
+  work: BucketWork,
+  pass: Pass,
+  audit: ListingAudit,
+  isFirst: boolean,
+): AsyncGenerator<KeyTask> {
+  const { bucket, context } = work;
+  const options = { depth: pass.depth, mayGoBack: pass.acceptsDeletions };
+  const syncSkipped = async (key: string) => {
+    if (!audit.skipped(key) && pass.crossCheck !== undefined) work.remarks.add(UNTRACKED);
+    const outcome = await syncKey(work, key, options);
+    // A hidden key has a report of its own, and every report names MinIO's blind spot.
+    const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
+    audit.resolveSkipped(key, isListable && !(await isBelowMinioObject(work.there, key)));
+    return outcome;
+  };
+  const sync = async (key: string, view?: KeyView) => {
+    const outcome = await syncKey(work, key, options, view);
+    audit.resolveListed(key, outcome.view);
+    return outcome;
+  };
+  const syncListed = async (key: string, view: KeyView) => {
+    // The first pass saves a query for each key. A refusal makes it look.
+    if (isFirst && view.here.length === 0) return sync(key, view);
+    const record = await recordOf(work, locateObject(bucket, key, context));
+    // The last phase takes it up when its time has come.
+    if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
+    // A listing alone must not clear what a HEAD has reported.
+    return sync(key, record?.report === undefined ? { ...view, record } : undefined);
+  };
+  const syncLate = async (key: string, there: KeyView['there']) => {
+    // Only with versioning can the listing have shown a part of the key.
+    if (bucket.versioning !== 'unversioned') return sync(key);
+    const here = await versionsHere(work, locateObject(bucket, key, context));
+    return syncListed(key, { there, here });
+  };
+  let afterKey = pass.afterKey ?? '';
+  for await (const { key, ...view } of bothSides(work, pass)) {
+    const { there } = view;
+    const counts = { versions: there.length, bytes: sumOf(there.map((each) => each.sizeBytes)) };
+    if (compareKeys(key, afterKey) <= 0) {
+      audit.listedLate(key);
+      yield { position: {}, counts, run: () => syncLate(key, there) };
+      continue;
+    }
+    afterKey = key;
+    const isPlain = there.length === 0 || pass.depth === 'listing';
+    const isDone = isPlain && !needsWork(planKey({ ...view, nowMs: context.clock.wallMs() }));
+    const run = () => (there.length === 0 ? syncSkipped(key) : syncListed(key, view));
+    yield { position: { afterKey }, counts, ...(!isDone && { run }) };
+  }
+}
+
+async function* reportTasks(
+  work: BucketWork,
+  { afterKey, depth, acceptsDeletions }: Pass,
+  { mayRemove, isEager }: { readonly mayRemove: boolean; readonly isEager: boolean },
+): AsyncGenerator<KeyTask> {
+  const { bucket, context, caller } = work;
+  const options = { depth, mayRemove, mayGoBack: acceptsDeletions };
+  for await (const { key, report } of importedKeys(context, bucket, afterKey, caller.signal)) {
+    const isDue = report !== undefined && (isEager || isRetryDue(report, context.clock.wallMs()));
+    yield { position: { afterKey: key }, ...(isDue && { run: () => syncKey(work, key, options) }) };
+  }
+}
+
+/** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
+async function* bothSides(
+  work: BucketWork,
+  pass: Pass,
+): AsyncGenerator<KeyView & { readonly key: string }> {
+  const { source, name, signal } = work.there;
+  const { id, afterKey } = pass;
+  const byFolder = walksByFolder(work.bucket, pass);
+  const limit = required(FOLDER_PAGE_SIZES[id % FOLDER_PAGE_SIZES.length], 'page size');
+  const listing = { bucket: name, afterKey, ...(byFolder && { byFolder, limit }) };
+  const ours = keysHere(work.context, work.bucket.bucketId, afterKey, work.caller);
+  let next = await ours.next();
+  const upTo = async function* (theirs: SourceKey | null) {
+    for (; next.done !== true; next = await ours.next()) {
+      const [key, here] = next.value;
+      if (theirs !== null && compareKeys(key, theirs.key) >= 0) return;
+      yield { key, here, there: [] };
+    }
+  };
+  for await (const theirs of listKeys(source, listing, signal)) {
+    if (next.done !== true && next.value[0] !== theirs.key) yield* upTo(theirs);
+    const here = next.done !== true && next.value[0] === theirs.key ? next.value[1] : [];
+    if (here.length > 0) next = await ours.next();
+    yield { key: theirs.key, here, there: theirs.versions };
+  }
+  yield* upTo(null);
+}
+
+/** Yields the keys after `afterKey` with their versions, newest first. */
+export async function* keysHere(
+  { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
+  bucketId: string,
+  afterKey: string | null,
+  options: CallOptions,
+): AsyncGenerator<readonly [string, VersionHead[]], void> {
+  const pages = scanVersions(
+    { indexGroups: indexGroupsOf(view.map()), bucketId, afterKey },
+    (group, query) => metadata.queryIndex(group, 'ListVersions', query, options),
+  );
+  let heads: VersionHead[] = [];
+  for await (const { versions, isKeyComplete } of pages) {
+    const all = [...heads, ...versions.map(({ head }) => required(head, 'head'))];
+    const keys = [...groupBy(all, ({ key }) => key)];
+    heads = (isKeyComplete ? undefined : keys.pop()?.[1]) ?? [];
+    yield* keys;
+  }
+}
+
+/** Yields the keys after `afterKey` that are sealed or have a report, in their order. */
+export async function* importedKeys(
+  { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
+  { bucketId }: Pick<BucketRecord, 'bucketId'>,
+  afterKey: string | null,
+  signal: AbortSignal,
+): AsyncGenerator<ImportedKey> {
+  const cursors = indexGroupsOf(view.map()).map(
+    (group) =>
+      new PageCursor(async (after: string | null) => {
+        const query = { bucketId, fromKey: after ?? '', limit: PAGE_RECORDS };
+        const page = await metadata.queryIndex(group, 'ListImportedKeys', query, { signal });
+        const items = page.filter(({ key }) => key !== after);
+        return { items, next: items.at(-1)?.key ?? null };
+      }, afterKey),
+  );
+  for (;;) {
+    await Promise.all(cursors.filter((each) => each.needsPage).map((each) => each.fill()));
+    const [first] = cursors.flatMap(({ head }) => head?.key ?? []).sort(compareKeys);
+    if (first === undefined) return;
+    for (const cursor of cursors) yield* cursor.take(({ key }) => key === first);
+  }
+}

@@ -1,0 +1,209 @@
+/** Compares the versions of one key on both sides. Pure. */
+import { isVersionId, SEQUENCES_PER_MS, SEQUENCES_PER_PLACE } from '@azimuth/records';
+import type { ImportedOrigin, VersionHead } from '@azimuth/records';
+import { wholeSeconds } from '@azimuth/s3-protocol';
+
+import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
+import type { SourceEntry } from '../source/source-listing';
+
+/** November 2004. The index has no places for the times before 2001. */
+const PLACE_MS_MIN = 1.1e12;
+const LATE = 'the source got it after a client had changed the key here';
+const PLACES_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_PLACE;
+
+export interface KeySides {
+  /** Both are newest first. */
+  readonly there: readonly SourceEntry[];
+  readonly here: readonly VersionHead[];
+  readonly sealedMs?: number | undefined;
+  readonly nowMs: number;
+  /** True lets an older `null` version replace a newer one. */
+  readonly mayGoBack?: boolean;
+}
+
+export interface Addition {
+  readonly entry: SourceEntry;
+  readonly origin: ImportedOrigin;
+}
+
+/** A version of the source, and our copy of it. */
+export interface Pair {
+  readonly entry: SourceEntry;
+  readonly head: VersionHead;
+}
+
+export interface KeyPlan {
+  /** Newest first, so that the current version is right at every moment. */
+  readonly additions: readonly Addition[];
+  readonly pairs: readonly Pair[];
+  /** The ids of versions that belong here, but cannot be added. Each has a problem. */
+  readonly rejectedIds: readonly string[];
+  /** Imported versions that the listing lacks, oldest first. */
+  readonly removals: readonly VersionHead[];
+  /** True when such versions stay, because a client has the key. */
+  readonly keepsDeleted: boolean;
+  readonly problems: readonly string[];
+}
+
+type Findings = Record<'problems' | 'rejectedIds', string[]>;
+
+/** A version of the source in the order of the key. Without `head`, it needs a place. */
+interface Slot {
+  readonly entry: SourceEntry;
+  readonly head?: VersionHead;
+  readonly replaces?: number;
+  place: number;
+}
+
+/**
+ * K1 Once a client has written or deleted the key here, nothing is removed for the source, and
+ *    nothing that the source got later is added. Each such version is a problem.
+ * K2 Imported versions have the order of the listing, whatever their times say.
+ */
+export function planKey(sides: KeySides): KeyPlan {
+  const { there, here, sealedMs = Infinity } = sides;
+  const own = here.filter(({ isImported }) => isImported !== true);
+  const ownedMs = Math.min(sealedMs, own.at(-1)?.lastModifiedMs ?? Infinity);
+  const findings: Findings = { problems: [], rejectedIds: [] };
+  const { problems } = findings;
+  const slots = slotsOf(sides, ownedMs, new Set(own.flatMap(echoesOf)), findings);
+  if (there.length > VERSIONS_PER_KEY_MAX)
+    problems.push(`it has more than ${VERSIONS_PER_KEY_MAX} versions; older ones are left out`);
+  const listed = new Set(there.map(({ versionId }) => versionId));
+  const gone = here.filter((head) => head.isImported === true && !listed.has(head.versionId));
+  const removals = ownedMs < Infinity ? [] : gone.reverse();
+  const pairs = slots.flatMap(({ entry, head }) => (head === undefined ? [] : { entry, head }));
+  if (pairs.some(({ head }, at) => head.sequence >= (pairs[at - 1]?.head.sequence ?? Infinity)))
+    problems.push('the source has changed the order of its versions');
+  const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, findings);
+  return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
+}
+
+/** The versions of the source that are here, or belong here (K1). */
+function slotsOf(
+  sides: KeySides,
+  ownedMs: number,
+  echoes: ReadonlySet<string>,
+  findings: Findings,
+) {
+  const byId = new Map(sides.here.map((head) => [head.versionId, head]));
+  const slots: Slot[] = [];
+  const isSealed = sides.sealedMs !== undefined;
+  let isBelowEcho = false;
+  for (const entry of sides.there) {
+    const head = byId.get(entry.versionId);
+    const isOwn = head !== undefined && head.isImported !== true;
+    if (head !== undefined && !isOwn && isSameVersion(entry, head)) {
+      slots.push({ entry, head, place: placeOf(head) });
+    } else if (entry.lastModifiedMs >= ownedMs) {
+      const isEcho = isEchoIn(echoes, entry);
+      // Below a replica of ours, it may be the replica of a version that a client has deleted.
+      if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
+      isBelowEcho ||= isEcho;
+    } else if (!isOwn) {
+      slots.push(...newSlot(entry, head, sides, findings));
+    }
+  }
+  return slots;
+}
+
+function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry): boolean {
+  return echoes.has(versionId) || echoes.has(etag);
+}
+
+/** A sealed key gets no version. But no client can have deleted one that could never come. */
+function newSlot(
+  entry: SourceEntry,
+  head: VersionHead | undefined,
+  sides: KeySides,
+  findings: Findings,
+) {
+  const isSealed = sides.sealedMs !== undefined;
+  const reason = isSealed && entry.versionId === 'null' ? null : whyNotAdded(entry, head, sides);
+  const slot: Slot = { entry, place: 0, ...(head && { replaces: head.sequence }) };
+  if (reason !== null) reject(entry, reason, findings);
+  return reason === null && !isSealed ? [slot] : [];
+}
+
+function reject(entry: SourceEntry, reason: string, { problems, rejectedIds }: Findings): void {
+  problems.push(about(entry, reason));
+  rejectedIds.push(entry.versionId);
+}
+
+/** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */
+export function isSameVersion(entry: SourceEntry, head: VersionHead): boolean {
+  const hasSameTime = wholeSeconds(entry.lastModifiedMs) === wholeSeconds(head.lastModifiedMs);
+  return (
+    hasSameContent(entry, head) &&
+    (entry.versionId !== 'null' || entry.isDeleteMarker || hasSameTime)
+  );
+}
+
+/** Compares id, ETag and size, but not the time: in rclone, HEAD and the listing disagree on it. */
+export function hasSameContent(entry: SourceEntry, head: VersionHead): boolean {
+  const fields = ['versionId', 'isDeleteMarker', 'etag', 'sizeBytes'] as const;
+  return fields.every((field) => entry[field] === head[field]);
+}
+
+export function isOlderVersion(entry: SourceEntry, head: VersionHead): boolean {
+  return entry.lastModifiedMs < wholeSeconds(head.lastModifiedMs);
+}
+
+export function about({ versionId }: { readonly versionId: string }, problem: string): string {
+  return `version ${versionId}: ${problem}`;
+}
+
+/** The ids and the ETag by which a version of ours shows at the source after its replication. */
+function echoesOf({ versionId, etag, replication = {} }: VersionHead): string[] {
+  const copyIds = Object.values(replication).flatMap(({ copyIds = [] }) => copyIds);
+  return [...(versionId === 'null' ? [] : [versionId]), etag, ...copyIds];
+}
+
+function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: KeySides) {
+  if (!isVersionId(entry.versionId)) return 'its id is too short, too long, or has odd characters';
+  if (!entry.isDeleteMarker && !/^[\w-]{1,128}$/.test(entry.etag)) return 'its ETag is malformed';
+  if (entry.marks?.hasCustomerKey === true) return 'only its owner has the key (SSE-C)';
+  if (head === undefined) return null;
+  if (entry.versionId !== 'null') return 'the source now shows another size or ETag for it';
+  const isStepBack = isOlderVersion(entry, head) && sides.mayGoBack !== true;
+  return isStepBack ? 'the source has gone back to an older object; we keep the newer one' : null;
+}
+
+/** Gives each new version the free place that is nearest to its time and keeps the order (K2). */
+function placeSlots(slots: readonly Slot[], { here, nowMs }: KeySides, findings: Findings) {
+  const taken = new Set(here.map(placeOf));
+  const top = here.find(({ isImported }) => isImported === true);
+  const bottom = here.findLast(({ isImported }) => isImported !== true);
+  const floors = new Map<Slot, number>();
+  let [below, floor] = [0, 0];
+  for (const slot of slots.toReversed()) {
+    if (slot.head === undefined) {
+      // The latest one also covers versions that the source has deleted.
+      if (slot === slots[0] && top !== undefined) below = Math.max(below, placeOf(top));
+      const timeMs = Math.max(PLACE_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
+      slot.place = Math.max(Math.floor(timeMs) * PLACES_PER_MS, below + 1);
+      while (taken.has(slot.place)) slot.place += 1;
+      floors.set(slot, floor);
+    } else floor = slot.place;
+    below = slot.place;
+  }
+  const additions: Addition[] = [];
+  let above = bottom === undefined ? Infinity : placeOf(bottom);
+  for (const slot of slots) {
+    const { entry, head, replaces } = slot;
+    let place = head === undefined ? Math.min(slot.place, above - 1) : slot.place;
+    while (head === undefined && taken.has(place)) place -= 1;
+    above = place;
+    if (head !== undefined) continue;
+    const { versionId, lastModifiedMs } = entry;
+    const sequence = (place + 1 / 2) * SEQUENCES_PER_PLACE;
+    const origin = { versionId, lastModifiedMs, sequence, ...(replaces && { replaces }) };
+    if (place > (floors.get(slot) ?? 0)) additions.push({ entry, origin });
+    else reject(entry, 'no place is left between its neighbours', findings);
+  }
+  return additions;
+}
+
+function placeOf({ sequence }: VersionHead): number {
+  return Math.floor(sequence / SEQUENCES_PER_PLACE);
+}

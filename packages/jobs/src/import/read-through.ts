@@ -1,0 +1,259 @@
+/** Serves from the source what has not arrived yet. See docs/decisions/0041-import.md. */
+import { listingGroupOf, overIndexGroups } from '@azimuth/cluster-client';
+import { FairSemaphore, groupBy, hasCode, withTimeout } from '@azimuth/common';
+import { locateObject } from '@azimuth/objects';
+import type { ImportSource, SourceVersion } from '@azimuth/objects';
+import { compareKeys, plainAttributes } from '@azimuth/records';
+import type { BucketRecord, ListEntry, ListObjectsResult, VersionHead } from '@azimuth/records';
+import { isDeletionHeld } from '@azimuth/runtime';
+import { DEFAULT_STORAGE_CLASS, S3Error } from '@azimuth/s3-protocol';
+
+import { openSource, SourceLink, SourceLinks, workOn } from './import-context';
+import type { BucketWork, ImportContext } from './import-context';
+import { ImportDocuments, SOURCE } from './import-documents';
+import { isOlderVersion, isSameVersion } from './keys/plan-key';
+import { recordOf, syncKey, UNSEEN } from './keys/sync-key';
+import type { KeyOutcome } from './keys/sync-key';
+import { listPages } from './source/source-listing';
+import type { SourceEntry } from './source/source-listing';
+import { SourceError } from './source/source-store';
+import { attributesIn, headVersion, isPlainKey, readVersion } from './source/source-version';
+
+/** The requests that the gateway admits are the real limit. */
+const LIMITS = { silentMsMax: 10_000, socketsMax: 4_096 };
+/** After the source has failed a probe, requests do not wait for it for this time. */
+const DOWN_MS = 30_000;
+const DOWN_WITHOUT_COPY_MS = 1_000;
+const FETCHES_MAX = 32;
+const FETCH_WAIT_MS = 10_000;
+const LIST_PAGES_MAX = 100;
+const LIST_PAGE_ENTRIES = { min: 100, max: 1_000 };
+const NO_PAGE = { entries: [], commonPrefixes: [], isTruncated: false, next: null };
+
+type Args<Name extends keyof ImportSource> = Parameters<ImportSource[Name]>;
+
+export class ReadThrough implements ImportSource {
+  readonly #context: ImportContext;
+  readonly #documents: ImportDocuments;
+  readonly #links: SourceLinks;
+  readonly #stop = new AbortController();
+  readonly #fetching = new Map<string, Promise<KeyOutcome>>();
+  readonly #fetches = new FairSemaphore({ permits: FETCHES_MAX, waitingMax: LIMITS.socketsMax });
+  #failedMs = -Infinity;
+  #isProbing = false;
+
+  constructor(context: ImportContext) {
+    this.#context = context;
+    this.#documents = new ImportDocuments(context);
+    this.#links = new SourceLinks((record) => {
+      const rootKey = context.keys.kms.keyring.rootKey.opening();
+      const source = openSource(record, { ...context, rootKey }, LIMITS);
+      // A client waits, so the bandwidth limit does not apply.
+      return new SourceLink({ ...record, bytesPerSecond: null }, source, context.clock);
+    });
+  }
+
+  async find(...[{ bucket, key }, { versionId, here }, signal]: Args<'find'>) {
+    // A version with an id never gets other bytes.
+    if (!isPlainKey(key) || (here !== null && (versionId ?? 'null') !== 'null')) return null;
+    const [state] = await this.#statesOf(bucket, [key], signal);
+    if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
+    const find = async (work: BucketWork): Promise<SourceVersion | null> => {
+      const found = await headVersion(work.there, key, versionId).catch((error: unknown) => {
+        // AWS answers so to an id that is not one of its own.
+        const isUnknownId =
+          error instanceof SourceError && error.status === 400 && error.code === '';
+        if (isUnknownId && versionId !== null) return null;
+        throw error;
+      });
+      if (found === null) return null;
+      const { entry } = found;
+      if (here !== null && !isNewer(entry, here)) return null;
+      if (here === null && this.#hasPassed(bucket)) await noteUnseen(work, key);
+      const attributes = entry.isDeleteMarker ? null : await attributesIn(work.there, found);
+      const read: SourceVersion['read'] = (range, sink) =>
+        range.from === range.to
+          ? Promise.resolve()
+          : readVersion(work.there, entry, range, (body) => body.readInto(sink)).catch(unavailable);
+      return { head: { ...headOf(entry, bucket), ...attributes }, body: null, read };
+    };
+    return this.#ask(bucket, signal, find, here === null ? undefined : null);
+  }
+
+  list(...[bucket, query, signal]: Args<'list'>): Promise<ListObjectsResult> {
+    const { prefix, delimiter, after, limit } = query;
+    const { min, max } = LIST_PAGE_ENTRIES;
+    const listing = { bucket: bucket.name, operation: 'ListObjects', prefix, delimiter } as const;
+    const part = { afterKey: after?.key ?? null, limit: Math.max(min, Math.min(max, limit + 1)) };
+    const isWanted = (key: string): boolean =>
+      key.startsWith(prefix) &&
+      (after === null || compareKeys(key, after.key) > 0) &&
+      !(after?.isPrefix === true && key.startsWith(after.key));
+    const list = async ({ there }: BucketWork): Promise<ListObjectsResult> => {
+      const [entries, prefixes] = [new Map<string, ListEntry>(), new Set<string>()];
+      let pagesCount = 0;
+      for await (const page of listPages(there.source, { ...listing, ...part }, signal)) {
+        const wanted = page.entries.filter(({ key }) => isWanted(key));
+        const states = await this.#statesOf(
+          bucket,
+          wanted.map(({ key }) => key),
+          signal,
+        );
+        for (const entry of wanted.filter((_, at) => states[at] === 'following'))
+          entries.set(entry.key, listEntryOf(entry, bucket));
+        for (const each of page.prefixes.filter(isWanted)) prefixes.add(each);
+        if (entries.size + prefixes.size > limit) break;
+        if ((pagesCount += 1) === LIST_PAGES_MAX)
+          throw new SourceError('the source lists too many keys that were deleted here');
+      }
+      // With more than `limit` items, the merged page ends before this one does.
+      return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
+    };
+    return this.#ask(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
+  }
+
+  async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
+    const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
+    // Most writes create a key, and cost one HEAD. An ambiguous key needs a listing, unless the
+    // source is MinIO, which cannot store such a key and rejects it as a prefix.
+    const isMissing = isPlainKey(at.key)
+      ? (await this.find(at, { versionId, here }, signal)) !== null
+      : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
+    if (!isMissing) return;
+    const outcome = await this.#sync(at, waitMs);
+    if (here !== null || outcome === null) return;
+    // The overwrite of a version that was not copied would leave no trace.
+    const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
+    if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
+      unavailable(new SourceError('the object cannot be copied from the source'));
+  }
+
+  async fetch(at: Args<'fetch'>[0], waitMs?: number): Promise<void> {
+    await this.#sync(at, waitMs);
+  }
+
+  /** Copies a key, once for all concurrent callers. Returns null for a sealed key. */
+  async #sync(
+    { bucket, key }: Args<'fetch'>[0],
+    waitMs = FETCH_WAIT_MS,
+  ): Promise<KeyOutcome | null> {
+    const { signal } = this.#stop;
+    if ((await this.#statesOf(bucket, [key], signal))[0] === 'sealed') return null;
+    const id = `${bucket.bucketId}/${key}`;
+    const sync = async (work: BucketWork): Promise<KeyOutcome> => {
+      const outcome = await syncKey(work, key, { depth: 'listing', isForClient: true });
+      if (outcome.isIncomplete)
+        throw new SourceError('a version of this key cannot be copied from the source');
+      return outcome;
+    };
+    const run = () => this.#ask(bucket, signal, sync);
+    const fetching =
+      this.#fetching.get(id) ??
+      this.#fetches.run(run, bucket.name, 1, signal).finally(() => this.#fetching.delete(id));
+    this.#fetching.set(id, fetching);
+    // The copy goes on, so a retry finds it done.
+    return withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
+      const message = 'The key is being copied from the source of the import. Please try again.';
+      throw hasCode(error, 'TIMEOUT') ? new S3Error('SlowDown', {}, { message }) : error;
+    });
+  }
+
+  close(): void {
+    this.#stop.abort();
+    this.#links.close();
+  }
+
+  /** @param fallback the result when the source fails; without it, that is an error */
+  async #ask<Result>(
+    bucket: BucketRecord,
+    signal: AbortSignal,
+    ask: (work: BucketWork) => Promise<Result>,
+    fallback?: Result,
+  ): Promise<Result> {
+    const { clock, view } = this.#context;
+    // Restored metadata may have lost the end of the import. Our copy is then the newer one.
+    if (fallback !== undefined && isDeletionHeld(view)) return fallback;
+    let link: SourceLink | undefined;
+    try {
+      const record = await this.#documents.sources.find(SOURCE);
+      const downMs = fallback === undefined ? DOWN_WITHOUT_COPY_MS : DOWN_MS;
+      if (record === null || clock.monotonicMs() - this.#failedMs < downMs)
+        throw new SourceError('the source does not answer');
+      link = this.#links.of(record);
+      const result = await ask(workOn(bucket, link, this.#context, signal));
+      this.#failedMs = -Infinity;
+      return result;
+    } catch (error) {
+      if (error instanceof SourceError && error.status === 0 && link !== undefined)
+        void this.#probe(link);
+      return error instanceof SourceError && fallback !== undefined ? fallback : unavailable(error);
+    }
+  }
+
+  /** A tenant can store an object whose requests fail. That must not cut others off the source. */
+  async #probe({ source }: SourceLink): Promise<void> {
+    if (this.#isProbing) return;
+    this.#isProbing = true;
+    await source.probe(this.#stop.signal).catch(() => {
+      this.#failedMs = this.#context.clock.monotonicMs();
+    });
+    this.#isProbing = false;
+  }
+
+  #hasPassed({ name }: BucketRecord): boolean {
+    return this.#documents.buckets.all().get(name)?.last != null;
+  }
+
+  async #statesOf({ bucketId }: BucketRecord, keys: readonly string[], signal: AbortSignal) {
+    const { metadata, view } = this.#context;
+    const ask = async ([group, own]: readonly [string, string[]]) => {
+      const query = { bucketId, keys: own };
+      const states = await metadata.queryIndex(group, 'GetKeyStates', query, { signal });
+      return own.map((key, at) => [key, states[at]] as const);
+    };
+    const groupOf = (key: string): string => listingGroupOf({ bucketId, key }, view.map());
+    const answers = await overIndexGroups(view, () =>
+      Promise.all([...groupBy(keys, groupOf)].map(ask)),
+    );
+    const states = new Map(answers.flat());
+    return keys.map((key) => states.get(key));
+  }
+}
+
+/** A source may not tell the time of a delete marker. */
+function isNewer(entry: SourceEntry, here: VersionHead): boolean {
+  const isTimeless = entry.isDeleteMarker && entry.lastModifiedMs === 0;
+  return !isSameVersion(entry, here) && (isTimeless || !isOlderVersion(entry, here));
+}
+
+/** No listing may ever show this key. */
+async function noteUnseen(work: BucketWork, key: string): Promise<void> {
+  const { bucket, context, caller } = work;
+  const location = locateObject(bucket, key, context);
+  if ((await recordOf(work, location)) !== undefined) return;
+  const args = { ...location.address, report: UNSEEN };
+  // A full cluster still serves reads.
+  await context.metadata.index(location.group, 'ReportImportedKey', args, caller).catch(() => null);
+}
+
+function listEntryOf(entry: SourceEntry, { owner }: BucketRecord): ListEntry {
+  const { key, sizeBytes, etag, lastModifiedMs } = entry;
+  const rest = { storageClass: DEFAULT_STORAGE_CLASS, checksumAlgorithm: null, checksumType: null };
+  return { key, sizeBytes, etag, lastModifiedMs, owner, ...rest };
+}
+
+function headOf(entry: SourceEntry, { owner }: BucketRecord): VersionHead {
+  const { key, versionId, isDeleteMarker, sizeBytes, etag, lastModifiedMs } = entry;
+  return {
+    ...{ key, versionId, isDeleteMarker, sizeBytes, etag, lastModifiedMs },
+    ...{ sequence: 0, checksum: null, partsCount: 0, isImported: true },
+    ...plainAttributes(owner),
+  };
+}
+
+/** The client may be anonymous, so it does not learn where the source is or what it said. */
+function unavailable(error: unknown): never {
+  if (!(error instanceof SourceError)) throw error;
+  const message = 'The bucket is being imported, and its source cannot serve this request.';
+  throw new S3Error('ServiceUnavailable', {}, { message, cause: error });
+}

@@ -1,0 +1,76 @@
+/**
+ * Tags and locks from MinIO's listing with metadata. MinIO turns the names of user metadata into
+ * element names, so this response need not be well-formed XML, and is searched instead of parsed.
+ */
+import { unescape } from 'node:querystring';
+
+import { PAGE_ENTRIES_MAX, textOf } from '@azimuth/s3-protocol';
+import type { ListedVersion } from '@azimuth/s3-protocol';
+
+import { SourceError } from './source-store';
+import type { SourceCall, SourceStore } from './source-store';
+
+/** Tenants decide how long an entry is. A page with longer ones is asked for in parts. */
+export const ENTRY_BYTES = 8 * 1024;
+const TAGS_MAX = 10;
+
+export interface MarkedVersion extends ListedVersion {
+  /** Only MinIO lists them. Null when it has not done so for this version. */
+  readonly marks?: Marks | null;
+}
+
+/** The lock fields are as in the headers. */
+interface Marks {
+  readonly tags: string;
+  readonly mode: string;
+  readonly until: string;
+  readonly hold: string;
+  readonly hasCustomerKey: boolean;
+}
+
+/**
+ * Adds the marks from MinIO's listing with metadata. Tenants have written most of that answer, so
+ * it never says what exists, and a version gets marks only when it is there exactly once.
+ */
+export async function withMarks(
+  entries: readonly ListedVersion[],
+  source: SourceStore,
+  call: SourceCall,
+  signal: AbortSignal,
+): Promise<readonly MarkedVersion[]> {
+  if (entries.length === 0) return entries;
+  const found = new Map<string, Marks | null>();
+  try {
+    const query = { ...call.query, metadata: 'true' };
+    const { body } = await source.send({ ...call, query }, signal);
+    // Each start counts, so that no element can hide another.
+    const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES_MAX + 2);
+    for (const fields of versions.length > PAGE_ENTRIES_MAX ? [] : versions) {
+      const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));
+      const id = `${textOf(fields, 'VersionId') || 'null'} ${key}`;
+      found.set(id, found.has(id) ? null : marksIn(fields));
+    }
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+  }
+  const marked = (entry: ListedVersion): MarkedVersion =>
+    entry.isDeleteMarker
+      ? entry
+      : { ...entry, marks: found.get(`${entry.versionId} ${entry.key}`) ?? null };
+  return entries.map(marked);
+}
+
+function marksIn(rest: string): Marks | null {
+  const [fields = '', after] = rest.slice(0, ENTRY_BYTES).split('</Version>', 2);
+  const tags = textOf(fields, 'UserTags').split(/&(?:amp;)?/, TAGS_MAX + 1);
+  if (after === undefined || tags.length > TAGS_MAX) return null;
+  const metadata = textOf(fields, 'UserMetadata').toLowerCase();
+  const lock = (name: string) => textOf(metadata, `x-amz-object-lock-${name}`).toUpperCase();
+  return {
+    tags: tags.join('&'),
+    mode: lock('mode'),
+    until: lock('retain-until-date'),
+    hold: lock('legal-hold'),
+    hasCustomerKey: metadata.includes('<x-amz-server-side-encryption-customer-algorithm>'),
+  };
+}

@@ -1,0 +1,241 @@
+/**
+ * Listings of the source. MinIO ends a resumed listing early without an error, so its end counts
+ * only after a second request has brought nothing new.
+ */
+import { isDeepStrictEqual } from 'node:util';
+
+import { hasCode } from '@azimuth/common';
+import { compareKeys } from '@azimuth/records';
+import {
+  KEY_BYTES_MAX,
+  listQuery,
+  PAGE_ENTRIES_MAX,
+  paginate,
+  parseBucketNames,
+  parseListPage,
+} from '@azimuth/s3-protocol';
+import type { ListCursor, ListPage, ListRequest } from '@azimuth/s3-protocol';
+
+import { ENTRY_BYTES, withMarks } from './minio-marks';
+import type { MarkedVersion } from './minio-marks';
+import { SourceError, TOO_LONG } from './source-store';
+import type { SourceStore } from './source-store';
+
+export const VERSIONS_PER_KEY_MAX = 100_000;
+const PAGE_PARTS = 8;
+/** MinIO takes a listing of one entry for the lookup of a key. */
+const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
+const RELISTED_PAGE_ENTRIES = 769;
+/** How many subfolders of one folder a walk remembers. Beyond that, it may visit one twice. */
+const FOLDERS_MAX = 20_000;
+
+/** A version or a delete marker of the source. */
+export type SourceEntry = MarkedVersion;
+
+/** A key with its versions, newest first. Beyond `VERSIONS_PER_KEY_MAX`, only one more is there. */
+export interface SourceKey {
+  readonly key: string;
+  readonly versions: readonly SourceEntry[];
+}
+
+interface Listing extends ListRequest {
+  readonly bucket: string;
+  readonly afterKey?: string | null;
+}
+
+interface SourcePage extends ListPage {
+  readonly entries: readonly SourceEntry[];
+}
+
+/** Yields all pages of a listing that is paged by markers. An entry may come twice. */
+export async function* listPages(
+  source: SourceStore,
+  listing: Listing,
+  signal: AbortSignal,
+): AsyncGenerator<SourcePage> {
+  // MinIO's own form of a marker gives a full page where the plain key does not.
+  const after = (key: string): ListCursor => ({
+    key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
+  });
+  const startKey = startOf(listing);
+  if (startKey === null) return;
+  let lastKey = startKey;
+  yield* sourcePages(startKey === '' ? null : after(startKey), async (cursor) => {
+    const page = await readPage(source, listing, cursor, signal);
+    lastKey = greatestKey(page, lastKey);
+    if (page.next !== null || cursor === null || !source.isMinio) return page;
+    return isDeepStrictEqual(cursor, after(lastKey)) ? page : { ...page, next: after(lastKey) };
+  });
+}
+
+/** Yields the pages of ListObjectsV2, whose tokens depend on no order or encoding of the keys. */
+export function listCurrentObjects(
+  source: SourceStore,
+  { bucket, start }: { readonly bucket: string; readonly start: ListCursor | null },
+  signal: AbortSignal,
+): AsyncGenerator<SourcePage> {
+  const listing = { bucket, operation: 'ListObjectsV2' } as const;
+  return sourcePages(start, (cursor) => readPage(source, listing, cursor, signal));
+}
+
+async function* sourcePages(...args: Parameters<typeof paginate<SourcePage>>) {
+  try {
+    yield* paginate(...args);
+  } catch (error) {
+    throw asSourceError(error);
+  }
+}
+
+/** A malformed listing is a fault of the source, and not of this cluster. */
+function asSourceError(error: unknown): unknown {
+  return hasCode(error, 'INVALID_ARGUMENT') ? new SourceError(error.reason) : error;
+}
+
+/** MinIO takes no marker from outside the prefix. Null when all its keys come before the marker. */
+function startOf({ prefix = '', afterKey }: Listing): string | null {
+  if (afterKey == null || compareKeys(afterKey, prefix) < 0) return '';
+  return afterKey.startsWith(prefix) ? afterKey : null;
+}
+
+function greatestKey({ entries, prefixes }: SourcePage, known: string): string {
+  const keys = [entries.at(-1)?.key ?? '', prefixes.at(-1) ?? ''];
+  return keys.reduce((a, b) => (compareKeys(a, b) < 0 ? b : a), known);
+}
+
+/**
+ * Yields the keys after `afterKey`. With `byFolder`, it asks for each folder in turn, which is
+ * another way through the source, and does not share the faults of a flat listing.
+ * From an unordered source, keys come out of order, and the versions of a key may come in parts.
+ */
+export async function* listKeys(
+  source: SourceStore,
+  { byFolder = false, ...listing }: Omit<Listing, 'operation'> & { byFolder?: boolean },
+  signal: AbortSignal,
+): AsyncGenerator<SourceKey> {
+  const walk = byFolder && { delimiter: '/' };
+  const all = { ...listing, ...walk, operation: 'ListObjectVersions' } as const;
+  const versions = new Map<string, SourceEntry>();
+  let key = '';
+  for await (const entry of listEntries(source, all, signal)) {
+    if (entry.key === listing.afterKey) continue;
+    if (entry.key !== key && versions.size > 0) {
+      yield { key, versions: newestFirst([...versions.values()]) };
+      versions.clear();
+    }
+    key = entry.key;
+    // A key begins again when the version that a marker names was deleted. The later place counts.
+    versions.delete(entry.versionId);
+    if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
+  }
+  if (versions.size > 0) yield { key, versions: newestFirst([...versions.values()]) };
+}
+
+/**
+ * Orders the versions of a key. The listed order counts, with two exceptions: the latest version
+ * is first, and a null version at the end is placed by its time. SeaweedFS always lists it last.
+ */
+function newestFirst(listed: readonly SourceEntry[]): readonly SourceEntry[] {
+  const last = listed.at(-1);
+  if (last === undefined || listed.length === 1) return listed;
+  const others = listed.slice(0, -1);
+  const newer = others.findLastIndex((each) => each.lastModifiedMs >= last.lastModifiedMs);
+  const ordered = last.versionId === 'null' ? others.toSpliced(newer + 1, 0, last) : listed;
+  const latest = ordered.find(({ isLatest }) => isLatest);
+  return latest === undefined ? ordered : withLatest(latest, ordered);
+}
+
+/** Returns the versions of a key with `latest` first, and as the only one marked so. */
+export function withLatest(latest: SourceEntry, versions: readonly SourceEntry[]): SourceEntry[] {
+  const older = versions.filter(({ versionId }) => versionId !== latest.versionId);
+  return [latest, ...older].map((entry, at) => ({ ...entry, isLatest: at === 0 }));
+}
+
+async function* listEntries(
+  source: SourceStore,
+  listing: Listing,
+  signal: AbortSignal,
+): AsyncGenerator<SourceEntry> {
+  const { prefix = '', delimiter, afterKey = null } = listing;
+  const folder = delimiter === '/' ? folderOf(afterKey ?? '', prefix) : '';
+  if (folder !== '') yield* listEntries(source, { ...listing, prefix: folder }, signal);
+  const rest = { ...listing, afterKey: folder || afterKey };
+  const below = (key: string) =>
+    listEntries(source, { ...listing, prefix: key, afterKey: null }, signal);
+  // A page may repeat the folder that its marker names.
+  const walked = new Set([folder]);
+  const newFoldersOf = ({ prefixes }: SourcePage): string[] => {
+    const folders = [...new Set(prefixes)].filter(
+      (key) => key.length > prefix.length && !walked.has(key),
+    );
+    for (const key of folders) if (walked.size < FOLDERS_MAX) walked.add(key);
+    return folders;
+  };
+  let pagesCount = 0;
+  for await (const page of listPages(source, rest, signal)) {
+    pagesCount += 1;
+    const items = [...page.entries, ...newFoldersOf(page).map((key) => ({ key }))];
+    for (const item of items.sort((a, b) => compareKeys(a.key, b.key))) {
+      if ('versionId' in item) yield item;
+      else yield* below(item.key);
+    }
+  }
+  if (delimiter === undefined || pagesCount === 1 || walked.size >= FOLDERS_MAX) return;
+  // SeaweedFS drops a folder between two pages. If all its keys are deleted, ListObjectsV2 cannot
+  // show that either, so list again with other page boundaries.
+  for await (const page of listPages(source, { ...rest, limit: RELISTED_PAGE_ENTRIES }, signal))
+    for (const key of newFoldersOf(page)) yield* below(key);
+}
+
+/** The folder directly below `prefix` that has the key; empty when there is none. */
+function folderOf(key: string, prefix: string): string {
+  return key.slice(0, key.indexOf('/', prefix.length) + 1);
+}
+
+/** The names of all buckets. */
+export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
+  const { body } = await source.send({ bucket: '' }, signal);
+  try {
+    return parseBucketNames(body);
+  } catch (error) {
+    throw asSourceError(error);
+  }
+}
+
+async function readPage(
+  source: SourceStore,
+  listing: Listing,
+  cursor: ListCursor | null,
+  signal: AbortSignal,
+): Promise<SourcePage> {
+  const { bucket, operation, limit = PAGE_ENTRIES_MAX } = listing;
+  const isSmallest = limit <= SMALLEST_PAGE.entries;
+  // The markers and the prefix take the room of one more entry.
+  const call = {
+    bucket,
+    query: listQuery(listing, cursor),
+    answerBytesMax: (limit + 1) * ENTRY_BYTES,
+  };
+  try {
+    const plain = isSmallest ? { ...call, answerBytesMax: SMALLEST_PAGE.bytesMax } : call;
+    const page = parseListPage((await source.send(plain, signal)).body);
+    page.entries.forEach(requireKeyLength);
+    if (!source.isMinio || operation !== 'ListObjectVersions') return page;
+    return { ...page, entries: await withMarks(page.entries, source, call, signal) };
+  } catch (error) {
+    if (!(error instanceof SourceError)) throw error;
+    if (error.code === TOO_LONG && !isSmallest) {
+      const fewer = Math.max(SMALLEST_PAGE.entries, Math.floor(limit / PAGE_PARTS));
+      return readPage(source, { ...listing, limit: fewer }, cursor, signal);
+    }
+    // MinIO refuses a prefix that none of its keys can have.
+    if (/^XMinioInvalid(?:Object|Resource)Name$/.test(error.code))
+      return { entries: [], prefixes: [], next: null };
+    if (operation === 'ListObjects' || error.status !== 501) throw error;
+    return readPage(source, { ...listing, operation: 'ListObjects' }, cursor, signal);
+  }
+}
+
+function requireKeyLength({ key }: SourceEntry): void {
+  if (Buffer.byteLength(key) > KEY_BYTES_MAX)
+    throw new SourceError(`the source lists a key that is too long: ${key.slice(0, 99)}`);
+}

@@ -1,0 +1,271 @@
+import { EventConsumer, indexGroupsOf, readEventLogs } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
+import { addTo, groupBy, isBug, Tally } from '@azimuth/common';
+import type { Logger } from '@azimuth/common';
+import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
+import type { EventLogSummary, VersionEvent } from '@azimuth/records';
+
+/**
+ * Each reader holds one batch of events. A dead target takes only its own readers, and an account
+ * gets its first reader of a target however many the other accounts hold.
+ */
+const READERS_OF_ACCOUNT_MAX = 8;
+const READERS_OF_TARGET_MAX = 32;
+/**
+ * A scan reads all logs, to count the backlog and to register missing consumers. The more
+ * subscriptions there are, the more rounds lie between two scans, so their cost stays the same.
+ */
+const SCANNED_PER_ROUND = 500;
+/**
+ * A log with this many waiting events calls for help. Far fewer keep the helpers, because each
+ * change of the owner repeats some events.
+ */
+const BEHIND_EVENTS = { alone: 2_000, shared: 20 };
+/** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
+const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
+
+/** A consumer of the events of one bucket. */
+export interface Subscription {
+  readonly bucketId: string;
+  /** The owner of the bucket. */
+  readonly owner: string;
+  readonly consumer: string;
+  /** True while the target is missing, or not for this account. The events wait in the log. */
+  readonly isBlocked: boolean;
+  /** Resolves when all events are handled. A batch may come again after a failure. */
+  handle(events: readonly VersionEvent[], signal: AbortSignal): Promise<void>;
+  /** Called when the log has dropped events that this consumer had not handled. */
+  onGap(): void;
+}
+
+interface DispatcherOptions {
+  readonly metadata: MetadataClient;
+  readonly view: Pick<ClusterView, 'map'>;
+  /** The subscriptions of the present configurations: the same array until they change. */
+  readonly subscriptions: () => readonly Subscription[];
+  readonly logger: Logger;
+  /** Hears of a bug that ended the round of a reader. */
+  readonly onBug: (error: Error) => void;
+  /** Hears that a target takes its events, and that other processes should send some. */
+  readonly onBehind: () => void;
+}
+
+interface Reader {
+  readonly group: string;
+  readonly subscription: Subscription;
+  readonly abort: AbortController;
+  readonly ended: Promise<void>;
+}
+
+interface Subscribed {
+  readonly all: readonly Subscription[];
+  readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
+  /** One subscription for each account and target that it may use. */
+  readonly pools: readonly Subscription[];
+}
+
+/** A subscription in one index group. */
+interface Place {
+  readonly group: string;
+  readonly subscription: Subscription;
+  /** The number of events; null when the consumer is not registered. */
+  readonly waiting: number | null;
+}
+
+const targetOf = ({ consumer, isBlocked }: Subscription): string =>
+  isBlocked ? BLOCKED : consumer;
+
+/** Hands the event logs to their subscriptions (N-5). Processes share that by index group. */
+export class Dispatcher {
+  /** The events that wait, by consumer or `BLOCKED`, as of the last scan. */
+  backlog: ReadonlyMap<string, number> = new Map();
+  readonly #options: DispatcherOptions;
+  readonly #readers = new Map<string, Reader>();
+  /** The number of readers by target, and by target and owner. */
+  readonly #counts = new Tally();
+  /** For each log with a backlog, the round in which it last had a reader. */
+  #servedRounds = new Map<string, number>();
+  #round = 0;
+  #behindEvents = Infinity;
+  #scanRound = -Infinity;
+  #lastSubscribed = indexSubscriptions([]);
+
+  constructor(options: DispatcherOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Starts readers for the logs with new events. It does not wait for them. A round asks only for
+   * the logs that can get a reader, so idle, blocked and stuck subscriptions are nearly free.
+   *
+   * @param owns true for the index groups of this process
+   */
+  async dispatch(owns: (group: string) => boolean, signal: AbortSignal): Promise<void> {
+    const { metadata, view } = this.#options;
+    const allGroups = indexGroupsOf(view.map());
+    const groups = allGroups.filter(owns);
+    if (allGroups.length > 1)
+      this.#behindEvents = BEHIND_EVENTS[groups.length < allGroups.length ? 'shared' : 'alone'];
+    const { all, pools } = this.#subscribed();
+    this.#round += 1;
+    const isScan = (this.#round - this.#scanRound) * SCANNED_PER_ROUND >= all.length;
+    const waitingFor = isScan
+      ? undefined
+      : pools
+          .filter((each) => this.#hasRoom(each))
+          .map(({ owner, consumer }) => [owner, consumer] as const);
+    // A group without a leader must not stop the others.
+    const logs = await Promise.all(
+      groups.map((group) =>
+        readEventLogs(metadata, group, signal, { waitingFor }).catch(() => null),
+      ),
+    );
+    signal.throwIfAborted();
+    for (const { group, subscription, abort } of this.#readers.values()) {
+      const isChanged = this.#present(subscription)?.isBlocked !== subscription.isBlocked;
+      if (isChanged || !groups.includes(group)) abort.abort();
+    }
+    const places = groups.flatMap((group, index) =>
+      logs[index] == null ? [] : this.#placesIn(group, logs[index], isScan),
+    );
+    const due = places
+      .filter(
+        ({ subscription, waiting }) => waiting === null || (waiting > 0 && !subscription.isBlocked),
+      )
+      .map((place) => {
+        const name = `${place.group} ${place.subscription.bucketId} ${place.subscription.consumer}`;
+        return { ...place, name, round: this.#servedRounds.get(name) ?? 0 };
+      });
+    if (isScan) {
+      this.#scanRound = this.#round;
+      this.backlog = backlogOf(places);
+      this.#servedRounds = new Map(due.map(({ name, round }) => [name, round]));
+    }
+    for (const { name, group, subscription, waiting } of due.sort((a, b) => a.round - b.round))
+      this.#start(name, group, subscription, waiting !== null);
+  }
+
+  async stop(): Promise<void> {
+    const readers = [...this.#readers.values()];
+    for (const { abort } of readers) abort.abort();
+    this.backlog = new Map();
+    this.#scanRound = -Infinity;
+    await Promise.all(readers.map(({ ended }) => ended));
+  }
+
+  /** True for a consumer of notifications that no subscription needs. */
+  isAbandoned(bucketId: string, consumer: string): boolean {
+    if (isListenerConsumer(consumer)) return false;
+    return consumer.startsWith(DETAILED_CONSUMER) && !this.#present({ bucketId, consumer });
+  }
+
+  #subscribed(): Subscribed {
+    const all = this.#options.subscriptions();
+    if (all !== this.#lastSubscribed.all) this.#lastSubscribed = indexSubscriptions(all);
+    return this.#lastSubscribed;
+  }
+
+  #present({
+    bucketId,
+    consumer,
+  }: Pick<Subscription, 'bucketId' | 'consumer'>): Subscription | undefined {
+    return this.#subscribed()
+      .byBucket.get(bucketId)
+      ?.find((each) => each.consumer === consumer);
+  }
+
+  /** A scan also covers the buckets that have no log yet. */
+  #placesIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Place[] {
+    const { byBucket } = this.#subscribed();
+    const logOf = new Map(logs.map((log) => [log.bucketId, log]));
+    return [...(isScan ? byBucket : logOf).keys()].flatMap((bucketId) => {
+      const { next = 0, consumers = [] } = logOf.get(bucketId) ?? {};
+      return (byBucket.get(bucketId) ?? []).map((subscription) => {
+        const position = consumers.find(({ name }) => name === subscription.consumer)?.position;
+        return { group, subscription, waiting: position === undefined ? null : next - position };
+      });
+    });
+  }
+
+  #start(name: string, group: string, subscription: Subscription, isRegistered: boolean): void {
+    const { bucketId, owner, consumer } = subscription;
+    if (this.#readers.has(name) || !this.#hasRoom(subscription)) return;
+    this.#count(subscription, 1);
+    const abort = new AbortController();
+    const { signal } = abort;
+    const log = new EventConsumer(this.#options.metadata, {
+      indexGroups: [group],
+      bucketId,
+      owner,
+      name: consumer,
+    });
+    const ended = (
+      isRegistered ? this.#readBatch(log, group, subscription, signal) : log.register({ signal })
+    )
+      .catch((error: unknown) => {
+        if (isBug(error)) this.#options.onBug(error);
+        else if (!signal.aborted)
+          this.#options.logger.info(
+            { bucketId, consumer, error },
+            'cannot read events; will retry',
+          );
+      })
+      .finally(() => {
+        this.#readers.delete(name);
+        this.#count(subscription, -1);
+      });
+    this.#readers.set(name, { group, subscription, abort, ended });
+    this.#servedRounds.set(name, this.#round);
+  }
+
+  #hasRoom(subscription: Subscription): boolean {
+    const [ofTarget = 0, ofAccount = 0] = poolsOf(subscription).map((pool) =>
+      this.#counts.of(pool),
+    );
+    return (
+      ofAccount === 0 || (ofAccount < READERS_OF_ACCOUNT_MAX && ofTarget < READERS_OF_TARGET_MAX)
+    );
+  }
+
+  #count(subscription: Subscription, change: 1 | -1): void {
+    for (const pool of poolsOf(subscription)) this.#counts.add(pool, change);
+  }
+
+  async #readBatch(
+    log: EventConsumer,
+    group: string,
+    started: Subscription,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const cursor = await log.open(group, { signal });
+    const waiting = cursor.end - cursor.position;
+    const { events, isGap } = await cursor.read({ signal });
+    // After the read: older rules could drop an event that a new rule asks for.
+    const subscription = this.#present(started);
+    if (subscription === undefined || subscription.isBlocked) return;
+    if (isGap) subscription.onGap();
+    await subscription.handle(
+      events.filter(({ isMoved }) => !isMoved),
+      signal,
+    );
+    await cursor.advance(cursor.position, { signal });
+    if (waiting >= this.#behindEvents) this.#options.onBehind();
+  }
+}
+
+function poolsOf(subscription: Subscription): readonly [ofTarget: string, ofAccount: string] {
+  const target = targetOf(subscription);
+  return [target, `${target} ${subscription.owner}`];
+}
+
+function indexSubscriptions(all: readonly Subscription[]): Subscribed {
+  const usable = all.filter(({ isBlocked }) => !isBlocked);
+  const pools = new Map(usable.map((each) => [poolsOf(each)[1], each]));
+  return { all, byBucket: groupBy(all, ({ bucketId }) => bucketId), pools: [...pools.values()] };
+}
+
+function backlogOf(places: readonly Place[]): ReadonlyMap<string, number> {
+  const backlog = new Map<string, number>();
+  for (const place of places) addTo(backlog, targetOf(place.subscription), place.waiting ?? 0);
+  return backlog;
+}

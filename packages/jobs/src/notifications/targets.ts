@@ -1,0 +1,108 @@
+import { Documents } from '@azimuth/cluster-client';
+import type { DocumentAccess } from '@azimuth/cluster-client';
+import { openSealedText, withTimeout } from '@azimuth/common';
+import type { Clock, Network } from '@azimuth/common';
+
+import { BROKER_TIMEOUT_MS } from './brokers/broker';
+import type { Broker, Message } from './brokers/broker';
+import { connectBroker } from './brokers/connect';
+
+/** A receiver of events. Only an operator creates one, so no client can make us call an address. */
+export interface TargetRecord {
+  /** Sealed by the root key for {@link targetPurpose}, because it may have credentials. */
+  readonly sealedUrl: string;
+  /** Protocol and host, for lists. */
+  readonly shownUrl: string;
+  readonly topic: string;
+  readonly format: 's3' | 'eventbridge';
+  /** The ids of the accounts whose buckets may use it, or `*`. */
+  readonly accounts: readonly string[];
+  /** Takes the events that are still not delivered after `afterMs`. Without it they wait. */
+  readonly deadLetters?:
+    { readonly name: string; readonly bucketId: string; readonly afterMs: number } | undefined;
+}
+
+export function targetPurpose(name: string): string {
+  return `notification-target:${name}`;
+}
+
+interface TargetsOptions extends DocumentAccess {
+  readonly rootKey?: Buffer | null | undefined;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly connect?: typeof connectBroker;
+}
+
+/** The records of the cluster's notification targets. */
+export class TargetRegistry {
+  readonly records: Documents<TargetRecord>;
+
+  constructor(access: DocumentAccess) {
+    this.records = new Documents(access, 'notification-target');
+  }
+
+  /** Null when there is no such target, or the account may not use it. */
+  find(name: string, accountId: string): TargetRecord | null {
+    const target = this.records.all().get(name);
+    return target?.accounts.some((each) => each === '*' || each === accountId) === true
+      ? target
+      : null;
+  }
+}
+
+/** The targets of the cluster, and the connections of this process to them. */
+export class Targets extends TargetRegistry {
+  readonly #options: TargetsOptions;
+  readonly #connections = new Map<
+    string,
+    { readonly sealedUrl: string; readonly broker: Promise<Broker> }
+  >();
+
+  constructor(options: TargetsOptions) {
+    super(options);
+    this.#options = options;
+  }
+
+  /** Tries once. @throws MessageRefused, and any error of a client library */
+  async publish(name: string, target: TargetRecord, message: Message): Promise<void> {
+    const { sealedUrl } = target;
+    if (this.#connections.get(name)?.sealedUrl !== sealedUrl) this.#disconnect(name);
+    const connection = this.#connections.get(name) ?? {
+      sealedUrl,
+      broker: this.#connect(name, target),
+    };
+    this.#connections.set(name, connection);
+    try {
+      const { clock } = this.#options;
+      const broker = await withTimeout(connection.broker, BROKER_TIMEOUT_MS, clock);
+      await withTimeout(broker.publish(message), BROKER_TIMEOUT_MS, clock);
+    } catch (error) {
+      if (this.#connections.get(name) === connection) this.#disconnect(name);
+      throw error;
+    }
+  }
+
+  close(): void {
+    for (const name of this.#connections.keys()) this.#disconnect(name);
+  }
+
+  async #connect(name: string, { sealedUrl, topic }: TargetRecord): Promise<Broker> {
+    const { rootKey, connect = connectBroker } = this.#options;
+    if (rootKey == null) throw new Error('the setting rootKey is missing');
+    return connect(
+      {
+        url: new URL(openSealedText(rootKey, targetPurpose(name), sealedUrl)),
+        topic,
+      },
+      this.#options,
+    );
+  }
+
+  #disconnect(name: string): void {
+    this.#connections
+      .get(name)
+      ?.broker.then((broker) => broker.close())
+      .catch(() => undefined);
+    this.#connections.delete(name);
+  }
+}

@@ -1,0 +1,149 @@
+import type { IdentitySnapshot } from '@azimuth/cluster-client';
+import { getOrAdd } from '@azimuth/common';
+import { managedPolicyDocument, PolicyCache, roleArn, userArn } from '@azimuth/iam';
+import type { Statement } from '@azimuth/iam';
+import { identityName } from '@azimuth/records';
+import type { GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
+
+import { conditionsOf, firstLimits, RIGHTS, rightsOf } from './reach';
+import type { Reach, Right } from './reach';
+
+/** A user, group or role, as that to which policies are attached. */
+interface Holder {
+  /** The users or the role that get its policies. Never empty. */
+  readonly members: Pick<Reach, 'who' | 'accountId' | 'limits'>[];
+  readonly denials: readonly string[];
+}
+
+interface Policy {
+  readonly hasDeny: boolean;
+  /** Never empty. */
+  readonly attachments: { readonly why: string; readonly members: Holder['members'] }[];
+}
+
+/** The Allow statements of a policy that have the same scope and the same condition keys. */
+interface Rule extends Pick<Policy, 'attachments'> {
+  rights: readonly Right[];
+  readonly conditions: readonly string[];
+}
+
+/**
+ * An index from buckets to the users and roles of one account whose policies name them. Pure.
+ *
+ * A1 It is linear in what the account stores. Statements, attachments and members are linked, and
+ *    never multiplied out: 60 KB of policies can have millions of combinations.
+ * A2 A lookup visits only rules that yield a result, so a caller bounds its cost by stopping.
+ */
+export class IdentityReach {
+  readonly #identities: IdentitySnapshot;
+  /** It retains nothing, because each policy is compiled once. */
+  readonly #compiler = new PolicyCache(0);
+  /** By ARN. */
+  readonly #managed = new Map<string, Policy>();
+  /** By scope; see `scopesOf`. */
+  readonly #rules = new Map<string, Rule[]>();
+
+  constructor(identities: IdentitySnapshot) {
+    this.#identities = identities;
+  }
+
+  /** Fills the index. Yields after each short step, so that the caller can pause. */
+  *load(accountId: string): Generator<void> {
+    const [identities, prefix] = [this.#identities, identityName(accountId, '')];
+    const holders = new Map<object, Holder>();
+    for (const principal of [
+      ...identities.list('user', prefix),
+      ...identities.list('role', prefix),
+    ]) {
+      const [who, names] =
+        'userId' in principal ? [userArn(principal), principal.groups] : [roleArn(principal), []];
+      const groups = names.flatMap(
+        (name) => identities.get('group', identityName(accountId, name)) ?? [],
+      );
+      const own: Holder[] = [];
+      for (const record of [principal, ...groups]) {
+        const holder = holders.get(record) ?? (yield* this.#addHolder(record));
+        holders.set(record, holder);
+        own.push(holder);
+      }
+      const limits = [...firstLimits(own.flatMap(({ denials }) => denials))];
+      if (principal.permissionsBoundaryArn !== null)
+        limits.push(`the boundary ${principal.permissionsBoundaryArn}`);
+      const member = { who, accountId, limits };
+      for (const { members } of own) members.push(member);
+      yield;
+    }
+  }
+
+  /** Yields each principal with each rule that may allow it something, the narrowest scope first. */
+  *of(bucket: string): Generator<Reach> {
+    const objects = `arn:aws:s3:::${bucket}/`;
+    for (let { length } = objects; length >= 0; length -= 1)
+      for (const rule of this.#rules.get(objects.slice(0, length)) ?? []) yield* reachOf(rule);
+  }
+
+  *#addHolder(record: UserRecord | GroupRecord | RoleRecord): Generator<void, Holder> {
+    const members: Holder['members'] = [];
+    const denials: string[] = [];
+    const attach = (name: string, { hasDeny, attachments }: Policy): void => {
+      const why = `policy ${name}${'groupName' in record ? ` of group ${record.groupName}` : ''}`;
+      attachments.push({ why, members });
+      if (hasDeny) denials.push(`a Deny in ${why}`);
+    };
+    for (const [name, text] of Object.entries(record.inlinePolicies)) {
+      attach(name, this.#addPolicy(text));
+      yield;
+    }
+    for (const arn of record.attachedPolicyArns) {
+      const add = (): Policy => this.#addPolicy(managedPolicyDocument(this.#identities, arn) ?? '');
+      attach(arn, getOrAdd(this.#managed, arn, add));
+      yield;
+    }
+    return { members, denials: firstLimits(denials) };
+  }
+
+  #addPolicy(text: string): Policy {
+    const statements = this.#compiler
+      .compile(text, 'identity')
+      .statements.map((statement) => ({ ...statement, rights: rightsOf(statement) }))
+      .filter(({ rights }) => rights.length > 0);
+    const allows = statements.filter(({ effect }) => effect === 'Allow');
+    const attachments: Policy['attachments'] = [];
+    const byConditions = new Map<string, Map<string, Rule>>();
+    for (const statement of allows) {
+      const [{ rights }, conditions] = [statement, conditionsOf(statement)];
+      const byScope = getOrAdd(byConditions, JSON.stringify(conditions), () => new Map());
+      for (const scope of scopesOf(statement)) {
+        const known = byScope.get(scope);
+        if (known === undefined) {
+          const rule = { rights, conditions, attachments };
+          byScope.set(scope, rule);
+          getOrAdd(this.#rules, scope, () => []).push(rule);
+        } else
+          known.rights = RIGHTS.filter(
+            (each) => known.rights.includes(each) || rights.includes(each),
+          );
+      }
+    }
+    return { hasDeny: allows.length < statements.length, attachments };
+  }
+}
+
+function* reachOf({ rights, conditions, attachments }: Rule): Generator<Reach> {
+  for (const { why, members } of attachments)
+    for (const { who, accountId, limits } of members)
+      yield { who, accountId, rights, why, limits: [...conditions, ...limits] };
+}
+
+/**
+ * The statement may name a bucket when `arn:aws:s3:::BUCKET/` begins with one of these scopes.
+ * Only the text before the first wildcard or variable can rule a bucket out.
+ */
+function scopesOf({ resource }: Statement): readonly string[] {
+  if (resource === null || resource.isNegated) return [''];
+  return resource.patterns.map(({ prefix, literal }) => {
+    const slash = prefix.indexOf('/');
+    if (slash >= 0) return prefix.slice(0, slash + 1);
+    return literal === null ? prefix : `${prefix}/`;
+  });
+}

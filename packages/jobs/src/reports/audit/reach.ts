@@ -1,0 +1,68 @@
+/** One way in which a principal may reach a bucket, and how a statement translates to it. Pure. */
+import { matchesPattern } from '@azimuth/iam';
+import type { Statement } from '@azimuth/iam';
+
+/** Each principal of a rule repeats its limits and its name, so these must be short. */
+const LIMITS_MAX = 8;
+const LABEL_LENGTH_MAX = 128;
+const MORE_LIMITS = 'and more';
+
+const ACTIONS = {
+  list: ['ListBucket', 'ListBucketVersions'],
+  read: ['GetObject', 'GetObjectVersion'],
+  write: ['PutObject', 'ReplicateObject'],
+  delete: [
+    'DeleteObject',
+    'DeleteObjectVersion',
+    'ReplicateDelete',
+    'PutLifecycleConfiguration',
+    'DeleteBucket',
+  ],
+  administer: [
+    'PutBucketPolicy',
+    'DeleteBucketPolicy',
+    'PutBucketAcl',
+    'PutObjectAcl',
+    'PutReplicationConfiguration',
+  ],
+};
+export type Right = keyof typeof ACTIONS;
+export const RIGHTS = Object.keys(ACTIONS) as Right[];
+export const EVERYBODY = 'everybody';
+
+export interface Reach {
+  readonly who: string;
+  /** Absent for everybody and for services. */
+  readonly accountId?: string | undefined;
+  /** Empty when the rule allows only lesser actions. */
+  readonly rights: readonly Right[];
+  readonly why: string;
+  /** Conditions, denials and boundaries that may narrow the access. */
+  readonly limits: readonly string[];
+}
+
+export function rightsOf({ action: { patterns, isNegated } }: Statement): readonly Right[] {
+  return RIGHTS.filter((right) =>
+    ACTIONS[right].some(
+      (name) =>
+        patterns.some((pattern) =>
+          matchesPattern(pattern, `s3:${name.toLowerCase()}`, () => undefined),
+        ) !== isNegated,
+    ),
+  );
+}
+
+export function conditionsOf({ conditions }: Statement): readonly string[] {
+  return firstLimits(conditions.map(({ key }) => `a condition on ${truncateLabel(key)}`));
+}
+
+/** The first distinct limits. To leave one out can only overstate the access. */
+export function firstLimits(limits: readonly string[]): readonly string[] {
+  const distinct = [...new Set(limits)];
+  return distinct.length > LIMITS_MAX ? [...distinct.slice(0, LIMITS_MAX), MORE_LIMITS] : distinct;
+}
+
+/** Shortens a name whose length only the size of its policy bounds. */
+export function truncateLabel(label: string): string {
+  return label.length > LABEL_LENGTH_MAX ? `${label.slice(0, LABEL_LENGTH_MAX)}…` : label;
+}

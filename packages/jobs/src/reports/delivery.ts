@@ -1,0 +1,218 @@
+import type { ByteSource } from '@azimuth/common';
+import { ANONYMOUS, rootOfAccount } from '@azimuth/iam';
+import type {
+  AccountDirectory,
+  Authorizer,
+  Principal,
+  RequestAccess,
+  RequestFacts,
+} from '@azimuth/iam';
+import {
+  contentOf,
+  decisionOn,
+  DEFAULT_CONTENT_TYPE,
+  isOwnedBy,
+  locateObject,
+  objectTarget,
+  requireWrites,
+  storeVersion,
+} from '@azimuth/objects';
+import type { Caller, ObjectContext, ObjectLocation } from '@azimuth/objects';
+import { formerNamesOf } from '@azimuth/records';
+import type { BucketRecord } from '@azimuth/records';
+import {
+  checkKeyLength,
+  NO_TAGS,
+  ownershipOf,
+  paysForRequests,
+  privateAcl,
+  S3Error,
+  SSE_ALGORITHMS,
+  storedAcl,
+} from '@azimuth/s3-protocol';
+import type { Headers, LoggingConfiguration } from '@azimuth/s3-protocol';
+
+/** The dependencies of a delivery. */
+export interface DeliveryContext extends ObjectContext {
+  readonly accounts: AccountDirectory;
+  readonly authorizer: Authorizer;
+}
+
+/** An object that the cluster writes for the owner of a bucket: a log, a report, a dead letter. */
+export interface Delivery {
+  /** The principal by which a policy allows or denies the delivery. */
+  readonly service: string;
+  /** The bucket whose owner has asked for the delivery. */
+  readonly source: BucketRecord;
+  readonly bucket: string;
+  readonly key: string;
+  readonly contentType?: string;
+  /** The account id or canonical id that must own the destination. */
+  readonly expectedOwner?: string | undefined;
+  /** Absent for the default of the destination. */
+  readonly encryption?:
+    { readonly mode: 'SSE-S3' | 'SSE-KMS'; readonly keyId?: string } | undefined;
+}
+
+/** The delivery of the logs of a bucket. Its key is their prefix. */
+export function logDelivery(
+  source: BucketRecord,
+  { bucket, prefix }: LoggingConfiguration,
+): Delivery {
+  return {
+    service: 'logging.s3.amazonaws.com',
+    source,
+    bucket,
+    key: prefix,
+    contentType: 'text/plain',
+    expectedOwner: source.owner,
+  };
+}
+
+/**
+ * Stores the object of a delivery. Its writer and the owner of the bucket get full control.
+ *
+ * @throws as `authorizeDelivery` and `storeVersion`
+ */
+export async function deliver(
+  delivery: Delivery,
+  content: Uint8Array,
+  context: DeliveryContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const { location, caller } = await authorizeDelivery(delivery, context, signal);
+  const { bucket } = location;
+  const { contentType = DEFAULT_CONTENT_TYPE, encryption } = delivery;
+  const owner =
+    ownershipOf(bucket) === 'ObjectWriter' ? caller.principal.canonicalId : bucket.owner;
+  const grants = [owner, bucket.owner].flatMap((each) => privateAcl(each).grants);
+  const attributes = {
+    headers: { 'content-type': contentType },
+    userMetadata: {},
+    tags: NO_TAGS,
+    storageClass: null,
+    owner,
+    acl: owner === bucket.owner ? null : storedAcl({ grants }, owner),
+  };
+  const bytes: ByteSource = {
+    async readInto(sink) {
+      if (content.byteLength > 0) await sink(content);
+    },
+  };
+  const source = contentOf(bytes, content.byteLength);
+  const version = { source, attributes, encryption, algorithm: null, precondition: null };
+  await storeVersion(location, version, caller, context);
+}
+
+/**
+ * Checks that the destination takes the delivery now, as it would check a PUT. It must allow the
+ * service, or the account of the source (I-5).
+ *
+ * @throws S3Error NoSuchBucket, AccessDenied, KeyTooLongError, and as `requireWrites`
+ */
+export async function authorizeDelivery(
+  delivery: Delivery,
+  context: DeliveryContext,
+  signal: AbortSignal,
+): Promise<{ readonly location: ObjectLocation; readonly caller: Caller }> {
+  const { key, source } = delivery;
+  // The reports that a bucket sent to itself must not go to whoever has taken its former name.
+  const isFormerSelf = formerNamesOf(source).includes(delivery.bucket);
+  const expectedOwner = delivery.expectedOwner ?? (isFormerSelf ? source.owner : undefined);
+  const bucket = await context.view.bucket(delivery.bucket, signal);
+  if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: delivery.bucket });
+  const { principal, asService, asAccount } = senderOf(delivery, context);
+  const access: RequestAccess = {
+    isAllowed: async (...question) => (await asService(...question)) || asAccount(...question),
+    async require(...question) {
+      if (!(await access.isAllowed(...question))) throw new S3Error('AccessDenied');
+    },
+  };
+  const location = locateObject(bucket, key, context);
+  const decision = decisionOn(() => location, { versionId: null, signal }, context);
+  await decision.require((object) =>
+    access.require('s3:PutObject', objectTarget(location, null, object)),
+  );
+  const caller = { principal, access, decision, signal };
+  await requireWrites(caller, context);
+  checkKeyLength(key);
+  const isExpected =
+    expectedOwner === undefined || isOwnedBy(bucket, expectedOwner, context.accounts);
+  // Nobody has agreed to pay for a delivery.
+  if (!isExpected || paysForRequests(bucket, principal.canonicalId))
+    throw new S3Error('AccessDenied');
+  return { location, caller };
+}
+
+/**
+ * A delivery has the permissions of the whole account. So a user may configure one only to a place
+ * that the user could write to, or that its owner has opened to the service.
+ *
+ * @throws S3Error AccessDenied
+ */
+export async function requireMayDeliver(
+  delivery: Delivery,
+  { access, principal, signal }: Caller,
+  context: DeliveryContext,
+): Promise<void> {
+  if (
+    principal.kind === 'root' &&
+    principal.session === null &&
+    principal.canonicalId === delivery.source.owner
+  )
+    return;
+  const { bucket: bucketName, key } = delivery;
+  const target = {
+    bucket: await context.view.bucket(bucketName, signal),
+    bucketName,
+    key,
+    versionId: null,
+  };
+  if (await senderOf(delivery, context).asService('s3:PutObject', target)) return;
+  // Another account has no say over a bucket that the owner of the source may create later.
+  if (target.bucket === null && principal.canonicalId !== delivery.source.owner)
+    throw new S3Error('AccessDenied');
+  await access.require('s3:PutObject', target);
+}
+
+function senderOf(delivery: Delivery, { accounts, authorizer, clock }: DeliveryContext) {
+  const { service, source } = delivery;
+  const account = accounts.byCanonicalId(source.owner);
+  if (account === null) throw new S3Error('AccessDenied');
+  const facts: RequestFacts = {
+    sourceIp: '',
+    isSecure: true,
+    nowMs: clock.wallMs(),
+    signature: null,
+    query: new Map(),
+    headers: headersOf(delivery),
+  };
+  const origin = {
+    'aws:SourceArn': [`arn:aws:s3:::${source.name}`],
+    'aws:SourceAccount': [account.accountId],
+  };
+  const as =
+    (principal: Principal): RequestAccess['isAllowed'] =>
+    async (action, target, conditions) =>
+      authorizer.isAllowed({
+        principal,
+        action,
+        target,
+        facts,
+        conditions: { ...conditions, ...origin },
+      });
+  const principal = { ...rootOfAccount(account), service };
+  return { principal, asService: as({ ...ANONYMOUS, service }), asAccount: as(principal) };
+}
+
+/** The headers of an equal PUT, for the conditions of policies. */
+function headersOf({ contentType, expectedOwner, encryption }: Delivery): Headers {
+  const headers = Object.entries({
+    'content-type': contentType,
+    'x-amz-acl': 'bucket-owner-full-control',
+    'x-amz-expected-bucket-owner': expectedOwner,
+    'x-amz-server-side-encryption': encryption && SSE_ALGORITHMS[encryption.mode],
+    'x-amz-server-side-encryption-aws-kms-key-id': encryption?.keyId,
+  });
+  return new Map(headers.filter((header): header is [string, string] => header[1] !== undefined));
+}

@@ -1,0 +1,189 @@
+import { FairSemaphore, SharedRoom } from '@azimuth/common';
+import type { BucketRecord } from '@azimuth/records';
+import type { Partition } from '@azimuth/runtime';
+import { bucketConfiguration, DAY_MS, lifecycleOf, toS3Error } from '@azimuth/s3-protocol';
+import type { LoggingConfiguration } from '@azimuth/s3-protocol';
+
+import type { Subscription } from '../../notifications/dispatcher';
+import { notificationConsumer } from '../../notifications/notifier';
+import { deliver, logDelivery } from '../delivery';
+import type { DeliveryContext } from '../delivery';
+import { reasonOf } from '../report-context';
+import type { ReportContext } from '../report-context';
+import type { ServedRequest } from '../served-request';
+import { entryOfEvent, entryOfObject, entryOfRequest, formatLogLine } from './access-log-line';
+import type { LogEntry } from './access-log-line';
+
+const MIB = 1024 * 1024;
+/** A file of this size is delivered before its time. */
+const FILE_BYTES = 4 * MIB;
+/** Beyond these limits, lines are dropped and counted. */
+const BUCKET_BYTES_MAX = 16 * MIB;
+const ALL_BYTES_MAX = 64 * MIB;
+const KEPT_MS_MAX = 3_600_000;
+const RETRY_MS = 5_000;
+export const DELIVERY_SLOTS = 8;
+
+interface LogFile {
+  readonly id: string;
+  readonly source: BucketRecord;
+  readonly logging: LoggingConfiguration;
+  readonly firstMs: number;
+  readonly lines: string[];
+  sizeBytes: number;
+  /** By the monotonic clock. */
+  dueMs: number;
+  /** Set at the first attempt. Then the file takes no more lines, so a retry makes no duplicate. */
+  key?: string;
+}
+
+/** Collects the access logs of one gateway in memory, and delivers them (I-7). */
+export class AccessLogs {
+  readonly #reports: ReportContext;
+  readonly #intervalMs: number;
+  /** By the id of the source bucket, oldest first. */
+  readonly #files = new Map<string, LogFile[]>();
+  readonly #room = new SharedRoom(ALL_BYTES_MAX);
+  #lastId = 0;
+
+  constructor(reports: ReportContext, intervalMs: number) {
+    this.#reports = reports;
+    this.#intervalMs = intervalMs;
+  }
+
+  record(served: ServedRequest): void {
+    const { hostId, context } = this.#reports;
+    const timeMs = context.clock.wallMs() - served.durationMs;
+    this.#add(served.head.bucket, timeMs, () => entryOfRequest(served, hostId));
+    for (const object of served.notes.others ?? [])
+      this.#add(object.bucket, timeMs, () => entryOfObject(served, object, hostId));
+  }
+
+  /** The actions of lifecycle rules come from the event log, because no request causes them. */
+  subscriptionsOf(bucket: BucketRecord): Subscription[] {
+    if (bucketConfiguration(bucket, 'logging') === null || lifecycleOf(bucket) === null) return [];
+    return [
+      {
+        bucketId: bucket.bucketId,
+        owner: bucket.owner,
+        consumer: notificationConsumer(':access-log'),
+        isBlocked: false,
+        handle: (events) => {
+          for (const event of events)
+            this.#add(bucket.name, event.timeMs, () => entryOfEvent(event));
+          return Promise.resolve();
+        },
+        onGap: () => this.#reports.count('access-log', 'dropped'),
+      },
+    ];
+  }
+
+  /** The deliveries of the files that are due, or of all. */
+  due(isAll = false): readonly Partition[] {
+    const nowMs = this.#reports.context.clock.monotonicMs();
+    return [...this.#files.values()]
+      .flat()
+      .filter(({ dueMs }) => isAll || dueMs <= nowMs)
+      .map((file) => ({
+        id: file.id,
+        account: file.source.owner,
+        run: (signal) => this.#deliver(file, signal),
+      }));
+  }
+
+  /** Delivers what `due` lists, when no job does that any more. */
+  async flush(signal: AbortSignal, isAll = false): Promise<void> {
+    const slots = new FairSemaphore({ permits: DELIVERY_SLOTS });
+    const deliveries = this.due(isAll).map((delivery) =>
+      slots.run(() => delivery.run(signal), delivery.account),
+    );
+    await Promise.all(deliveries);
+  }
+
+  #add(name: string | null, timeMs: number, entryOf: () => LogEntry | null): void {
+    const source = name === null ? null : this.#reports.context.view.knownBucket(name);
+    const logging = source && bucketConfiguration(source, 'logging');
+    const entry = logging && entryOf();
+    if (source === null || logging === null || entry === null) return;
+    const files = this.#files.get(source.bucketId) ?? [];
+    const line = formatLogLine(source, timeMs, entry);
+    if (
+      !this.#room.fits(source.owner, line.length) ||
+      files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > BUCKET_BYTES_MAX
+    ) {
+      this.#reports.count('access-log', 'dropped');
+      return;
+    }
+    let file = files.findLast((each) => takesLine(each, source, timeMs));
+    if (file === undefined) {
+      this.#lastId += 1;
+      file = {
+        id: String(this.#lastId),
+        source,
+        logging,
+        firstMs: timeMs,
+        lines: [],
+        sizeBytes: 0,
+        dueMs: this.#reports.context.clock.monotonicMs() + this.#intervalMs,
+      };
+      this.#files.set(source.bucketId, [...files, file]);
+    }
+    file.lines.push(line);
+    file.sizeBytes += line.length;
+    this.#room.add(source.owner, line.length);
+    if (file.sizeBytes >= FILE_BYTES) file.dueMs = 0;
+  }
+
+  async #deliver(file: LogFile, signal: AbortSignal): Promise<void> {
+    const { context, count, logger } = this.#reports;
+    const nowMs = context.clock.wallMs();
+    const { source, logging, lines } = file;
+    try {
+      file.key ??= keyOf(file, nowMs, context);
+      const delivery = { ...logDelivery(source, logging), key: file.key };
+      await deliver(delivery, Buffer.from(lines.join('')), context, signal);
+      count('access-log', 'delivered');
+    } catch (error) {
+      count('access-log', 'failed');
+      logger.warn(
+        { bucket: source.name, target: logging.bucket, reason: reasonOf(error, this.#reports) },
+        'cannot deliver an access log',
+      );
+      file.dueMs = context.clock.monotonicMs() + RETRY_MS;
+      // The logs for a target that refuses them must not take the memory of other buckets.
+      const isTemporary = signal.aborted || toS3Error(error).status >= 500;
+      if (isTemporary && nowMs - file.firstMs < KEPT_MS_MAX) return;
+      count('access-log', 'dropped', lines.length);
+    }
+    const others = this.#files.get(source.bucketId)?.filter((each) => each !== file) ?? [];
+    if (others.length === 0) this.#files.delete(source.bucketId);
+    else this.#files.set(source.bucketId, others);
+    this.#room.add(source.owner, -file.sizeBytes);
+  }
+}
+
+function takesLine(
+  { key, source, firstMs }: LogFile,
+  bucket: BucketRecord,
+  timeMs: number,
+): boolean {
+  return (
+    key === undefined &&
+    source.configurations['logging'] === bucket.configurations['logging'] &&
+    Math.floor(firstMs / DAY_MS) === Math.floor(timeMs / DAY_MS)
+  );
+}
+
+function keyOf(
+  { source, logging: { prefix, keyFormat = 'Simple' }, firstMs }: LogFile,
+  nowMs: number,
+  { accounts, region, random }: DeliveryContext,
+): string {
+  const time = new Date(
+    keyFormat === 'EventTime' ? Math.floor(firstMs / DAY_MS) * DAY_MS : nowMs,
+  ).toISOString();
+  const name = `${time.slice(0, 19).replace(/[T:]/g, '-')}-${random.bytes(8).toString('hex').toUpperCase()}`;
+  if (keyFormat === 'Simple') return prefix + name;
+  const accountId = accounts.byCanonicalId(source.owner)?.accountId;
+  return prefix + [accountId, region, source.name, ...time.slice(0, 10).split('-'), name].join('/');
+}

@@ -1,0 +1,55 @@
+import { isBug } from '@azimuth/common';
+import type { FileSystem, Logger } from '@azimuth/common';
+import type { BucketRecord } from '@azimuth/records';
+import { S3Error } from '@azimuth/s3-protocol';
+
+import type { Targets } from '../notifications/targets';
+import { deliver } from './delivery';
+import type { DeliveryContext } from './delivery';
+
+export const REPORT_KINDS = ['inventory', 'access-log', 'audit-trail', 'bucket-audit'] as const;
+export const REPORT_OUTCOMES = ['delivered', 'failed', 'dropped'] as const;
+const REASON_LENGTH_MAX = 300;
+
+/** The dependencies of the background work of a gateway. */
+export interface ReportContext {
+  readonly context: DeliveryContext & { readonly targets: Targets };
+  readonly files: FileSystem;
+  readonly nodeId: string;
+  readonly hostId: string;
+  readonly logger: Logger;
+  readonly boundary: { report(scope: 'background', error: unknown): void };
+  /** True for a path among the files of this server, where no report may be written. */
+  readonly isReservedPath?: ((path: string) => boolean) | undefined;
+  /** `dropped` counts lines or events, the other outcomes count deliveries. */
+  readonly count: (
+    report: (typeof REPORT_KINDS)[number],
+    outcome: (typeof REPORT_OUTCOMES)[number],
+    amount?: number,
+  ) => void;
+}
+
+/** A bucket that an operator has chosen. A later bucket with its name is another one. */
+export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
+
+/** @throws as `deliver` */
+export async function deliverToChosen(
+  { name, bucketId }: ChosenBucket,
+  key: string,
+  content: Uint8Array,
+  context: DeliveryContext,
+  signal: AbortSignal,
+): Promise<void> {
+  const source = await context.view.bucket(name, signal);
+  if (source?.bucketId !== bucketId) throw new S3Error('NoSuchBucket', { BucketName: name });
+  const contentType = key.endsWith('.gz') ? 'application/gzip' : 'application/json';
+  const delivery = { service: 's3.amazonaws.com', source, bucket: name, key, contentType };
+  await deliver({ ...delivery, expectedOwner: source.owner }, content, context, signal);
+}
+
+/** Describes the failure of a delivery. A bug is also logged and counted. */
+export function reasonOf(error: unknown, { boundary }: ReportContext): string {
+  if (isBug(error)) boundary.report('background', error);
+  const reason = error instanceof S3Error ? `${error.code}: ${error.message}` : String(error);
+  return reason.slice(0, REASON_LENGTH_MAX);
+}

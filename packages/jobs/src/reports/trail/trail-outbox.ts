@@ -1,0 +1,72 @@
+import { Documents } from '@azimuth/cluster-client';
+import type { DocumentAccess } from '@azimuth/cluster-client';
+import { formatUuid, secureBytes } from '@azimuth/common';
+
+import { isTrailProbe } from './trail-event';
+import type { PrivilegedCall } from './trail-event';
+
+const NAME = 'default';
+/** Half of the limit of a document: several hundred calls. */
+const OUTBOX_BYTES_MAX = 128 * 1024;
+/** After this, another gateway takes over. */
+const CLAIM_MS = 60_000;
+
+export interface Pending {
+  readonly calls: readonly (PrivilegedCall & { eventId: string; timeMs: number })[];
+  /** Calls that did not fit. The trail reports their number. */
+  readonly droppedEvents: number;
+  /** When a gateway began to deliver, by its wall clock. */
+  readonly claimedMs?: number;
+}
+
+const EMPTY: Pending = { calls: [], droppedEvents: 0 };
+
+/**
+ * The audit events of calls that no gateway has served. They wait in the root group until a gateway
+ * has delivered them in its chain.
+ */
+export class TrailOutbox {
+  readonly #documents: Documents<Pending>;
+
+  constructor(access: DocumentAccess) {
+    this.#documents = new Documents(access, 'audit-outbox');
+  }
+
+  async add(call: PrivilegedCall, timeMs: number): Promise<void> {
+    if (isTrailProbe(call.operation, call.errorCode)) return;
+    const event = { ...call, timeMs, eventId: formatUuid(secureBytes(16)) };
+    await this.#documents.update(NAME, (before) => {
+      const pending = before ?? EMPTY;
+      const next = { ...pending, calls: [...pending.calls, event] };
+      const fits = Buffer.byteLength(JSON.stringify(next)) <= OUTBOX_BYTES_MAX;
+      return fits ? next : { ...pending, droppedEvents: pending.droppedEvents + 1 };
+    });
+  }
+
+  /**
+   * Returns all events, unless there are none or another gateway is delivering them. They stay
+   * until `remove`, so a crash can repeat an event, with the same id, but cannot lose it.
+   */
+  async claim(nowMs: number): Promise<Pending | null> {
+    const isFree = (pending: Pending | null | undefined): pending is Pending =>
+      pending != null && Math.abs(nowMs - (pending.claimedMs ?? -Infinity)) >= CLAIM_MS;
+    // The view spares an idle gateway the request.
+    if (!isFree(this.#documents.all().get(NAME))) return null;
+    let claimed: Pending | null = null;
+    await this.#documents.update(NAME, (before) => {
+      claimed = isFree(before) ? before : null;
+      return claimed === null ? before : { ...claimed, claimedMs: nowMs };
+    });
+    return claimed;
+  }
+
+  /** Removes the claimed events after their delivery, and ends the claim. */
+  async remove(claimed: Pending): Promise<void> {
+    const ids = new Set(claimed.calls.map(({ eventId }) => eventId));
+    await this.#documents.update(NAME, (before) => {
+      const calls = (before ?? EMPTY).calls.filter(({ eventId }) => !ids.has(eventId));
+      const droppedEvents = Math.max(0, (before ?? EMPTY).droppedEvents - claimed.droppedEvents);
+      return calls.length + droppedEvents === 0 ? null : { calls, droppedEvents };
+    });
+  }
+}

@@ -1,0 +1,232 @@
+import { DEFAULT_GROUP_PLAN_OPTIONS, isDiskWritable, planGroups } from '@azimuth/placement';
+import type { ClusterMap, GroupPlanOptions, NodeState, StorageNodeEntry } from '@azimuth/placement';
+import type { RootCommandName, RootCommands } from '@azimuth/records';
+import { spreadOf, STORAGE_CLASSES } from '@azimuth/s3-protocol';
+
+import { isStopping } from './node-monitor';
+import type { NodeSighting } from './node-monitor';
+
+/** A command for the root group, with the reason for the log. */
+export type PlannedCommand = {
+  readonly [Name in RootCommandName]: {
+    readonly name: Name;
+    readonly args: RootCommands[Name]['args'];
+    readonly reason: string;
+  };
+}[RootCommandName];
+
+export interface ControlInput {
+  readonly map: ClusterMap;
+  readonly sightings: ReadonlyMap<string, NodeSighting>;
+  /** Incarnations whose process is known to have ended. */
+  readonly ended?: ReadonlySet<string>;
+  /** The incarnations in one zone that did not answer a probe while its metadata node was silent. */
+  readonly probed?:
+    { readonly startedMs: number; readonly silent: ReadonlySet<string> } | undefined;
+  /** When the leader first saw each incarnation in the map. Its silence counts from then. */
+  readonly registeredMs?: ReadonlyMap<string, number>;
+  readonly nowMs: number;
+  /** Silence counts from this time: the election, or the end of a stall of this process. */
+  readonly listeningSinceMs: number;
+  readonly heartbeatTimeoutMs: number;
+  /** A node that was down once must send heartbeats without a gap for this long. */
+  readonly steadyMs: number;
+}
+
+/** The reason of a command that follows from C5. */
+export const FAILED_PROBE = 'it does not answer a probe';
+
+/** The longest hold-down of a node that goes up and down, counted from its last gap. */
+const HOLD_DOWN_MAX_MS = 60_000;
+/** This many restarts cause no hold-down, for example one restart by an operator. */
+const RESTARTS_FORGIVEN = 1;
+/** The result of a probe is valid for this long, which is enough for an election. */
+const PROBE_VALID_MS = 1_500;
+/** A node that was down this often recently gets the whole time-out. */
+const QUICK_DOWNS_MAX = 2;
+/** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
+const WRITE_ZONES_MIN = 2;
+
+/**
+ * Plans the commands that the root leader should propose now for nodes and disks. Pure.
+ *
+ * C1 Silence counts from `listeningSinceMs`, so a new leader gives every node the whole time-out.
+ * C2 Only heartbeats of the registered incarnation count. A process that was replaced cannot speak
+ *    for its successor.
+ * C3 Each time a node is marked down, the time that it must be steady before it comes back doubles,
+ *    because every flap moves writes to other groups and back. A node that registers again and
+ *    again, each time before its silence is noticed, flaps as well. It is held down from the second
+ *    time on.
+ * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
+ * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
+ *    may only be overloaded, so its next heartbeat brings it back without a hold-down. This rule
+ *    does not apply to a node that flaps.
+ * C6 A node that announces its stop is down at once, so that requests leave it while it still
+ *    serves them.
+ * C7 C3, C5 and C6 take out a node that may be able to serve. They apply only while the cluster can
+ *    spare it. A hold-down ends as soon as the node is needed.
+ */
+export function planNodes(input: ControlInput): PlannedCommand[] {
+  const commands: PlannedCommand[] = [];
+  // Each decision sees the earlier ones, or one round could take out two zones.
+  const nodes = new Map(input.map.nodes);
+  const planned = { ...input, map: { ...input.map, nodes } };
+  const apply = (rule: NodeRule, state: NodeState): void => {
+    for (const node of input.map.nodes.values()) {
+      const { nodeId, incarnation } = node;
+      if (node.state === state || nodes.get(nodeId) !== node) continue;
+      const sighting = input.sightings.get(nodeId);
+      const isCurrent = sighting?.heartbeat.incarnation === incarnation;
+      const reason = rule(planned, node, isCurrent ? sighting : null);
+      if (reason === null) continue;
+      nodes.set(nodeId, { ...node, state });
+      commands.push({ name: 'SetNodeState', args: { nodeId, incarnation, state }, reason });
+    }
+  };
+  apply(reasonToDeclareFailed, 'down');
+  apply(reasonToMarkUp, 'up');
+  apply(reasonToAvoid, 'down');
+  return [...commands, ...planDisks(input)];
+}
+
+/** Returns why the state of a node should change, or null. */
+type NodeRule = (
+  input: ControlInput,
+  node: StorageNodeEntry,
+  sighting: NodeSighting | null,
+) => string | null;
+
+/** C1, C4. */
+const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
+  if (input.ended?.has(incarnation) === true) return 'it refuses connections';
+  const silentSinceMs = Math.max(
+    sighting?.lastSeenMs ?? -Infinity,
+    input.registeredMs?.get(incarnation) ?? -Infinity,
+    input.listeningSinceMs,
+  );
+  return input.nowMs - silentSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
+};
+
+/** C3, C7. */
+const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
+  if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
+  if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
+  if (holdDownLeftMs(sighting, steadyMs) === 0) return 'steady heartbeats';
+  return canBeSpared(map, node) ? null : 'it sends heartbeats and cannot be spared';
+};
+
+/** C7. */
+const reasonToAvoid: NodeRule = (input, node, sighting) => {
+  const reason = reasonToSuspect(input, node, sighting);
+  return reason !== null && canBeSpared(input.map, node) ? reason : null;
+};
+
+const reasonToSuspect: NodeRule = (input, node, sighting) => {
+  if (isStopping(sighting)) return 'it stops';
+  if (isFrozen(input, node, sighting)) return FAILED_PROBE;
+  return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
+};
+
+/** C5. */
+function isFrozen(
+  { probed, nowMs }: ControlInput,
+  node: StorageNodeEntry,
+  sighting: NodeSighting | null,
+): boolean {
+  if (probed?.silent.has(node.incarnation) !== true) return false;
+  if (nowMs - probed.startedMs > PROBE_VALID_MS) return false;
+  if (sighting === null) return true;
+  return sighting.lastSeenMs < probed.startedMs && sighting.downs < QUICK_DOWNS_MAX;
+}
+
+/** C7: true when no other zone has a failure, and writes remain possible without the node. */
+function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
+  if ([...map.nodes.values()].some(({ zone, state }) => zone !== node.zone && state !== 'up'))
+    return false;
+  const failedDisks = new Set<string>();
+  const writableZones = new Set<string>();
+  for (const { diskId, nodeId, zone, state } of map.disks.values()) {
+    if (zone !== node.zone && state !== 'online' && state !== 'full') failedDisks.add(diskId);
+    if (nodeId !== node.nodeId && isDiskWritable(map, diskId)) writableZones.add(zone);
+  }
+  if (writableZones.size < WRITE_ZONES_MIN) return false;
+  // A failed disk stays in the map after its slots have been rebuilt elsewhere.
+  return (
+    failedDisks.size === 0 ||
+    ![...map.groups.values()].some(({ slots }) => slots.some((id) => failedDisks.has(id)))
+  );
+}
+
+/** C3: true right after a repeated restart. A late heartbeat is no restart. */
+function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
+  if (sighting.downs <= RESTARTS_FORGIVEN) return false;
+  if (input.nowMs - sighting.restartedMs > input.heartbeatTimeoutMs) return false;
+  return holdDownLeftMs(sighting, input.steadyMs) > 0;
+}
+
+/** C3: the remaining time that a node must send steady heartbeats before it counts as up. */
+export function holdDownLeftMs(
+  { downs, lastSeenMs, steadySinceMs, isOnlySuspected }: NodeSighting,
+  steadyMs: number,
+): number {
+  if (isOnlySuspected === true) return 0;
+  const holdDownMs = Math.min(HOLD_DOWN_MAX_MS, steadyMs * 2 ** Math.max(0, downs - 1));
+  return Math.max(0, holdDownMs - (lastSeenMs - steadySinceMs));
+}
+
+/**
+ * Adopts the disk states that nodes report. `fenced` and `lost` end only when the node registers
+ * again.
+ */
+function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
+  const commands: PlannedCommand[] = [];
+  for (const { heartbeat } of sightings.values()) {
+    if (map.nodes.get(heartbeat.nodeId)?.incarnation !== heartbeat.incarnation) continue;
+    for (const { diskId, state } of heartbeat.disks) {
+      const disk = map.disks.get(diskId);
+      if (disk?.nodeId !== heartbeat.nodeId || disk.state === state) continue;
+      if (disk.state === 'fenced' || disk.state === 'lost' || state === 'lost') continue;
+      commands.push({
+        name: 'SetDiskState',
+        args: { diskId, state },
+        reason: 'reported by its node',
+      });
+    }
+  }
+  return commands;
+}
+
+/** What a plan depends on beside the map. */
+export type PlacementFacts = Pick<
+  GroupPlanOptions,
+  'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'
+>;
+
+/**
+ * Plans the commands for placement groups. Use a map for which {@link planNodes} has nothing to do.
+ */
+export function planPlacement(map: ClusterMap, facts: PlacementFacts): PlannedCommand[] {
+  const plan = planGroups(map, {
+    ...DEFAULT_GROUP_PLAN_OPTIONS,
+    ...facts,
+    oneZoneClasses: [...STORAGE_CLASSES.keys()].filter((name) => spreadOf(name) === 'one-zone'),
+    // The curator verifies that a group is drained and then removes it.
+    drainedGroups: new Set(),
+  });
+  const commands: PlannedCommand[] = [];
+  if (plan.open.length > 0) {
+    const groups = plan.open.map(({ group }) => group);
+    const reason = plan.open[0]?.reason ?? '';
+    commands.push({ name: 'OpenGroups', args: { groups }, reason });
+  }
+  for (const { pgId, isSealed, reason } of plan.seal) {
+    commands.push({ name: 'SealGroup', args: { pgId, isSealed }, reason });
+  }
+  for (const { pgId, slot, targetDiskId, reason } of plan.backfill) {
+    commands.push({ name: 'BeginBackfill', args: { pgId, slot, targetDiskId }, reason });
+  }
+  for (const { pgId, reason } of plan.remove) {
+    commands.push({ name: 'RemoveGroup', args: { pgId }, reason });
+  }
+  return commands;
+}

@@ -1,0 +1,249 @@
+import type { RootCommandSet } from '@azimuth/catalog';
+import { hasCode, untilBeatMs } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+import type { ClusterMap, ClusterSettings, StorageNodeEntry } from '@azimuth/placement';
+import type { PortState } from '@azimuth/rpc';
+import { JobRunner } from '@azimuth/runtime';
+
+import type { GroupEndpoint } from '../group-endpoint';
+import { FAILED_PROBE, planNodes } from './control-plan';
+import type { ControlInput, PlannedCommand } from './control-plan';
+import type { NodeMonitor } from './node-monitor';
+import { PlacementControl } from './placement-control';
+import { Planner } from './planner';
+
+const ROUND_MS = 500;
+/** If a round is this late, the process was stalled and heartbeats may be waiting unread. */
+const STALL_MS = 1_000;
+/** The kernel closes the sockets of a dead process one after the other. */
+const PROBE_DELAY_MS = 20;
+/** The job `placement` runs when a round wakes it. */
+const PLACEMENT_INTERVAL_MS = 3_600_000;
+
+export interface ControllerOptions {
+  readonly root: GroupEndpoint<RootCommandSet>;
+  readonly driver: { readonly isQuiet: boolean };
+  readonly monitor: NodeMonitor;
+  readonly settings: ClusterSettings;
+  readonly heartbeatTimeoutMs: number;
+  readonly steadyMs: number;
+  /** After a node is down for this long, its slots move, unless its whole zone is down. */
+  readonly nodeGraceMs: number;
+  /** Checks whether the process of the node runs. Never rejects. */
+  readonly probe: (node: StorageNodeEntry) => Promise<PortState>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * The control loop of the root leader. It decides on a state that a quorum has just confirmed, so a
+ * leader that is cut off marks no node down.
+ */
+export class Controller {
+  readonly #options: ControllerOptions;
+  readonly #rounds: JobRunner;
+  readonly #createdMs: number;
+  #listeningSinceMs: number | null = null;
+  #lastRoundMs = 0;
+  #registeredMs: ReadonlyMap<string, number> = new Map();
+  /** Incarnations that refused a connection since the last round. */
+  #ended = new Set<string>();
+  /** The last probe of a suspected zone. */
+  #probed: ControlInput['probed'];
+  /** Callers that wait for the end of a round that has not begun yet. */
+  #waiting: (() => void)[] = [];
+  /** Those of them whose round has ended but for its plan of the placement groups. */
+  #waitingForPlan: (() => void)[] = [];
+  readonly #planner: Planner;
+  readonly #placement: PlacementControl;
+
+  constructor(options: ControllerOptions) {
+    this.#options = options;
+    this.#createdMs = options.clock.monotonicMs();
+    const job = {
+      name: 'control',
+      get intervalMs() {
+        return options.driver.isQuiet ? untilBeatMs(options.clock) : ROUND_MS;
+      },
+      run: () => this.#runAwaitedRound(),
+    };
+    this.#planner = new Planner(options.logger);
+    this.#placement = new PlacementControl({
+      ...options,
+      planner: this.#planner,
+      propose: (command) => this.#propose(command),
+    });
+    const placement = {
+      name: 'placement',
+      intervalMs: PLACEMENT_INTERVAL_MS,
+      isDelayed: true,
+      run: () => this.#runPlacement(),
+    };
+    this.#rounds = new JobRunner([job, placement], {
+      clock: options.clock,
+      logger: options.logger,
+      onFailure: (error) => this.#report(error),
+    });
+  }
+
+  start(): void {
+    this.#options.root.group.onLeadershipChange(() => this.wake());
+    this.#rounds.start();
+  }
+
+  /** Plans now, because something has changed. */
+  wake(): void {
+    this.#rounds.wake('control');
+  }
+
+  /** Plans now, and resolves when that round has ended, with whatever result. */
+  runRound(): Promise<void> {
+    if (this.#rounds.isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      this.wake();
+    });
+  }
+
+  /** Checks whether the process of a storage node has ended, without waiting for its silence. */
+  suspect(nodeId: string, delayMs = PROBE_DELAY_MS): void {
+    const { root, clock, probe } = this.#options;
+    if (!root.isLeader || this.#rounds.isClosed) return;
+    const node = root.commands.state.get('node', nodeId);
+    if (node?.state !== 'up') return;
+    void clock.sleep(delayMs).then(async () => {
+      if ((await probe(node)) !== 'refuses') return;
+      this.#ended.add(node.incarnation);
+      this.wake();
+    });
+  }
+
+  /**
+   * Probes the storage nodes of a zone whose metadata node is silent. Followers do this too, so
+   * that the winner of the election has the result at once.
+   */
+  suspectZone(zone: string): void {
+    const { root, clock, probe } = this.#options;
+    if (this.#rounds.isClosed) return;
+    const startedMs = clock.monotonicMs();
+    const nodes = [...root.commands.state.all('node')].filter(
+      (node) => node.zone === zone && node.state === 'up',
+    );
+    void Promise.all(nodes.map(probe)).then((states) => {
+      const silent = nodes.filter((_, index) => states[index] !== 'answers');
+      this.#probed = { startedMs, silent: new Set(silent.map(({ incarnation }) => incarnation)) };
+      this.wake();
+    });
+  }
+
+  async close(): Promise<void> {
+    for (const resolve of [...this.#waiting, ...this.#waitingForPlan]) resolve();
+    const closed = this.#rounds.close();
+    this.#planner.rest();
+    await closed;
+  }
+
+  async #runAwaitedRound(): Promise<void> {
+    const waiting = this.#waiting.splice(0);
+    try {
+      await this.#runRound();
+      if (this.#rounds.isClosed || !this.#options.root.isLeader || !this.#placement.isDue()) return;
+      this.#waitingForPlan.push(...waiting.splice(0));
+      this.#rounds.wake('placement');
+    } finally {
+      for (const resolve of waiting) resolve();
+    }
+  }
+
+  /** A job of its own, so that a large plan does not delay the notice of a dead node. */
+  async #runPlacement(): Promise<void> {
+    const waiting = this.#waitingForPlan.splice(0);
+    try {
+      if (this.#listeningSinceMs !== null) await this.#placement.run();
+    } finally {
+      for (const resolve of waiting) resolve();
+    }
+  }
+
+  async #runRound(): Promise<void> {
+    const { root, monitor, clock, settings } = this.#options;
+    if (!root.isLeader) {
+      this.#listeningSinceMs = null;
+      this.#planner.rest();
+      return;
+    }
+    const startedMs = clock.monotonicMs();
+    const isStalled = startedMs - this.#lastRoundMs > ROUND_MS + STALL_MS;
+    this.#lastRoundMs = startedMs;
+    if (this.#listeningSinceMs === null) {
+      monitor.clear();
+      // Storage nodes may have died together with the last leader. After a start of the whole
+      // cluster, they are only still opening their disks.
+      if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
+        for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId, 0);
+      }
+      this.#placement.beginTerm();
+    }
+    if (this.#listeningSinceMs === null || isStalled) this.#listeningSinceMs = startedMs;
+
+    const listeningSinceMs = this.#listeningSinceMs;
+    const ended = this.#ended;
+    this.#ended = new Set();
+
+    const { state } = root.commands;
+    await this.#carryOut(() =>
+      state.settings() === null
+        ? [{ name: 'InitializeCluster', args: { settings }, reason: 'first start' }]
+        : [],
+    );
+    await this.#carryOut(() =>
+      planNodes({
+        map: state.map(),
+        sightings: monitor.sightings,
+        registeredMs: this.#noteRegistrations(state.map()),
+        ended,
+        probed: this.#probed,
+        nowMs: clock.monotonicMs(),
+        listeningSinceMs,
+        heartbeatTimeoutMs: this.#options.heartbeatTimeoutMs,
+        steadyMs: this.#options.steadyMs,
+      }),
+    );
+  }
+
+  #noteRegistrations({ nodes }: ClusterMap): ReadonlyMap<string, number> {
+    const nowMs = this.#options.clock.monotonicMs();
+    const known = this.#registeredMs;
+    this.#registeredMs = new Map(
+      Array.from(nodes.values(), ({ incarnation }) => [
+        incarnation,
+        known.get(incarnation) ?? nowMs,
+      ]),
+    );
+    return this.#registeredMs;
+  }
+
+  /** Most plans are empty, so the quorum is asked only when there seems to be work. */
+  async #carryOut(plan: () => readonly PlannedCommand[]): Promise<void> {
+    if (plan().length === 0) return;
+    await this.#options.root.confirm();
+    for (const command of plan()) await this.#propose(command);
+  }
+
+  async #propose({ name, args, reason }: PlannedCommand): Promise<void> {
+    if (this.#rounds.isClosed) return;
+    this.#options.logger.info({ command: name, args, reason }, 'controller proposes a command');
+    await this.#options.root.propose(name, args);
+    if (name === 'SetNodeState' && args.state === 'down') {
+      const { monitor, clock } = this.#options;
+      const isOnlySuspected = reason === FAILED_PROBE;
+      monitor.noteDown(args.nodeId, clock.monotonicMs(), { isOnlySuspected });
+    }
+  }
+
+  #report(error: unknown): void {
+    // Losing the leadership during a round is normal. The next leader continues.
+    if (hasCode(error, 'NOT_LEADER', 'OUTCOME_UNKNOWN')) return;
+    this.#options.logger.warn({ error }, 'controller round failed; will retry');
+  }
+}

@@ -1,0 +1,68 @@
+import type { NodeId } from '@azimuth/raft';
+import type { ReplicaIntegrity, StateMark } from '@azimuth/records';
+
+/** The result of comparing this replica of a group with the others. */
+export type ReplicaVerdict =
+  /** No replica contradicts, or there was no replica to compare with. */
+  | { readonly kind: 'agrees' }
+  /** A majority of all voters has another state than this replica. */
+  | { readonly kind: 'outvoted'; readonly index: number }
+  /** This replica agrees with a majority. The listed ones do not, and will find out themselves. */
+  | { readonly kind: 'others'; readonly index: number; readonly nodeIds: readonly NodeId[] }
+  /** Replicas differ, but no state has a majority: a voter does not answer, or several differ. */
+  | { readonly kind: 'undecided'; readonly index: number };
+
+const AGREES: ReplicaVerdict = { kind: 'agrees' };
+
+/**
+ * Judges the replica of `self`. States are compared only at an index that two replicas have in
+ * common, so a replica that is behind is never taken for a wrong one. Only replicas with the same
+ * apply version are compared, because during a rolling upgrade another state is not an error. Pure.
+ */
+export function judgeReplica(
+  self: NodeId,
+  replicas: ReadonlyMap<NodeId, ReplicaIntegrity>,
+  voterCount: number,
+): ReplicaVerdict {
+  const version = replicas.get(self)?.applyVersion;
+  const alike = [...replicas].filter(([, integrity]) => integrity.applyVersion === version);
+  const verdicts = (['digests', 'stateScans'] as const).map((kind) =>
+    judgeMarks(
+      self,
+      new Map(alike.map(([nodeId, integrity]) => [nodeId, integrity[kind]])),
+      voterCount,
+    ),
+  );
+  return (
+    verdicts.find(({ kind }) => kind === 'outvoted') ??
+    verdicts.find(({ kind }) => kind !== 'agrees') ??
+    AGREES
+  );
+}
+
+/** The newest index at which this replica and another one differ decides. */
+function judgeMarks(
+  self: NodeId,
+  marks: ReadonlyMap<NodeId, readonly StateMark[]>,
+  voterCount: number,
+): ReplicaVerdict {
+  const own = marks.get(self) ?? [];
+  for (const { index, hash } of own.toReversed()) {
+    const hashes = new Map(
+      [...marks].flatMap(([nodeId, list]) => {
+        const found = list.find((mark) => mark.index === index);
+        return found === undefined ? [] : [[nodeId, found.hash] as const];
+      }),
+    );
+    const others = [...hashes].filter(([, other]) => other !== hash).map(([nodeId]) => nodeId);
+    if (others.length === 0) continue;
+    const majority = Math.floor(voterCount / 2) + 1;
+    if (hashes.size - others.length >= majority) return { kind: 'others', index, nodeIds: others };
+    const isOutvoted = others.some(
+      (nodeId) =>
+        others.filter((other) => hashes.get(other) === hashes.get(nodeId)).length >= majority,
+    );
+    return isOutvoted ? { kind: 'outvoted', index } : { kind: 'undecided', index };
+  }
+  return AGREES;
+}

@@ -1,0 +1,127 @@
+import type { WatchingMetadataClient } from '@azimuth/cluster-client';
+import { StoreError, untilBeatMs } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
+
+import type { PeerBook } from './membership/peer-book';
+
+const ASK_INTERVAL_MS = 2_000;
+const QUIET_ASK_INTERVAL_MS = 10_000;
+/** Until a majority has answered, this node can propose nothing, so it asks more often. */
+const FIRST_ASK_INTERVAL_MS = 200;
+
+export interface MajorityClockOptions {
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly client: Pick<WatchingMetadataClient, 'askLeaders'>;
+  /** The addresses of the metadata nodes. */
+  readonly book: Pick<PeerBook, 'peers'>;
+  readonly driver?: { readonly isQuiet: boolean };
+  /** The metadata nodes whose clocks count. */
+  readonly voters: () => readonly string[];
+  /** Called every two seconds once the time is known. */
+  readonly onTick?: () => void;
+}
+
+/** The wall clock of a node minus our monotonic clock. The round trip makes it a range. */
+interface Offset {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** The offset of this node itself. */
+const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
+
+/**
+ * The latest time that the clocks of most metadata nodes have reached (O-26). Log entries get this
+ * time. So a clock that jumps ahead on a minority ends no retention and expires no object.
+ */
+export class MajorityClock {
+  readonly #options: MajorityClockOptions;
+  readonly #offsets = new Map<string, Offset>();
+  /** The offsets that a majority confirms; null before it has answered for the first time. */
+  #confirmed: Offset | null = null;
+  #askedMs = -Infinity;
+  #cancelTimer: () => void = () => undefined;
+
+  constructor(options: MajorityClockOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const { clock, driver } = this.#options;
+    const isRecent = clock.monotonicMs() - this.#askedMs < QUIET_ASK_INTERVAL_MS;
+    // A jump of our own clock may be that of the majority.
+    const mayRest = driver?.isQuiet === true && isRecent && this.#agrees();
+    if (!mayRest) this.#ask();
+    const delayMs =
+      this.#confirmed === null ? FIRST_ASK_INTERVAL_MS : untilBeatMs(clock, ASK_INTERVAL_MS);
+    this.#cancelTimer = clock.schedule(delayMs, () => this.start());
+    if (this.isKnown) this.#options.onTick?.();
+  }
+
+  /** False until a majority has reported its time. */
+  get isKnown(): boolean {
+    return this.#confirmed !== null;
+  }
+
+  #agrees(): boolean {
+    const { clock } = this.#options;
+    return this.#confirmed !== null && Math.abs(this.wallMs() - clock.wallMs()) < ASK_INTERVAL_MS;
+  }
+
+  #ask(): void {
+    const { clock, client, book, voters } = this.#options;
+    // Raft's voters count, not those recorded in `root`: updating that record needs the time.
+    const only = book.peers.filter(({ nodeId }) => voters().includes(nodeId));
+    const sentMs = (this.#askedMs = clock.monotonicMs());
+    client.askLeaders(
+      (nodeId, groups) => {
+        const wallMs = groups?.[0]?.wallMs;
+        if (wallMs === undefined) return;
+        // The node has rounded its time down to a millisecond.
+        const offset = { minMs: wallMs - clock.monotonicMs(), maxMs: wallMs + 1 - sentMs };
+        this.#offsets.set(nodeId, offset);
+        this.#count();
+      },
+      { only },
+    );
+    this.#count();
+  }
+
+  close(): void {
+    this.#cancelTimer();
+  }
+
+  /**
+   * Returns this node's wall clock, corrected as far as the majority disagrees with it.
+   *
+   * @throws StoreError UNAVAILABLE before a majority has told its time
+   */
+  wallMs(): number {
+    if (this.#confirmed === null) {
+      throw new StoreError('UNAVAILABLE', {
+        reason: 'most metadata nodes have not told their time yet',
+      });
+    }
+    const { clock } = this.#options;
+    const { minMs, maxMs } = this.#confirmed;
+    const readMs = clock.monotonicMs();
+    return Math.max(readMs + minMs, Math.min(readMs + maxMs, clock.wallMs()));
+  }
+
+  monotonicMs(): number {
+    return this.#options.clock.monotonicMs();
+  }
+
+  /** The last answer of a node that is down still counts: the monotonic clock carries it forward. */
+  #count(): void {
+    const voters = this.#options.voters();
+    const offsets = voters.flatMap((id) =>
+      id === this.#options.nodeId ? AGREES : (this.#offsets.get(id) ?? []),
+    );
+    const reached = (end: keyof Offset): number | undefined =>
+      offsets.map((offset) => offset[end]).sort((a, b) => b - a)[Math.floor(voters.length / 2)];
+    const [minMs, maxMs] = [reached('minMs'), reached('maxMs')];
+    if (minMs !== undefined && maxMs !== undefined) this.#confirmed = { minMs, maxMs };
+  }
+}

@@ -1,0 +1,75 @@
+/** Opens and deletes the replicas of this node. See docs/decisions/0039-hosts-of-groups.md. */
+import type { MetadataAdministration } from '@azimuth/cluster-client';
+import { groupsOfSplit, indexGroupNames } from '@azimuth/placement';
+import type { LogPosition, MetadataDriver } from '@azimuth/raft';
+import { holdsGroup } from '@azimuth/records';
+
+import type { SweepOptions } from '../splits/sweep-groups';
+import { hostsOf, viewsOf } from './group-view';
+import type { GroupView } from './group-view';
+
+export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexes'> {
+  readonly nodeId: string;
+  readonly driver: Pick<MetadataDriver, 'openGroup' | 'logs'>;
+  readonly client: Pick<MetadataAdministration, 'statusOf'>;
+  /** False while this node may be an old copy. */
+  readonly isTrusted: () => boolean;
+  /** Stops the replica at once, and then deletes it. It may refuse for now. */
+  readonly dropReplica: (group: string) => Promise<void>;
+}
+
+/**
+ * K1 A node opens an empty replica of each group that `root` gives it, unless a split will make
+ *    that replica.
+ * K2 The record alone deletes nothing, because this replica of `root` may be old. See {@link
+ *    isUnneeded}.
+ */
+export async function keepReplicas(options: KeepReplicasOptions): Promise<void> {
+  const { nodeId, root, indexes, driver, client } = options;
+  const { leader, lastApplied, commitIndex } = root.group.status();
+  const settings = root.commands.state.settings();
+  const self = root.commands.state.get('metadata', nodeId);
+  const isCurrent = leader !== null && lastApplied >= commitIndex;
+  if (settings === null || self === null || !isCurrent || !options.isTrusted()) return;
+  const names = indexGroupNames(settings.indexGroups);
+  const isVoterOf = (group: string): boolean =>
+    indexes.get(group)?.voters.includes(nodeId) === true;
+  const willSplitOff = (group: string): boolean => {
+    const split = names.indexOf(group) + 1;
+    if (split <= (settings.foundedIndexGroups ?? settings.indexGroups)) return false;
+    const { parent } = groupsOfSplit(split);
+    const slots = indexes.get(parent)?.commands.state.slots;
+    return slots === undefined ? willSplitOff(parent) : slots.split < split && isVoterOf(parent);
+  };
+  for (const group of names.filter((each) => holdsGroup(self, each))) {
+    if (!indexes.has(group) && !willSplitOff(group)) await driver.openGroup(group);
+  }
+
+  const isServing = (group: string): boolean =>
+    isVoterOf(group) && indexes.get(group)?.group.leader() !== null;
+  const spare = [...indexes.keys()].filter((each) => !holdsGroup(self, each) && !isServing(each));
+  if (spare.length === 0) return;
+  const hosts = spare.flatMap((group) => hostsOf(root.commands.state.metadataNodes(), group));
+  for (const view of viewsOf(await client.statusOf(hosts)).filter(({ group }) =>
+    spare.includes(group),
+  )) {
+    const log = driver.logs().find(({ group }) => group === view.group);
+    if (log !== undefined && isUnneeded(nodeId, log.last, view))
+      await options.dropReplica(view.group);
+  }
+}
+
+/**
+ * True when the leader proves that the group needs nothing of a replica whose log ends at `last`:
+ * its committed members are others, and the replica has no later entry, such as
+ * one that made it a member again. Pure.
+ */
+export function isUnneeded(nodeId: string, last: LogPosition, view: GroupView): boolean {
+  const { isSettled, voters, learners } = view.membership;
+  return (
+    isSettled &&
+    ![...voters, ...learners].includes(nodeId) &&
+    view.term >= last.term &&
+    view.commitIndex >= last.index
+  );
+}

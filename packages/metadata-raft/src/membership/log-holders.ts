@@ -1,0 +1,61 @@
+import type { Clock } from '@azimuth/common';
+import type { LogPosition } from '@azimuth/raft';
+
+import { statusesOf } from '../integrity/lost-log';
+import type { PeerSession } from '../integrity/lost-log';
+import { viewsOf } from './group-view';
+import type { GroupView } from './group-view';
+
+const ASK_INTERVAL_MS = 500;
+
+type LeaderView = Pick<GroupView, 'leader' | 'term' | 'membership'>;
+
+/**
+ * Returns true when a majority of all voters, not counting `self`, holds every entry that may be
+ * committed in a log that ends at `tail`. Then the loss of this log loses no committed entry.
+ * Entries after the end of the log of a leader, of the same or a later term, are not committed and
+ * need not be held. Without such a leader the result is false. Pure.
+ */
+export function isHeldByOthers(
+  self: string,
+  tail: LogPosition,
+  leaders: readonly LeaderView[],
+): boolean {
+  const newest = leaders.toSorted((a, b) => b.term - a.term)[0];
+  if (newest === undefined || newest.term < tail.term) return false;
+  const { voters, members, isSettled } = newest.membership;
+  if (!isSettled) return false;
+  // In its own term, a leader sends its entries before they are on its disk, and never removes one.
+  // Its `matchIndex` may therefore be too small.
+  const isOwn = newest.term === tail.term;
+  const own = members.find(({ nodeId }) => nodeId === newest.leader);
+  const end = isOwn ? tail.index : (own?.matchIndex ?? tail.index);
+  const needed = Math.min(tail.index, end);
+  const holders = members.filter(
+    ({ nodeId, isAlive, matchIndex }) =>
+      nodeId !== self && voters.includes(nodeId) && isAlive && matchIndex >= needed,
+  );
+  return holders.length > voters.length / 2;
+}
+
+/**
+ * Asks the other nodes until {@link isHeldByOthers} is true for `group`. Returns false if it is
+ * still false after `timeoutMs`. The log must not grow in the meantime.
+ */
+export async function waitUntilHeldByOthers(
+  {
+    self,
+    group,
+    tail,
+  }: { readonly self: string; readonly group: string; readonly tail: LogPosition },
+  peers: readonly PeerSession[],
+  { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
+): Promise<boolean> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const leaders = viewsOf(await statusesOf(peers)).filter((view) => view.group === group);
+    if (isHeldByOthers(self, tail, leaders)) return true;
+    if (clock.monotonicMs() >= deadlineMs) return false;
+    await clock.sleep(ASK_INTERVAL_MS);
+  }
+}

@@ -1,0 +1,292 @@
+import { basename, join } from 'node:path';
+
+import {
+  DiskKeyValueStore,
+  GroupStateMachine,
+  markStoreDamaged,
+  SeparatedStore,
+} from '@azimuth/catalog';
+import type { CommandSet, CommandSetFactory, KeyValueStore } from '@azimuth/catalog';
+import {
+  invalidArgument,
+  isResourceExhaustion,
+  makeSetAside,
+  ReserveFile,
+  StoreError,
+  writeDurably,
+} from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import { CURRENT_NAME } from '@azimuth/kv';
+import type { WriteBufferLimits } from '@azimuth/kv';
+import { LogDisk, SnapshotStore, STATE_FILE_NAME } from '@azimuth/raft';
+import type { LogIndex, VolumeReserve } from '@azimuth/raft';
+import type { NodeRuntime } from '@azimuth/runtime';
+
+/**
+ * For all index groups together, while they are small: the data that LevelDB collects before it
+ * writes a table. See `WriteBuffer` for why this is large.
+ */
+const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
+/** Share of the volume's reserve. A start writes the collected data and needs room for it. */
+const WRITE_BUFFER_SHARE = 1 / 4;
+const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
+/** The buffer of a large group grows up to this. A start after a crash replays it. */
+const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
+/** For the grown buffers, divided by the number of groups that the node has when one opens. */
+const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
+/** That start copies the log, and writes a table from it. */
+const ROOM_PER_BUFFERED_BYTE = 1.5;
+/** An empty file, as in `state/index-1/index-1.group`. */
+const NAME_SUFFIX = '.group';
+const LINK_TEST = 'link-test';
+const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
+/**
+ * It has the number of index groups, once this node may lack some. A recovery needs to know them
+ * all.
+ */
+export const GROUP_COUNT_FILE_NAME = 'index-groups';
+
+export interface NodeStorageOptions extends Pick<
+  NodeRuntime,
+  'clock' | 'random' | 'process' | 'files' | 'kv' | 'logger' | 'faults'
+> {
+  readonly dataDirectory: string;
+  readonly scrubPeriodMs: number;
+  readonly reserve: Pick<VolumeReserve, 'reserveBytes' | 'room'>;
+}
+
+/** Opens a directory of this node. The disk fails when the faults of the process say so. */
+export function openNodeDisk(
+  directory: string,
+  { files, faults, clock }: Pick<NodeStorageOptions, 'files' | 'faults' | 'clock'>,
+): Promise<LogDisk> {
+  return LogDisk.create(files, directory, { faults: faults && { faults, clock } });
+}
+
+/**
+ * Marks the state of all groups as damaged, because it is unknown which store ended the process.
+ * Each state is rebuilt from this disk.
+ */
+export function markStatesDamaged({ files, dataDirectory, logger }: NodeStorageOptions): void {
+  logger.warn({}, 'crash loop detected; all state is rebuilt as a precaution');
+  for (const group of groupsIn(files, dataDirectory, 'state')) {
+    markStoreDamaged(files, stateDirectory(dataDirectory, group));
+  }
+}
+
+/**
+ * After a crash, deletes the state of an index group if a snapshot and the log from `logStart` on
+ * rebuild it. That would happen anyway, but only after LevelDB has replayed its own log. Call it
+ * while this process has `root` open.
+ */
+export async function removeUnclosedState(
+  { files, random, dataDirectory, logger }: NodeStorageOptions,
+  group: string,
+  logStart: LogIndex,
+): Promise<void> {
+  const { newest } = await openSnapshots({ files, random }, dataDirectory, group);
+  if (newest === null || newest.index < logStart) return;
+  logger.info({ group, reason: 'it was not closed' }, 'rebuilding the state of a group');
+  await files.rm(stateDirectory(dataDirectory, group), { recursive: true, force: true });
+}
+
+/** The groups that have a directory in this folder. */
+export function groupsIn(
+  files: FileSystem,
+  dataDirectory: string,
+  folder: (typeof GROUP_FOLDERS)[number],
+): string[] {
+  const path = join(dataDirectory, folder);
+  const names = files.existsSync(path) ? files.readdirSync(path) : [];
+  return names.filter((name) => /^(root|index-\d+)$/.test(name));
+}
+
+/**
+ * Only its name tells a half of a split which keys it owns. With the files of the other half, a
+ * group would say that its keys do not exist, and that their blobs are unreferenced.
+ *
+ * @throws StoreError INVALID_ARGUMENT
+ */
+export function requireOwnStates(files: FileSystem, dataDirectory: string): void {
+  const directories = (['state', 'snapshots'] as const).flatMap((folder) =>
+    groupsIn(files, dataDirectory, folder).map((group) => join(dataDirectory, folder, group)),
+  );
+  for (const directory of directories) {
+    const group = basename(directory);
+    const other = files
+      .readdirSync(directory)
+      .find((name) => name.endsWith(NAME_SUFFIX) && name !== group + NAME_SUFFIX);
+    if (other === undefined) continue;
+    throw invalidArgument(
+      `${directory} has the state of ${basename(other, NAME_SUFFIX)}`,
+      'give the folders in state, values and snapshots the names that they had',
+    );
+  }
+}
+
+/** Writes the file that `requireOwnStates` checks. A full volume must not stop the startup. */
+async function labelDirectory(files: FileSystem, directory: string, group: string): Promise<void> {
+  await files.writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
+}
+
+/** Deletes the files of a replica whose log is dropped. The snapshots go last. */
+export async function removeGroupFiles(
+  files: FileSystem,
+  dataDirectory: string,
+  group: string,
+): Promise<void> {
+  for (const folder of GROUP_FOLDERS) {
+    await files.rm(join(dataDirectory, folder, group), {
+      recursive: true,
+      force: true,
+      maxRetries: 3,
+    });
+  }
+}
+
+/** 0 while every node holds all groups. NaN for a damaged file. */
+export function readGroupCount(files: FileSystem, dataDirectory: string): number {
+  const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
+  return files.existsSync(path)
+    ? Number(/^\d\d?$/m.exec(files.readFileSync(path).toString())?.[0])
+    : 0;
+}
+
+export function writeGroupCount(
+  files: FileSystem,
+  dataDirectory: string,
+  indexGroups: number,
+): void {
+  writeDurably(files, join(dataDirectory, GROUP_COUNT_FILE_NAME), `${indexGroups}\n`);
+}
+
+/**
+ * Sets aside the log and the snapshots before a replica is rebuilt from its peers. The
+ * peers may be the ones that are wrong. Hard links make this fast at any size.
+ */
+export function keepCopyOfReplica({
+  files,
+  dataDirectory,
+  clock,
+  logger,
+}: Pick<NodeStorageOptions, 'files' | 'dataDirectory' | 'clock' | 'logger'>): void {
+  const folder = makeSetAside(files, dataDirectory, clock.wallMs());
+  const keep = (path: string): void => {
+    const [from, to] = [join(dataDirectory, path), join(folder, path)];
+    const { kind } = files.statSync(from);
+    if (kind === 'directory') {
+      files.mkdirSync(to, { recursive: true });
+      for (const name of files.readdirSync(from)) keep(join(path, name));
+      files.fsyncSync(to);
+    }
+    if (kind !== 'file') return;
+    // Only the file with the votes is overwritten in place.
+    if (basename(path) !== STATE_FILE_NAME) files.linkSync(from, to);
+    else files.writeFileSync(to, files.readFileSync(from), { mode: 0o600, flush: true });
+  };
+  for (const name of ['log', 'snapshots'])
+    if (files.existsSync(join(dataDirectory, name))) keep(name);
+  files.fsyncSync(folder);
+  logger.warn({ folder }, 'kept a copy of the replica; delete it when the cluster is healthy');
+}
+
+/**
+ * Opens the directory for the snapshots of a group whose state is open.
+ *
+ * @throws StoreError INVALID_ARGUMENT without hard links. The first snapshot would end the node.
+ */
+export async function openSnapshotDisk(
+  options: NodeStorageOptions,
+  group: string,
+): Promise<LogDisk> {
+  const { files, dataDirectory } = options;
+  const disk = await openNodeDisk(snapshotDirectory(dataDirectory, group), options);
+  await disk.remove(LINK_TEST);
+  try {
+    await disk.link(join(stateDirectory(dataDirectory, group), 'store', CURRENT_NAME), LINK_TEST);
+  } catch (error) {
+    if (error instanceof StoreError || isResourceExhaustion(error)) throw error;
+    throw invalidArgument(
+      `cannot make hard links in ${dataDirectory}: ${String((error as NodeJS.ErrnoException).code)}`,
+      'put all of this directory on one file system that has them, such as ext4 or XFS',
+    );
+  }
+  await disk.remove(LINK_TEST);
+  await labelDirectory(files, snapshotDirectory(dataDirectory, group), group);
+  return disk;
+}
+
+export function snapshotDirectory(dataDirectory: string, group: string): string {
+  return join(dataDirectory, 'snapshots', group);
+}
+
+/** Opens the snapshots of a group while its node does not run. */
+export async function openSnapshots(
+  { files, random }: Pick<NodeStorageOptions, 'files' | 'random'>,
+  dataDirectory: string,
+  group: string,
+): Promise<SnapshotStore> {
+  const disk = await LogDisk.create(files, snapshotDirectory(dataDirectory, group));
+  return SnapshotStore.open(disk, random);
+}
+
+function stateDirectory(dataDirectory: string, group: string): string {
+  return join(dataDirectory, 'state', group);
+}
+
+/**
+ * Opens the state machine of a group. An index group also has value files.
+ *
+ * @param indexGroups how many index groups share the memory
+ */
+export async function openMachine<T extends CommandSet>(
+  options: NodeStorageOptions,
+  group: string,
+  create: CommandSetFactory<T>,
+  indexGroups = 1,
+): Promise<GroupStateMachine<T>> {
+  const { files, dataDirectory, logger, scrubPeriodMs } = options;
+  const onDiscard = (reason: string): void => {
+    logger.warn({ group, reason }, 'the state is rebuilt from snapshot and log');
+  };
+  const directory = stateDirectory(dataDirectory, group);
+  const isRoot = group === 'root';
+  const limits = isRoot
+    ? { minBytes: WRITE_BUFFER_BYTES_MIN }
+    : writeBufferOf(options, directory, indexGroups);
+  let store: KeyValueStore = await DiskKeyValueStore.open(options, directory, onDiscard, limits);
+  try {
+    if (!isRoot) {
+      await labelDirectory(files, directory, group);
+      const disk = await openNodeDisk(join(dataDirectory, 'values', group), options);
+      store = await SeparatedStore.open({ base: store, disk });
+    }
+    return await GroupStateMachine.open(store, create, scrubPeriodMs);
+  } catch (error) {
+    await store.close().catch(() => undefined);
+    throw error;
+  }
+}
+
+/**
+ * The reserve of the volume covers only the minimum. The room for more is held in the directory of
+ * the state, which `removeUnclosedState` deletes just before that room is needed.
+ */
+export function writeBufferOf(
+  { files, process, reserve }: NodeStorageOptions,
+  directory: string,
+  indexGroups: number,
+): WriteBufferLimits {
+  const sharedBytes = Math.min(INDEX_WRITE_BUFFER_BYTES, WRITE_BUFFER_SHARE * reserve.reserveBytes);
+  const minBytes = Math.max(WRITE_BUFFER_BYTES_MIN, sharedBytes / indexGroups);
+  const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * process.usableMachine().memoryBytes;
+  const file = new ReserveFile(files, join(directory, 'reserve'));
+  const mayGrowTo = (bytes: number): boolean => {
+    const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));
+    return (
+      file.heldBytes >= roomBytes || (reserve.room === 'ample' && file.fill(roomBytes) >= roomBytes)
+    );
+  };
+  const maxBytes = Math.min(WRITE_BUFFER_BYTES_MAX, memoryBytes / indexGroups);
+  return { minBytes, maxBytes, mayGrowTo };
+}

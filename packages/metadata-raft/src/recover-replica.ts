@@ -1,0 +1,350 @@
+/** Work on the replica of a stopped node. See docs/decisions/0029-recovery.md. */
+import { join } from 'node:path';
+
+import { decodeEntry, encodeEntry } from '@azimuth/catalog';
+import { invalidArgument, required, silentLogger } from '@azimuth/common';
+import type { Clock, FileSystem, MetadataPeer, Random } from '@azimuth/common';
+import { indexGroupNames } from '@azimuth/placement';
+import {
+  decodeSkip,
+  encodeConfiguration,
+  groupsToRebuild,
+  INITIAL_HARD_STATE,
+  isConfigurationEntry,
+  LogDisk,
+  MemoryGroupLog,
+  removeRebuildMark,
+  SnapshotStore,
+  staticConfiguration,
+  Wal,
+} from '@azimuth/raft';
+import type { GroupLog, GroupWrite, SnapshotMark } from '@azimuth/raft';
+import {
+  COMMAND_VERSION,
+  RECOVER,
+  recoveryEpochOfTerm,
+  TERMS_PER_RECOVERY,
+} from '@azimuth/records';
+import type { History, RecoverArgs, Recovery } from '@azimuth/records';
+
+import { takeStateClosed } from './integrity/closed-state';
+import { PEERS_FILE_NAME } from './membership/peer-book';
+import {
+  GROUP_COUNT_FILE_NAME,
+  groupsIn,
+  keepCopyOfReplica,
+  openSnapshots,
+  readGroupCount,
+  removeGroupFiles,
+  snapshotDirectory,
+} from './node-storage';
+
+const COPY_BYTES = 8 * 1024 * 1024;
+
+export interface StoppedReplica {
+  /** It has the log and the snapshots of a node, or only snapshots. */
+  readonly directory: string;
+  /** The directories of other stopped nodes. A group is taken from where it is newest. */
+  readonly others?: readonly string[];
+  /** At the founding. The replica must have these, and knows the others by itself. */
+  readonly indexGroups: number;
+  readonly files: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** The end of what a replica has of one group, committed or not. */
+export interface GroupEnd {
+  readonly group: string;
+  /** Where this replica is. */
+  readonly directory: string;
+  /** A directory whose log has an older term, but more entries. The two may have forked. */
+  readonly longerIn?: string;
+  readonly index: number;
+  /** The time of the last command; null when the log has none. */
+  readonly timeMs: number | null;
+  /**
+   * The last time that `root` has on any node with this very end of the group. Those nodes know
+   * nothing later. Null when their logs do not tell.
+   */
+  readonly heardMs?: number | null;
+  readonly recoveryEpoch: number;
+  /** True when the node knows that it has lost entries, or that it differs from its peers. */
+  readonly isDamaged: boolean;
+  /** True when its newest snapshot has a damaged file. */
+  readonly isRotten?: boolean;
+}
+
+interface OpenGroup extends GroupEnd {
+  readonly term: number;
+  /** Set when the newest snapshot replaces the log. */
+  readonly snapshot: SnapshotMark | null;
+  readonly log: GroupLog;
+  readonly snapshots: SnapshotStore;
+}
+
+interface OpenDirectory {
+  readonly directory: string;
+  /** Null when the directory has no log. */
+  readonly wal: Wal | null;
+}
+
+/**
+ * Returns the end of each group, `root` first. It reads the newest snapshots, to find rot, and
+ * changes no file.
+ *
+ * @throws StoreError INVALID_ARGUMENT when no directory has a group, or when the newest replica is
+ *   in another directory and rotten; STATE_CORRUPT
+ */
+export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
+  return withLogsOf(replica.files, [replica.directory, ...(replica.others ?? [])], (all) =>
+    newestEnds(replica, all, true),
+  );
+}
+
+async function hasRot(snapshots: SnapshotStore): Promise<boolean> {
+  for (const file of snapshots.newest?.files ?? [])
+    if (!(await snapshots.isSound(file).catch(() => false))) return true;
+  return snapshots.isRotten;
+}
+
+/**
+ * Makes `node` the only voter of all groups, in the epoch of `recovery`. It only appends to the
+ * logs, so it takes the same time at any size, unless it must copy groups from other directories.
+ * The node must not start before this has resolved.
+ * After a crash, call it again with a higher epoch. Returns the new history of `root`.
+ *
+ * @throws StoreError as {@link inspectReplica}; DISK_FULL, DISK_FENCED
+ */
+export async function recoverReplica(
+  replica: StoppedReplica,
+  node: MetadataPeer,
+  recovery: Recovery,
+): Promise<History> {
+  const { directory, files, random } = replica;
+  const disk = await LogDisk.create(files, join(directory, 'log'));
+  const incarnation = random.bytes(16).toString('hex');
+  const { wal } = await Wal.open({ disk, whenEmpty: 'join', incarnation });
+  try {
+    await withLogsOf(files, replica.others ?? [], (others) =>
+      copyNewerGroups(replica, wal, others),
+    );
+    const groups = await newestEnds(replica, [{ directory, wal }]);
+    // The state may be ahead of a damaged log, and would then pass over the new entries.
+    if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(files, directory);
+    const voter = { ...node, incarnation: wal.incarnation, state: 'voter', mayLead: true } as const;
+    const writes = groups.map((end) =>
+      recoveryWrite(end, { group: end.group, recovery, node: voter }, random),
+    );
+    await wal.write(writes);
+    for (const group of await groupsToRebuild(disk)) await removeRebuildMark(disk, group);
+    for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
+      files.rmSync(join(directory, name), { force: true });
+    const index = (groups[0]?.index ?? 0) + 1;
+    // An epoch without an id matches the one that the node derives from these entries.
+    return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
+  } finally {
+    await wal.close();
+  }
+}
+
+function recoveryWrite(
+  { group, index, snapshot }: OpenGroup,
+  args: RecoverArgs,
+  random: Random,
+): GroupWrite {
+  const term = firstTermOf(args.recovery);
+  const { recoveredMs: issuedMs } = args.recovery;
+  const commandId = random.bytes(16).toString('hex');
+  const command = { version: COMMAND_VERSION, name: RECOVER, commandId, issuedMs, args };
+  const entries = [
+    encodeEntry(issuedMs, command),
+    encodeConfiguration(staticConfiguration([args.node.nodeId])),
+  ].map((data, at) => ({ index: index + 1 + at, term, data }));
+  return { group, hardState: { ...INITIAL_HARD_STATE, currentTerm: term }, snapshot, entries };
+}
+
+function firstTermOf({ epoch }: Recovery): number {
+  return epoch * TERMS_PER_RECOVERY;
+}
+
+/** Opens the logs only to read them. */
+async function withLogsOf<Result>(
+  files: FileSystem,
+  directories: readonly string[],
+  work: (all: readonly OpenDirectory[]) => Promise<Result>,
+): Promise<Result> {
+  const all: OpenDirectory[] = [];
+  try {
+    for (const directory of directories)
+      all.push({
+        directory,
+        wal: await Wal.read(new LogDisk(files, join(directory, 'log'), { isReadOnly: true })),
+      });
+    return await work(all);
+  } finally {
+    for (const { wal } of all) await wal?.close();
+  }
+}
+
+/**
+ * Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then
+ * our own.
+ */
+async function newestEnds(
+  replica: StoppedReplica,
+  all: readonly OpenDirectory[],
+  findsRot = false,
+): Promise<OpenGroup[]> {
+  const ends: OpenGroup[] = [];
+  for (const each of all) {
+    // Without a log, a restore has just written and verified the snapshots.
+    const isRead = findsRot && each.wal !== null;
+    for (const end of await endsIn(each, replica))
+      ends.push({ ...end, isRotten: isRead && (await hasRot(end.snapshots)) });
+  }
+  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isRotten);
+  const counts = all.map(({ directory }) => requireGroupCount(replica.files, directory));
+  const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
+  const best = ends.toSorted((a, b) => b.term - a.term || b.index - a.index || harm(a) - harm(b));
+  const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
+  const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
+  const rotten = found.find((end) => end?.isRotten === true && end.directory !== replica.directory);
+  if (rotten !== undefined) {
+    const reason = `the snapshot of ${rotten.group} in ${rotten.directory} is damaged`;
+    throw invalidArgument(
+      reason,
+      'leave that directory out, recover on its server, or restore a backup',
+    );
+  }
+  const missing = groups.filter((_, at) => found[at] === undefined);
+  if (missing.length === 0)
+    return found.map((end) => withRival(withHeard(required(end, 'end'), ends), ends));
+  throw invalidArgument(
+    `this replica has nothing of the group ${missing.join(', ')}`,
+    'add the metadata of other servers with --from, recover on another server, or restore a backup',
+  );
+}
+
+function withHeard(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
+  const directories = ends
+    .filter(
+      ({ group, term, index }) => group === end.group && term === end.term && index === end.index,
+    )
+    .map(({ directory }) => directory);
+  const times = ends
+    .filter(({ group, directory }) => group === 'root' && directories.includes(directory))
+    .flatMap(({ timeMs }) => timeMs ?? []);
+  return { ...end, heardMs: times.length === 0 ? null : Math.max(...times) };
+}
+
+function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
+  const rival = ends.find(({ group, index }) => group === end.group && index > end.index);
+  return rival === undefined ? end : { ...end, longerIn: rival.directory };
+}
+
+function requireGroupCount(files: FileSystem, directory: string): number {
+  const count = readGroupCount(files, directory);
+  if (!Number.isNaN(count)) return count;
+  const reason = `${join(directory, GROUP_COUNT_FILE_NAME)} is damaged`;
+  throw invalidArgument(reason, 'write the number of index groups into it');
+}
+
+async function endsIn(
+  { directory, wal }: OpenDirectory,
+  { files, random }: StoppedReplica,
+): Promise<OpenGroup[]> {
+  const marked = await groupsToRebuild(
+    new LogDisk(files, join(directory, 'log'), { isReadOnly: true }),
+  );
+  // A dropped group has nothing here, but it exists.
+  const known = wal?.groups() ?? [];
+  const ends: OpenGroup[] = [];
+  // After a restore, only its snapshot tells of a group.
+  for (const group of new Set([...known, ...groupsIn(files, directory, 'snapshots')])) {
+    const disk = new LogDisk(files, snapshotDirectory(directory, group), { isReadOnly: true });
+    const snapshots = await SnapshotStore.open(disk, random);
+    const newest = wal?.isDropped(group) === true ? null : snapshots.newest;
+    if (newest === null && !known.includes(group)) continue;
+    const log = wal?.group(group) ?? new MemoryGroupLog();
+    const end = endOf(log, newest);
+    const isDamaged = end.isDamaged || marked.has(group);
+    ends.push({ ...end, group, directory, isDamaged, log, snapshots });
+  }
+  return ends;
+}
+
+async function copyNewerGroups(
+  replica: StoppedReplica,
+  wal: Wal,
+  others: readonly OpenDirectory[],
+): Promise<void> {
+  const { directory, files, clock } = replica;
+  const ends = await newestEnds(replica, [{ directory, wal }, ...others], others.length > 0);
+  const foreign = ends.filter((end) => end.directory !== directory);
+  if (foreign.length === 0) return;
+  keepCopyOfReplica({ dataDirectory: directory, files, clock, logger: silentLogger });
+  takeStateClosed(files, directory);
+  for (const end of foreign) await copyGroup(end, replica, wal);
+}
+
+/**
+ * Replaces our replica of a group by that of another directory. After a crash, ours is older or
+ * whole.
+ */
+async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
+  const { directory, files } = replica;
+  const { group, log, snapshots } = end;
+  const { newest } = snapshots;
+  const { index = 0, term = 0 } = newest ?? {};
+  if (index < log.snapshotIndex())
+    throw invalidArgument(`${end.directory} has lost the snapshot of ${group}`, 'leave it out');
+  await ours.drop(group);
+  await removeGroupFiles(files, directory, group);
+  if (newest !== null) {
+    const store = await openSnapshots(replica, directory, group);
+    const kept = new Map(snapshots.filesOf(newest).map((file) => [file.name, file]));
+    await store.add(newest, (file) => required(kept.get(file.name), 'file').read());
+  }
+  const configuration = required(newest?.configuration ?? log.snapshotConfiguration(), 'members');
+  const start = { hardState: log.hardState(), snapshot: { index, term, configuration } };
+  await ours.write([{ group, ...start, entries: [] }]);
+  for (let next = index + 1; next <= end.index;) {
+    const entries = log.entries(next, end.index + 1, COPY_BYTES);
+    await ours.write([{ group, hardState: null, snapshot: null, entries }]);
+    next += entries.length;
+  }
+}
+
+function endOf(
+  log: GroupLog,
+  newest: SnapshotMark | null,
+): Omit<OpenGroup, 'group' | 'directory' | 'log' | 'snapshots'> {
+  const isReplaced =
+    newest !== null && newest.index > log.snapshotIndex() && log.term(newest.index) !== newest.term;
+  const snapshot = isReplaced
+    ? { index: newest.index, term: newest.term, configuration: newest.configuration }
+    : null;
+  const index = snapshot?.index ?? log.lastIndex();
+  const { currentTerm, repairIndex } = log.hardState();
+  return {
+    index,
+    term: snapshot?.term ?? log.term(index) ?? 0,
+    timeMs: snapshot === null ? lastCommandMs(log) : null,
+    recoveryEpoch: recoveryEpochOfTerm(Math.max(currentTerm, snapshot?.term ?? 0)),
+    isDamaged: repairIndex > 0,
+    snapshot,
+  };
+}
+
+/** Passes over the command of a recovery that was interrupted. */
+function lastCommandMs(log: GroupLog): number | null {
+  for (let index = log.lastIndex(); index > log.snapshotIndex(); index -= 1) {
+    const [entry] = log.entries(index, index + 1, 0);
+    if (entry === undefined || entry.data.length === 0) continue;
+    if (isConfigurationEntry(entry.data) || decodeSkip(entry) !== null) continue;
+    const { nowMs, command } = decodeEntry(entry.data);
+    if (command.name !== RECOVER) return nowMs;
+  }
+  return null;
+}

@@ -1,0 +1,110 @@
+import { jumpMsOf } from '@azimuth/catalog';
+import type { ClockReading, LogTime, TimeSource } from '@azimuth/catalog';
+import { StoreError } from '@azimuth/common';
+import { CLOCK_TOLERANCE_MS } from '@azimuth/records';
+import type { ClockJump } from '@azimuth/records';
+
+/** A wall clock that moves by less than this against the monotonic clock has held its time. */
+const DRIFT_MS_MAX = 10_000;
+/** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
+const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
+/** The largest step back that is accepted unattended. A wrong one shortens retention by as much. */
+const STEP_BACK_MS_MAX = 3_600_000;
+
+interface SteadyClockOptions {
+  /** The clock of the majority. Every method passes on its errors. */
+  readonly clock: TimeSource;
+  /** The time of this node's replica of `root`. */
+  readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
+  /** How long a new wall time must hold before it is accepted. */
+  readonly holdMs: number;
+}
+
+/**
+ * Detects jumps of the wall clock. It carries the last accepted time forward with the monotonic
+ * clock. The log of `root` passes that time to the other nodes, and across restarts.
+ */
+export class SteadyClock {
+  readonly #options: SteadyClockOptions;
+  #epoch = 1;
+  /** Steady time minus monotonic time. */
+  #offsetMs = -Infinity;
+  /** Wall time minus monotonic time, and the monotonic time since which that has held. */
+  #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
+  /** True until the clocks have agreed once, or the wall clock has moved. */
+  #isStarting = true;
+
+  constructor(options: SteadyClockOptions) {
+    this.#options = options;
+  }
+
+  /** Reads both clocks. Call it every few seconds, so that no jump goes unnoticed. */
+  read(): ClockReading {
+    const { clock, rootTime } = this.#options;
+    const [wallMs, readMs, root] = [Math.floor(clock.wallMs()), clock.monotonicMs(), rootTime()];
+    const wallOffsetMs = wallMs - readMs;
+    if (this.#held === null || Math.abs(wallOffsetMs - this.#held.offsetMs) > DRIFT_MS_MAX) {
+      this.#isStarting = this.#held === null;
+      this.#held = { offsetMs: wallOffsetMs, sinceMs: readMs };
+    }
+    // An empty replica has no time to compare with.
+    if (root.steadyMs === 0)
+      return { wallMs, steadyMs: wallMs, epoch: this.#epoch, isStarting: true };
+    if (root.epoch > this.#epoch) [this.#epoch, this.#offsetMs] = [root.epoch, -Infinity];
+    if (Math.max(1, root.epoch) === this.#epoch)
+      this.#offsetMs = Math.max(this.#offsetMs, root.steadyMs - readMs);
+    if (this.#isStarting && Math.abs(wallOffsetMs - this.#offsetMs) <= CLOCK_TOLERANCE_MS) {
+      // Otherwise a few quick restarts would add up to a jump.
+      this.#offsetMs = Math.max(this.#offsetMs, wallOffsetMs);
+      this.#isStarting = false;
+    }
+    return {
+      wallMs,
+      steadyMs: Math.floor(readMs + this.#offsetMs),
+      epoch: this.#epoch,
+      isStarting: this.#isStarting,
+    };
+  }
+
+  /** Returns the jump that awaits acceptance, or null. */
+  jump(): ClockJump | null {
+    const reading = this.read();
+    const offsetMs = jumpMsOf(reading);
+    if (offsetMs === 0) return null;
+    const isDowntime = this.#isStarting && offsetMs > 0;
+    return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
+  }
+
+  /** True when a difference has held for long enough. Small ones count, or they would add up. */
+  isAcceptanceDue(): boolean {
+    const reading = this.read();
+    const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;
+    return isOff && this.#acceptedInMs(reading) === 0;
+  }
+
+  /**
+   * Sets the steady clock to the wall clock. Only the leader of `root` may: its next entry
+   * replicates the new epoch.
+   *
+   * @param expectedMs the time that the caller means. The majority's reading can lag a correction.
+   * @throws StoreError PRECONDITION_FAILED when the wall clock shows another or an implausible time
+   */
+  accept(expectedMs: number): void {
+    const { wallMs } = this.read();
+    if (Math.abs(wallMs - expectedMs) > CLOCK_TOLERANCE_MS || wallMs < PLAUSIBLE_SINCE_MS) {
+      throw new StoreError('PRECONDITION_FAILED', {
+        reason: `the clocks of most metadata nodes show ${new Date(wallMs).toISOString()}`,
+        hint: 'correct the clocks of all servers, wait ten seconds, and try again',
+      });
+    }
+    this.#epoch += 1;
+    this.#offsetMs = wallMs - this.#options.clock.monotonicMs();
+  }
+
+  #acceptedInMs({ wallMs, steadyMs }: ClockReading): number | null {
+    const { clock, holdMs } = this.#options;
+    if (this.#held === null || wallMs < PLAUSIBLE_SINCE_MS) return null;
+    if (steadyMs - wallMs > STEP_BACK_MS_MAX) return null;
+    return Math.max(0, Math.ceil(this.#held.sinceMs + holdMs - clock.monotonicMs()));
+  }
+}

@@ -1,0 +1,18 @@
+export { systemHost } from './adapters/system-host';
+export type { Host } from './host';
+export { memoized, selectBuckets } from './jobs/bucket-changes';
+export { runningScans, scanPartitions, takeTurn } from './jobs/bucket-scans';
+export type { ScanJob } from './jobs/bucket-scans';
+export { BucketSchedule } from './jobs/bucket-schedule';
+export type { Job, Partition } from './jobs/job';
+export { createJobMetrics } from './jobs/job-metrics';
+export { JobRunner, logJobFailure } from './jobs/job-runner';
+export type { JobHost } from './jobs/job-runner';
+export { Lease, RENEW_INTERVAL_MS } from './jobs/lease';
+export { OnCallGroup } from './jobs/on-call-group';
+export type { WorkShare } from './jobs/on-call-group';
+export { isDeletionHeld, isPaused, PAUSABLE_JOBS, pausedJobs } from './jobs/paused-jobs';
+export { WorkerGroup } from './jobs/worker-group';
+export type { NodeEndpoints, NodeHost } from './node-host';
+export { connectCluster, connectMetadata, runNode } from './run-node';
+export type { NodeRuntime } from './run-node';

@@ -1,0 +1,55 @@
+import type { ClusterView } from '@azimuth/cluster-client';
+import type { BucketRecord } from '@azimuth/records';
+
+export type BucketView = Pick<ClusterView, 'map' | 'buckets' | 'knownBucket' | 'changedBuckets'>;
+
+/** Follows the changes to the buckets of a view. The first call sees all buckets as changed. */
+export class BucketChanges {
+  #version: number | null = null;
+
+  /**
+   * The buckets that have changed since the last call, by name; null for one that is gone.
+   *
+   * @param known the names that the caller remembers, for the case that the view has lost track
+   */
+  take(view: BucketView, known: Iterable<string>): ReadonlyMap<string, BucketRecord | null> {
+    const names = this.#version === null ? null : view.changedBuckets(this.#version);
+    this.#version = view.map().version;
+    const changes = new Map([...(names ?? known)].map((name) => [name, view.knownBucket(name)]));
+    if (names === null) for (const bucket of view.buckets()) changes.set(bucket.name, bucket);
+    return changes;
+  }
+}
+
+/**
+ * Returns a function that lists the wanted buckets. It looks only at those that have changed, and
+ * returns the same array until one of the wanted ones does.
+ */
+export function selectBuckets(
+  view: BucketView,
+  isWanted: (bucket: BucketRecord) => boolean,
+): () => readonly BucketRecord[] {
+  const changes = new BucketChanges();
+  const wanted = new Map<string, BucketRecord>();
+  let list: readonly BucketRecord[] | null = null;
+  return () => {
+    for (const [name, bucket] of changes.take(view, wanted.keys())) {
+      const next = bucket !== null && isWanted(bucket) ? bucket : undefined;
+      if (next !== wanted.get(name)) list = null;
+      if (next === undefined) wanted.delete(name);
+      else wanted.set(name, next);
+    }
+    return (list ??= [...wanted.values()]);
+  };
+}
+
+/** Returns a function that calls `compute` again only when one of its inputs is another object. */
+export function memoized<T>(inputsOf: () => readonly unknown[], compute: () => T): () => T {
+  let known: { readonly inputs: readonly unknown[]; readonly value: T } | null = null;
+  return () => {
+    const inputs = inputsOf();
+    if (known?.inputs.every((input, at) => input === inputs[at]) !== true)
+      known = { inputs, value: compute() };
+    return known.value;
+  };
+}

@@ -1,0 +1,151 @@
+import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
+import type { Clock, Logger } from '@azimuth/common';
+
+import { JobRunner } from './job-runner';
+import type { JobHost } from './job-runner';
+import { Terms } from './terms';
+
+export const LEASE_TTL_MS = 5_000;
+export const RENEW_INTERVAL_MS = 2_000;
+/** Shorter than the interval, so that a failure leaves time for another attempt. */
+export const RENEW_TIMEOUT_MS = 1_500;
+/** If the holder does not renew the lease for this time, other processes try to acquire it. */
+const SILENCE_MS = 1.5 * RENEW_INTERVAL_MS;
+
+/** What every process needs that asks for a lease. */
+export interface Candidate {
+  readonly metadata: MetadataClient;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly name: string;
+  /** False while this process would fail at the work. It then leaves the lease to others. */
+  readonly isFit?: () => boolean;
+}
+
+/**
+ * Keeps a lease in the root group, so that only one of several processes works. This process
+ * measures the lease time with its monotonic clock, starting before the request. So it stops before
+ * the lease expires at the leader. The lease only avoids duplicate work. Correctness does not
+ * depend on it, because jobs check their conditions again.
+ */
+export class Lease {
+  readonly #metadata: MetadataClient;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #name: string;
+  readonly #holder: string;
+  readonly #isFit: () => boolean;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+  #leaderNowMs = 0;
+  #trustedNowMs = 0;
+  #elapsedMs = 0;
+  /** The current lease of another holder, and the time when we first saw it. */
+  #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
+
+  constructor(options: Candidate & { readonly holder: string }) {
+    this.#metadata = options.metadata;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+    this.#name = options.name;
+    this.#holder = options.holder;
+    this.#isFit = options.isFit ?? (() => true);
+  }
+
+  get isHeld(): boolean {
+    return this.#clock.monotonicMs() < this.#validUntilMs;
+  }
+
+  /** The metadata leader's clock at the last renewal. It steps back when it is corrected. */
+  get leaderNowMs(): number {
+    return this.#leaderNowMs;
+  }
+
+  /** The leader's trusted time at the last renewal. It follows no unaccepted jump forwards. */
+  get trustedNowMs(): number {
+    return this.#trustedNowMs;
+  }
+
+  /** The elapsed time of `root` at the last renewal: a clock for ages that skips jumps and downtime. */
+  get elapsedMs(): number {
+    return this.#elapsedMs;
+  }
+
+  /**
+   * Renews the lease until `signal` aborts, and runs `work` for each term in which it is held. The
+   * work of a term begins only when that of the last one has ended.
+   *
+   * @param isNeeded while it returns false, the lease is left to expire
+   */
+  async keep(
+    work: (term: AbortSignal) => Promise<void>,
+    { isNeeded = () => true, ...host }: JobHost & { readonly isNeeded?: () => boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const terms = new Terms(work);
+    const follow = (isHeld: boolean): void => {
+      if (terms.follow(isHeld))
+        this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
+    };
+    const run = async (running: AbortSignal): Promise<void> => {
+      const beforeMs = this.#leaderNowMs;
+      try {
+        if (isNeeded()) await this.renew(running);
+        // A new term discards the schedules that the work has computed from the wrong time.
+        if (this.#leaderNowMs < beforeMs) terms.follow(false);
+      } finally {
+        follow(this.isHeld);
+      }
+    };
+    const job = { name: 'lease', intervalMs: RENEW_INTERVAL_MS, run };
+    await new JobRunner([job], { ...host, beatMs: RENEW_INTERVAL_MS }).run(signal);
+    follow(false);
+    await terms.end();
+  }
+
+  /**
+   * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
+   */
+  async renew(signal: AbortSignal): Promise<void> {
+    if (!this.#isFit()) {
+      this.#validUntilMs = Number.NEGATIVE_INFINITY;
+      return;
+    }
+    const options = { signal, timeoutMs: RENEW_TIMEOUT_MS };
+    try {
+      if (await this.#isKeptByAnother(options)) return;
+      const sentMs = this.#clock.monotonicMs();
+      const args = { name: this.#name, holder: this.#holder, ttlMs: LEASE_TTL_MS };
+      const lease = await this.#metadata.root('AcquireLease', args, options);
+      const { holder, expiresMs } = lease;
+      if (holder !== this.#holder) {
+        this.#validUntilMs = Number.NEGATIVE_INFINITY;
+        this.#noteOthers(expiresMs);
+        return;
+      }
+      this.#others = null;
+      this.#validUntilMs = sentMs + LEASE_TTL_MS;
+      this.#leaderNowMs = expiresMs - LEASE_TTL_MS;
+      this.#trustedNowMs = lease.trustedMs ?? this.#leaderNowMs;
+      this.#elapsedMs = lease.elapsedMs ?? this.#leaderNowMs;
+    } catch (error) {
+      this.#logger.debug({ lease: this.#name, error }, 'cannot renew the lease');
+    }
+  }
+
+  /**
+   * Checks with a read whether another process still renews the lease. An `AcquireLease` command
+   * would cause work on every metadata node, even if it changes nothing.
+   */
+  async #isKeptByAnother(options: CallOptions): Promise<boolean> {
+    if (this.#others === null) return false;
+    const lease = await this.#metadata.queryRoot('GetLease', { name: this.#name }, options);
+    if (lease === null || lease.holder === this.#holder) return false;
+    this.#noteOthers(lease.expiresMs);
+    return this.#clock.monotonicMs() - this.#others.sinceMs < SILENCE_MS;
+  }
+
+  #noteOthers(expiresMs: number): void {
+    if (this.#others?.expiresMs === expiresMs) return;
+    this.#others = { expiresMs, sinceMs: this.#clock.monotonicMs() };
+  }
+}

@@ -1,0 +1,49 @@
+import type { LocalNodes } from '@azimuth/cluster-client';
+import { invalidArgument } from '@azimuth/common';
+import type { AdminEndpoints, Listen, NodeConfig, Siblings } from '@azimuth/common';
+import { loadTlsMaterial } from '@azimuth/rpc';
+import type { TlsMaterial } from '@azimuth/rpc';
+import type { Registry } from 'prom-client';
+
+import type { Host } from './host';
+
+/** What a node shows on an admin port. */
+export interface NodeEndpoints extends AdminEndpoints {
+  readonly registry: Registry;
+}
+
+/** What a node gets from the server or worker in which it runs. */
+export interface NodeHost {
+  readonly host: Host;
+  readonly local: LocalNodes;
+  /** The identity that the host gives to the node, instead of files. */
+  readonly tls?: TlsMaterial | undefined;
+  /** What a gateway needs of its server to serve the admin API. */
+  readonly admin?:
+    | {
+        readonly tls: TlsMaterial;
+        serverFaults(): readonly string[];
+        readonly isReservedPath: (path: string) => boolean;
+      }
+    | undefined;
+  /** True while the host starts other nodes, and so would keep requests waiting. */
+  readonly isBusy?: () => boolean;
+  /** Present when the node is one of the workers of a server. */
+  readonly worker?: { readonly siblings: Siblings; readonly listen: Listen } | undefined;
+  /** Publishes the metrics and the health of the node until `close`. */
+  serveAdmin(
+    endpoints: NodeEndpoints,
+    config: Pick<NodeConfig, 'host' | 'listenHost' | 'adminPort'>,
+  ): Promise<{ readonly port: number; close(): Promise<void> }>;
+}
+
+/** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */
+export function tlsOfNode(
+  config: Pick<NodeConfig, 'tlsDirectory' | 'addressMap'>,
+  { tls, host }: NodeHost,
+): TlsMaterial {
+  const { tlsDirectory, addressMap } = config;
+  if (tls !== undefined) return { ...tls, addressMap };
+  if (tlsDirectory !== undefined) return loadTlsMaterial(host.files, tlsDirectory, addressMap);
+  throw invalidArgument('the setting tlsDirectory is missing');
+}
