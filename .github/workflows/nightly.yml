@@ -31,7 +31,7 @@ jobs:
           - run: npm run suite explore -- --raft long
           - run: npm run suite fuzz
           - run: npm run suite fuzz-apply
-          - run: npm run suite bit-rot -- --seed "$GITHUB_RUN_NUMBER"
+          - run: npm run suite bit-rot
           - run: npm run suite mutants
           - run: npm run suite abuse
           - run: npm run suite uploads

@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 
@@ -108,11 +108,25 @@ export class MetadataRot {
     return 'harmless';
   }
 
+  /**
+   * Starts the replicas after a crash, and discards the state of the damaged one, as a node does in
+   * a crash loop. Returns true when all replicas end up equal.
+   */
+  async rebuildState(): Promise<boolean> {
+    rmSync(join(this.#directory, VICTIM, 'state'), { recursive: true });
+    this.#isStateWhole = false;
+    for (const id of VOTERS) await this.#start(id, id === VICTIM);
+    await this.#write(1);
+    await this.#check();
+    await this.#agree();
+    return this.#areEqual();
+  }
+
   async close(): Promise<void> {
     for (const id of [...this.#nodes.keys()]) await this.#stop(id);
   }
 
-  async #start(id: string): Promise<void> {
+  async #start(id: string, isStateSuspected = false): Promise<void> {
     const root = join(this.#directory, id);
     mkdirSync(root, { recursive: true });
     const level = await DiskKeyValueStore.open(
@@ -137,7 +151,8 @@ export class MetadataRot {
       disk: await LogDisk.create(systemFiles, join(root, 'log')),
       openSnapshotDisk: (name) => LogDisk.create(systemFiles, join(root, 'snapshots', name)),
       whenEmpty: 'bootstrap',
-      isStateWhole: id !== VICTIM || this.#isStateWhole,
+      isStateWhole: this.#isStateWhole,
+      isStateSuspected,
       transport: this.#hub.transport(id),
       clock: systemClock,
       random,

@@ -37,16 +37,15 @@ export class StorageRot {
   constructor(directory: string, random: Random) {
     this.#directory = directory;
     this.#random = random;
+    for (let count = 0; count < SHARDS; count += 1) {
+      const sizeBytes = 100 + this.#random.below(count % 6 === 0 ? 300 * KIB : 70 * KIB);
+      this.#shards.push(makeShard(this.#random, { sizeBytes }));
+    }
   }
 
   async prepare(): Promise<void> {
     const store = await this.#open();
-    for (let count = 0; count < SHARDS; count += 1) {
-      const sizeBytes = 100 + this.#random.below(count % 6 === 0 ? 300 * KIB : 70 * KIB);
-      const shard = makeShard(this.#random, { sizeBytes });
-      await putShard(store, shard);
-      this.#shards.push(shard);
-    }
+    for (const shard of this.#shards) await putShard(store, shard);
   }
 
   /** Stops the node, flips one bit in a random file of `kind`, and starts the node again. */
@@ -75,7 +74,8 @@ export class StorageRot {
     // Compact dead records, because otherwise most bytes would soon be irrelevant.
     for (let round = 0; round < 4; round += 1) await store.maintain();
     if (known.size > 0 || !isStillFlipped(flipped)) return 'repaired';
-    return kind === 'segment' ? this.#rebuildAround() : 'harmless';
+    // A rebuild shows whether the flipped byte matters to any reader of segments.
+    return kind !== 'segment' || (await this.rebuildIndex()) ? 'harmless' : 'unnoticed';
   }
 
   async close(): Promise<void> {
@@ -83,18 +83,15 @@ export class StorageRot {
     this.#store = null;
   }
 
-  /**
-   * Rebuilds the index and reads all shards. This shows whether the flipped byte matters to any
-   * reader of segments.
-   */
-  async #rebuildAround(): Promise<RotOutcome> {
+  /** Rebuilds the index from the segments. Returns true when all shards are intact. */
+  async rebuildIndex(): Promise<boolean> {
     await this.close();
     rmSync(join(this.#directory, 'index'), { recursive: true });
     const store = await this.#open();
     for (const shard of this.#shards) {
-      if ((await readOrFailure(store, shard)) !== 'right') return 'unnoticed';
+      if ((await readOrFailure(store, shard)) !== 'right') return false;
     }
-    return 'harmless';
+    return true;
   }
 
   /** As a node opens a large disk: the audit runs after the start, and may ask for a rebuild. */

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 
 // In a process of its own, because LevelDB starts its thread only once.
 const SCRIPT = `
-  const { DiskKeyValueStore } = require('./metadata-raft/src/state-machine/engine/disk-key-value-store.ts');
+  const { DiskKeyValueStore } = require('./catalog/src/engine/disk-key-value-store.ts');
   const { indexBackendAt } = require('./storage-node/src/index/index-backend.ts');
-  const { systemHost } = require('./host/src/index.ts');
+  const { systemHost } = require('./runtime/src/index.ts');
   const threads = () => fs.readdirSync('/proc/self/task').map((id) => os.getPriority(Number(id)));
   fs.promises.stat('.').then(async () => {
     // A server that joins opens its disks side by side, and gets its replica later.

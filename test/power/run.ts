@@ -25,7 +25,8 @@ import { parseArgs } from 'node:util';
 
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { seededRandom } from '@azimuth/common';
-import { startDevCluster } from '@azimuth/testkit';
+import { REGION_PORT_STEP } from '@azimuth/game-day';
+import { freePort, startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 
 import { pause } from '../chaos/eventually';
@@ -162,6 +163,8 @@ class PowerLoss implements Run {
   readonly #disks: ImageDisk[] = [];
   readonly #workloads: Workload[] = [];
   readonly #seed: number;
+  /** Reserved once, because a reservation lasts until the process exits. */
+  readonly #port = freePort(REGION_PORT_STEP);
   #cluster: DevCluster | null = null;
 
   constructor(directory: string, seed: number) {
@@ -239,6 +242,7 @@ class PowerLoss implements Run {
       try {
         return await startDevCluster({
           directory: this.#clusterDirectory,
+          port: await this.#port,
           args: ['--config-override', override],
         });
       } catch (error) {
