@@ -90,5 +90,6 @@ export const TASKS = {
     'raft-pitfalls': script('scripts/gen-raft-pitfalls.ts'),
     's3-compatibility': script('scripts/gen-s3-compatibility.ts'),
     's3-model': script('scripts/gen-s3-model.ts'),
+    settings: script('scripts/gen-settings.ts'),
   },
 } satisfies Record<string, Record<string, Task>>;

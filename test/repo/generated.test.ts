@@ -35,6 +35,7 @@ describe('generated files', () => {
     ['the erasure kernel (npm run generate kernel)', 'build-kernel.ts'],
     ['the copies of the version (npm run version)', 'copy-version.ts'],
     ['docs/s3-compatibility.md', 'gen-s3-compatibility.ts'],
+    ['docs/settings.md, with a description of each', 'gen-settings.ts'],
     ['the layers in the READMEs of the packages', 'gen-layers.ts'],
     ['docs/raft-pitfalls.md, with a test for each', 'gen-raft-pitfalls.ts'],
   ])('are current: %s', (_what, script) => {

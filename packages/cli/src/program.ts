@@ -19,6 +19,7 @@ import { recoveryWindowCommand } from './commands/buckets/rewind';
 import { notificationCommand } from './commands/buckets/notification';
 import { clockCommand } from './commands/clock';
 import { completionCommand } from './commands/completion';
+import { configCommand } from './commands/config';
 import { devCommand } from './commands/dev/dev';
 import { explainCommand } from './commands/explain';
 import { gameDayCommand } from './commands/game-day';
@@ -70,6 +71,7 @@ export function createProgram(context: CliContext): Command {
   };
   const scopes = ['zone', 'node', 'disk'] as const;
   add('Run a cluster:', serverCommand(context), devCommand(context));
+  add('Run a cluster:', configCommand(context));
   add('Look and test:', statusCommand(context), explainCommand(context), repairCommand(context));
   add('Look and test:', traceCommand(context), benchCommand(context));
   add('Look and test:', planCommand(context), gameDayCommand(context));

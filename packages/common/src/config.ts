@@ -12,7 +12,7 @@ export interface ConfigSources {
   readonly file?: string | undefined;
 }
 
-/** Set only during the synchronous `parseConfig`, because zod passes no context to a transform. */
+/** Set only during the synchronous `parseSetting`, because zod passes no context to a transform. */
 let secretFiles: FileSystem | undefined;
 
 /** A setting for {@link parseConfig}: a secret, or `file:PATH` for the content of a file. */
@@ -32,9 +32,39 @@ export function readSecret(files: FileSystem, text: string): string {
   return files.readFileSync(text.slice('file:'.length)).toString().trim();
 }
 
-/** `diskPaths` → `AZIMUTH_DISK_PATHS`. */
-export function environmentName(key: string): string {
-  return `AZIMUTH_${key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
+/** The variable of a setting: `storage.diskPools` → `AZIMUTH_STORAGE_DISK_POOLS`. */
+export function environmentName(name: string): string {
+  return `AZIMUTH_${name.replace(/\.|(?=[A-Z])/g, '_').toUpperCase()}`;
+}
+
+/** A value that one of the sources has for a setting, before validation. */
+export interface GivenSetting {
+  readonly name: string;
+  readonly origin: 'flag' | 'environment' | 'file';
+  readonly input: unknown;
+}
+
+/** Sources whose file has been read. */
+export interface LoadedSources extends Omit<ConfigSources, 'file'> {
+  readonly file: Readonly<Record<string, unknown>>;
+}
+
+/** Looks a setting up: flag > environment > file. Within one source, the first of `names` wins. */
+export function findSetting(
+  names: readonly string[],
+  field: z.core.$ZodType,
+  { flags = {}, env = {}, file }: LoadedSources,
+  files: FileSystem,
+): GivenSetting | undefined {
+  const fromEnv = (name: string): unknown => {
+    const text = env[environmentName(name)];
+    return text === undefined ? undefined : valueOfText(text, field, files);
+  };
+  return [
+    ...names.map((name) => ({ name, origin: 'flag' as const, input: flags[name] })),
+    ...names.map((name) => ({ name, origin: 'environment' as const, input: fromEnv(name) })),
+    ...names.map((name) => ({ name, origin: 'file' as const, input: file[name] })),
+  ].find(({ input }) => input !== undefined);
 }
 
 /**
@@ -48,22 +78,27 @@ export function parseConfig<Shape extends z.ZodRawShape>(
   sources: ConfigSources,
   files: FileSystem,
 ): Readonly<z.infer<z.ZodObject<Shape>>> {
-  const merged: Record<string, unknown> = {};
-  if (sources.file !== undefined) {
-    Object.assign(merged, readSettings(files, sources.file));
+  const file = sources.file === undefined ? {} : { ...readSettings(files, sources.file) };
+  const merged = { ...file };
+  for (const [key, field] of Object.entries(schema.shape)) {
+    const given = findSetting([key], field, { ...sources, file }, files);
+    if (given !== undefined) merged[key] = given.input;
   }
+  const result = parseSetting(schema, merged, files);
+  if (result.success) return Object.freeze(result.data);
+  const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
+  throw invalidArgument(`wrong settings: ${refused.join('; ')}`);
+}
+
+/** Validates one value. Secrets of the form `file:PATH` are read from `files`. */
+export function parseSetting<Field extends z.core.$ZodType>(
+  field: Field,
+  input: unknown,
+  files: FileSystem,
+): z.ZodSafeParseResult<z.output<Field>> {
   secretFiles = files;
   try {
-    for (const [key, field] of Object.entries(schema.shape)) {
-      const fromEnv = sources.env?.[environmentName(key)];
-      if (fromEnv !== undefined) merged[key] = valueOfText(fromEnv, field);
-      const fromFlag = sources.flags?.[key];
-      if (fromFlag !== undefined) merged[key] = fromFlag;
-    }
-    const result = schema.safeParse(merged);
-    if (result.success) return Object.freeze(result.data);
-    const refused = result.error.issues.map((issue) => `${issue.path.join('.')}: ${issue.message}`);
-    throw invalidArgument(`wrong settings: ${refused.join('; ')}`);
+    return z.safeParse(field, input);
   } finally {
     secretFiles = undefined;
   }
@@ -73,14 +108,14 @@ export function parseConfig<Shape extends z.ZodRawShape>(
  * The environment has only text. Returns the first reading of it that the setting accepts: the text
  * itself, JSON such as `8388608` or `true`, or a list with commas.
  */
-function valueOfText(text: string, field: z.core.$ZodType): unknown {
-  const asText = z.safeParse(field, text);
+function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): unknown {
+  const asText = parseSetting(field, text, files);
   // `Number('')` is 0, but an empty variable is a slip, not a wish for no limit or no grace period.
   if (asText.success) return text.trim() === '' && asText.data === 0 ? Number.NaN : text;
   const json = parseJson(text);
   const list = text.split(',').map((item) => item.trim());
   for (const value of [json, list]) {
-    if (value !== undefined && z.safeParse(field, value).success) return value;
+    if (value !== undefined && parseSetting(field, value, files).success) return value;
   }
   // A number that is out of range gets a better error than its text would.
   return typeof json === 'number' ? json : text;

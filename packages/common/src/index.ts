@@ -13,8 +13,17 @@ export { systemProcess } from './adapters/system-process';
 export { systemRandom } from './adapters/system-random';
 export { BEAT_MS, scheduleTimeout, sleepOn, untilBeatMs } from './clock';
 export type { Clock } from './clock';
-export { environmentName, parseConfig, readSecret, readSettings, secretSchema } from './config';
-export type { ConfigSources } from './config';
+export {
+  environmentName,
+  findSetting,
+  parseConfig,
+  parseSetting,
+  readSecret,
+  readSettings,
+  secretSchema,
+} from './config';
+export type { ConfigSources, GivenSetting, LoadedSources } from './config';
+export { bootstrapOnly, redacted, traitsOf, unsafe } from './setting-traits';
 export { counted } from './counted';
 export { dictionaryOf, isDictionary, lookUp } from './dictionary';
 export type { Dictionary } from './dictionary';

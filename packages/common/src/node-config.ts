@@ -2,6 +2,7 @@ import * as z from 'zod';
 
 import { formatAddress, parseAddress, parseHost } from './address';
 import { parseJson, secretSchema } from './config';
+import { redacted, unsafe } from './setting-traits';
 
 export const portSchema = z.coerce.number().int().min(0).max(65535);
 
@@ -19,7 +20,9 @@ const addressText = z.string().overwrite((text) => {
 
 /** How other processes reach a metadata node. */
 export const metadataPeerSchema = z.object({
+  /** The id of this node, as in its certificate. */
   nodeId: z.string().min(1),
+  /** The availability zone of this node. */
   zone: z.string().min(1),
   host: hostSchema,
   port: portSchema,
@@ -32,6 +35,7 @@ export type BulkMode = z.infer<typeof bulkModeSchema>;
 
 /** The settings that every role has; a role's schema extends this shape. */
 export const NODE_CONFIG_SHAPE = {
+  /** The id of the cluster, as 32 hex digits. */
   clusterId: z.string().regex(/^[0-9a-f]{32}$/),
   nodeId: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/),
   zone: z.string().regex(/^[a-z0-9][a-z0-9-]{0,30}$/),
@@ -39,32 +43,35 @@ export const NODE_CONFIG_SHAPE = {
   host: hostSchema.default('127.0.0.1'),
   /** The address to listen on; `::` for all, IPv4 too. Default: `host`. */
   listenHost: hostSchema.optional(),
+  /** Port for metrics and health checks. 0: none. */
   adminPort: portSchema.default(0),
-  /** Directory with ca.pem, node.pem and node-key.pem. Only `azimuth server` needs none. */
+  /** Directory with `ca.pem`, `node.pem` and `node-key.pem`. */
   tlsDirectory: z.string().min(1).optional(),
+  /** The metadata nodes, each with `nodeId`, `zone`, `host` and `port`. */
   metadataPeers: z.array(metadataPeerSchema).min(1),
+  /** The lowest level that is logged: `debug`, `info`, `warn`, `error` or `silent`. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
-  bulkMode: bulkModeSchema.default('crc'),
+  /** Protection of shard traffic: `crc`, `secure`, or the unsafe `insecure-plain`. */
+  bulkMode: unsafe(bulkModeSchema.default('crc'), (mode) => mode === 'insecure-plain'),
   /**
    * 32 random bytes in base64. They encrypt the keyring and other secrets in the metadata.
    * Gateways, curators and replication workers have the same key. A rotation needs `NEW,OLD`.
    */
-  rootKey: secretSchema
-    .pipe(z.string().regex(/^[A-Za-z0-9+/]{43}=(,[A-Za-z0-9+/]{43}=)*$/, '32 bytes in base64'))
-    .transform((text) => Buffer.concat(text.split(',').map((key) => Buffer.from(key, 'base64'))))
-    .optional(),
-  /** `host:port` of another node -> `host:port` under which this node reaches it. */
+  rootKey: redacted(
+    secretSchema
+      .pipe(z.string().regex(/^[A-Za-z0-9+/]{43}=(,[A-Za-z0-9+/]{43}=)*$/, '32 bytes in base64'))
+      .transform((text) => Buffer.concat(text.split(',').map((key) => Buffer.from(key, 'base64'))))
+      .optional(),
+  ),
+  /** Maps the `HOST:PORT` of another node to the one under which this node reaches it. */
   addressMap: z
     .record(
       addressText,
       addressText.refine((text) => parseAddress(text) !== null, 'HOST:PORT'),
     )
     .default({}),
-  /**
-   * For development clusters: a file that tells this node which faults to simulate; see
-   * `faults.ts`.
-   */
-  faultsFile: z.string().min(1).optional(),
+  /** File with the faults that the node injects, for development clusters. */
+  faultsFile: unsafe(z.string().min(1).optional()),
 };
 
 export type NodeConfig = Readonly<z.infer<z.ZodObject<typeof NODE_CONFIG_SHAPE>>>;

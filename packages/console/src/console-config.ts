@@ -1,4 +1,4 @@
-import { jsonOf, portSchema, secretSchema } from '@azimuth/common';
+import { jsonOf, portSchema, redacted, secretSchema } from '@azimuth/common';
 import * as z from 'zod';
 
 const origin = z.url({ protocol: /^https?$/ }).transform((text) => new URL(text).origin);
@@ -16,15 +16,19 @@ const signOnSchema = z.strictObject({
 
 /** The settings of the console, among those of a gateway. See docs/operations/console.md. */
 export const CONSOLE_SHAPE = {
-  /** It uses HTTPS when the gateway has `httpsPort`. 0 picks a free port. Default: off. */
+  /**
+   * Port of the console, with HTTPS if `httpsPort` is set. Default: `port` + 5; off on a static
+   * node.
+   */
   consolePort: portSchema.optional(),
   /** Where browsers reach the console, behind a proxy. */
   consoleUrl: origin.optional(),
   /** Where others reach S3, behind a proxy. Links to share begin with it. */
   publicUrl: origin.optional(),
+  /** Lifetime of a console session. */
   consoleSessionSeconds: z.coerce.number().int().min(1).max(604_800).default(43_200),
   /** Sign-in through OpenID Connect. */
-  consoleOidc: jsonOf(signOnSchema).optional(),
+  consoleOidc: redacted(jsonOf(signOnSchema).optional()),
 };
 
 export type SignOnSettings = z.infer<typeof signOnSchema>;

@@ -1,5 +1,5 @@
 import { KEY_SERVER_SHAPE } from '@azimuth/cluster-client';
-import { NODE_CONFIG_SHAPE } from '@azimuth/common';
+import { NODE_CONFIG_SHAPE, unsafe } from '@azimuth/common';
 import { BLOB_COMMIT_AGE_MAX_MS, ORPHAN_AGE_MIN_MS } from '@azimuth/records';
 import * as z from 'zod';
 
@@ -7,13 +7,17 @@ const durationMs = z.coerce.number().int().min(0);
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** Settings of a curator. The ages are safety margins; only tests may lower them. */
+/** A duration that only tests may set below its default. */
+const safetyMargin = (defaultMs: number) =>
+  unsafe(durationMs.default(defaultMs), (valueMs) => valueMs < defaultMs);
+
+/** The `curator` section of the settings. */
 export const curatorConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
   /** Pause after each piece of work, as a multiple of the work's duration. */
   tranquility: z.coerce.number().min(0).max(100).default(0.25),
-  /** The same for backups. At 4, a backup works for a fifth of the time. */
+  /** `tranquility` for backups. At 4, a backup works for a fifth of the time. */
   backupTranquility: z.coerce.number().min(0).max(100).default(4),
   /** Memory for stripes that are rebuilt or copied at the same time. */
   arenaBytes: z.coerce
@@ -21,15 +25,13 @@ export const curatorConfigSchema = z.object({
     .int()
     .min(16 * 1024 * 1024)
     .default(64 * 1024 * 1024),
-  /**
-   * Limit for the bytes that repair reads and writes for this curator. Each node also has its own
-   * limit.
-   */
+  /** Limit for the bytes that the repairs of this curator read and write, on all nodes. */
   repairBytesPerSecond: z.coerce
     .number()
     .int()
     .min(1024 * 1024)
     .default(1024 * 1024 * 1024),
+  /** Limit for the rebuilds and shard verifications that this curator starts. */
   repairOperationsPerSecond: z.coerce.number().int().min(1).default(2_000),
   /** Each index group keeps this much of its newest inline bodies. Older ones move to the disks. */
   inlineBytesKept: z.coerce
@@ -38,21 +40,21 @@ export const curatorConfigSchema = z.object({
     .min(0)
     .default(1024 ** 3),
   /** Garbage is kept for this time, so that readers with an old manifest can finish. */
-  garbageGraceMs: durationMs.default(10 * 60_000),
+  garbageGraceMs: safetyMargin(10 * 60_000),
   /** An unreferenced blob younger than this may still be committed. */
-  orphanAgeMinMs: durationMs.default(ORPHAN_AGE_MIN_MS),
+  orphanAgeMinMs: safetyMargin(ORPHAN_AGE_MIN_MS),
   /**
-   * Must be longer than the maximum age of a blob at its commit. After this time, no new commit can
-   * refer to a blob of a sealed group.
+   * Time after which no commit can refer to a blob of a sealed group. It must exceed the maximum
+   * age of a blob at its commit.
    */
-  sealedAgeMinMs: durationMs.default(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
+  sealedAgeMinMs: safetyMargin(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
   /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
-  bucketDeletionAgeMinMs: durationMs.default(60_000),
+  bucketDeletionAgeMinMs: safetyMargin(60_000),
   /**
    * An unreferenced blob younger than this may belong to a running write, so its disk must not
    * leave yet.
    */
-  leavingAgeMinMs: durationMs.default(60_000),
+  leavingAgeMinMs: safetyMargin(60_000),
   /** The slots of each group are compared once in this time, also without an outage. */
   reconcileIntervalMs: durationMs.min(1).default(14 * DAY_MS),
   /** All blobs of each group are listed once in this time, to find the last orphans. */

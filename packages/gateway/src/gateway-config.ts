@@ -1,5 +1,13 @@
 import { KEY_SERVER_SHAPE } from '@azimuth/cluster-client';
-import { jsonOf, listOf, NODE_CONFIG_SHAPE, parseConfig, portSchema } from '@azimuth/common';
+import {
+  jsonOf,
+  listOf,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  portSchema,
+  redacted,
+  unsafe,
+} from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import { CONSOLE_SHAPE } from '@azimuth/console';
 import { parseIpRange, tokenIssuersSchema } from '@azimuth/iam';
@@ -18,37 +26,37 @@ const bucketNameSchema = z
   .string()
   .refine(isBucketName, 'not a valid bucket name (3 to 63 of a-z, 0-9, dots and hyphens)');
 
-/** Settings of a gateway. */
+/** The `gateway` section of the settings. */
 export const gatewayConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
   ...CONSOLE_SHAPE,
-  /** The admin identity, for the admin API; as `tlsDirectory`. Only `azimuth server` needs none. */
+  /** Directory with the admin identity, which a static node needs for the admin API. */
   adminTlsDirectory: z.string().min(1).optional(),
-  /** Only `azimuth dev` sets it. Operators can then kill zones. */
-  gameDayUrl: z.url().optional(),
+  /** Control URL of `azimuth dev`, through which operators can kill zones. */
+  gameDayUrl: unsafe(redacted(z.url().optional())),
   /** False stores an object in clear unless its request or its bucket asks for encryption. */
   encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events wait for their delivery. A crash loses them. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
-  /** Port for S3 requests. 0 picks a free port. */
+  /** Port for S3 requests. Default: `port`; a free port on a static node. */
   httpPort: portSchema.default(0),
+  /** The region that requests are signed for. */
   region: regionSchema.default('us-east-1'),
   /**
    * Regions behind the same failover endpoint. Requests that are signed for them are accepted, so
    * that clients keep their settings after a failover.
    */
   otherRegions: listOf(regionSchema).default([]),
+  /** The root access key. */
   accessKey: z.string(),
-  secretKey: z.string(),
-  /**
-   * Port for S3 requests over TLS, with the certificate below. 0 picks a free port. Default: off.
-   */
+  /** The root secret key. */
+  secretKey: redacted(z.string()),
+  /** Port for S3 over TLS, with `httpsCertificate`. 0 picks a free port. Default: off. */
   httpsPort: portSchema.optional(),
-  /**
-   * PEM files: the certificate with those of its issuers, and its key. Changes are picked up.
-   */
+  /** PEM file with the certificate chain. It is reloaded when it changes. */
   httpsCertificate: z.string().min(1).optional(),
+  /** PEM file with the private key of `httpsCertificate`. */
   httpsKey: z.string().min(1).optional(),
   /** Port for buckets as websites, for anonymous readers. 0 picks a free port. Default: off. */
   websitePort: portSchema.optional(),
@@ -72,12 +80,12 @@ export const gatewayConfigSchema = z.object({
   /** PEM file of authorities to trust for identity providers, in addition to those of Node.js. */
   oidcAuthorities: z.string().min(1).optional(),
   /** Allows identity providers at `http:` URLs on loopback addresses, for tests. */
-  oidcLoopbackHttp: z.boolean().default(false),
+  oidcLoopbackHttp: unsafe(z.boolean().default(false)),
   /** Domains whose subdomains are buckets. `localhost` is always one of them. */
   domains: domainsSchema.default([]),
   /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
   trustedProxies: addressRangesSchema.default([]),
-  /** Memory for the bodies of requests in flight. Transfers beyond it wait. */
+  /** Memory for request bodies. Transfers beyond it wait. Default: by the size of the memory. */
   bodyMemoryBytes: z.coerce
     .number()
     .int()
@@ -86,7 +94,7 @@ export const gatewayConfigSchema = z.object({
     .optional(),
   /** Requests that run or wait in a queue. Further ones get `SlowDown`. */
   requestsInFlightMax: z.coerce.number().int().min(1).default(2560),
-  /** Connections of clients, on all ports of the gateway together. */
+  /** Most client connections on all ports together. Default: by the descriptor limit. */
   connectionsMax: z.coerce.number().int().min(1).optional(),
   /**
    * Most connections from one address, or from one IPv6 network of 64 bits. Default: three quarters
@@ -94,18 +102,18 @@ export const gatewayConfigSchema = z.object({
    * them has many clients.
    */
   connectionsPerAddressMax: z.coerce.number().int().min(0).optional(),
+  /** Time that a client has to send the headers of a request. */
   headersTimeoutMs: z.coerce.number().int().min(100).default(20_000),
+  /** How long an idle connection stays open. */
   keepAliveTimeoutMs: z.coerce.number().int().min(0).default(75_000),
-  /**
-   * Answers tell the positions in the Raft logs at which they hold. This is for checks of
-   * histories, not for production.
-   */
-  tellsLogPositions: z.boolean().default(false),
+  /** Adds Raft log positions to responses, for consistency checkers. */
+  tellsLogPositions: unsafe(z.boolean().default(false)),
   /**
    * How long a gateway still serves after SIGTERM, so that load balancers can take it out. It is
    * not ready in this time, and asks clients to close their connections.
    */
   lameDuckMs: z.coerce.number().int().min(0).max(20_000).default(0),
+  /** How long a gateway that stops waits for requests in flight. */
   drainMs: z.coerce.number().int().min(0).default(5_000),
 });
 

@@ -1,39 +1,57 @@
 import { APPLY_VERSION } from '@azimuth/catalog';
-import { NODE_CONFIG_SHAPE, portSchema } from '@azimuth/common';
+import { bootstrapOnly, NODE_CONFIG_SHAPE, portSchema, unsafe } from '@azimuth/common';
 import { DEFAULT_GROUP_PLAN_OPTIONS, INDEX_GROUPS_MAX } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { COMPACTION_BYTES_MIN, KEPT_LOG_BYTES, SILENCE_MS } from '@azimuth/raft';
 import * as z from 'zod';
 
+const CLOCK_HOLD_MS = 3_600_000;
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
 
+/** The `metadata` section of the settings. */
 export const metadataConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
+  /** Port for Raft and metadata requests. */
   rpcPort: portSchema,
+  /** Directory for the Raft logs and the state machines. */
   dataDirectory: z.string().min(1),
   /**
    * What this node does when its data directory is empty. `join`: a running cluster will add the
    * node. `rejoin`: the node's disk was replaced. See docs/on-disk-format.md.
    */
   whenEmpty: z.enum(['bootstrap', 'rejoin', 'join']).default('bootstrap'),
-  region: z.string().min(1).default('us-east-1'),
-  zones: z.array(z.string().min(1)).min(1),
-  /** See `ClusterSettings`. */
-  canGrow: z.boolean().default(false),
-  /** The index groups at the founding. */
-  indexGroups: z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1),
+  /** The region of the cluster. */
+  region: bootstrapOnly(z.string().min(1).default('us-east-1')),
+  /** The zones of the cluster. */
+  zones: bootstrapOnly(z.array(z.string().min(1)).min(1)),
+  /** Lets the cluster start with one zone and grow. Default: true; false on a static node. */
+  canGrow: bootstrapOnly(z.boolean().default(false)),
+  /** The initial number of index groups. */
+  indexGroups: bootstrapOnly(z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1)),
   /** An index group splits when it has more versions than this. */
   indexGroupVersionsMax: z.coerce.number().int().min(1).default(40_000_000),
-  erasureProfile: profileSchema.default({ k: 4, m: 2 }),
-  replicaProfile: profileSchema.default({ k: 1, m: 2 }),
-  inlineBytesMax: z.number().int().min(0).max(65_536).default(8_192),
-  replicaBytesMax: z.number().int().min(0).default(131_072),
-  blockBytes: z.number().int().min(4_096).default(262_144),
+  /**
+   * Data shards `k` and parity shards `m` of large objects. Default: `profile`; 4+2 on a static
+   * node.
+   */
+  erasureProfile: bootstrapOnly(profileSchema.default({ k: 4, m: 2 })),
+  /** The profile of objects up to `replicaBytesMax`. */
+  replicaProfile: bootstrapOnly(profileSchema.default({ k: 1, m: 2 })),
+  /** Objects up to this size are stored in the metadata. */
+  inlineBytesMax: bootstrapOnly(z.number().int().min(0).max(65_536).default(8_192)),
+  /** Objects up to this size are replicated instead of erasure-coded. */
+  replicaBytesMax: bootstrapOnly(z.number().int().min(0).default(131_072)),
+  /** Bytes of one shard in each stripe. */
+  blockBytes: bootstrapOnly(z.number().int().min(4_096).default(262_144)),
+  /** A storage node is down after this time without a heartbeat. */
   heartbeatTimeoutMs: z.number().int().min(100).default(3_000),
   /** The others replace a leader, and probe the storage nodes of its zone, after this silence. */
   peerSilenceMs: z.coerce.number().int().min(400).default(SILENCE_MS),
   /** A jump of the wall clock is accepted when the new time has held for this long. */
-  clockHoldMs: z.coerce.number().int().min(1_000).default(3_600_000),
+  clockHoldMs: unsafe(
+    z.coerce.number().int().min(1_000).default(CLOCK_HOLD_MS),
+    (holdMs) => holdMs < CLOCK_HOLD_MS,
+  ),
   /**
    * Within this period, the node reads all stored data once and compares it with the other
    * replicas.
@@ -60,15 +78,10 @@ export const metadataConfigSchema = z.object({
    * move while the node's whole zone is down. That needs `azimuth zone retire`.
    */
   nodeGraceMs: z.coerce.number().int().min(0).default(DEFAULT_GROUP_PLAN_OPTIONS.nodeGraceMs),
-  /**
-   * The failure that acknowledged data must survive. The profiles must have enough parity for it.
-   */
-  survive: z.enum(['zone', 'zone+1']).default('zone'),
-  /**
-   * For trials: the length of a day for lifecycle rules and restores. It counts only when the
-   * cluster is created, so that no later mistake can expire objects early.
-   */
-  lifecycleDaySeconds: z.coerce.number().int().min(1).max(86_400).optional(),
+  /** The failure that acknowledged data must survive: `zone` or `zone+1`. */
+  survive: bootstrapOnly(z.enum(['zone', 'zone+1']).default('zone')),
+  /** The length of a day for lifecycle rules and restores, for trials. */
+  lifecycleDaySeconds: bootstrapOnly(unsafe(z.coerce.number().int().min(1).max(86_400).optional())),
 });
 
 export type MetadataConfig = z.infer<typeof metadataConfigSchema>;

@@ -16,7 +16,7 @@ const periodsSchema = listOf(
   }),
 );
 
-/** Settings of a replication worker. */
+/** The `replication` section of the settings. */
 export const replicationConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
@@ -27,7 +27,7 @@ export const replicationConfigSchema = z.object({
     .default('us-east-1'),
   /** Limit for the bytes that all workers of the region send together. Default: none. */
   bytesPerSecond: z.coerce.number().int().min(1).optional(),
-  /** Other limits at some times of the day, in UTC. */
+  /** Overrides `bytesPerSecond` at times of the day, in UTC: `08:00-18:00=1000000`. */
   bandwidthPeriods: periodsSchema.default([]),
   /** Most copies at the same time to one destination. */
   copiesPerDestinationMax: z.coerce.number().int().min(1).max(1_024).default(256),

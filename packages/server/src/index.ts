@@ -28,4 +28,5 @@ export { startServer } from './start-server';
 export type { TestServer, TestServerOptions } from './start-server';
 export { runWorker } from './workers/run-worker';
 export { sharedWorkerCount, WORKERS_MAX } from './workers/worker-count';
-export { requireBucketNames } from './setting-names';
+export { explainSettings } from './settings/explain-settings';
+export { requireBucketNames } from './settings/settings-schema';

@@ -31,7 +31,13 @@ import {
 } from './server-disks';
 import { ServerRoles } from './server-roles';
 import { readState, StateFile } from './server-state';
-import { checkSettingNames, requireBucketNames } from './setting-names';
+import {
+  bootstrapWarnings,
+  inputsOf,
+  logWarnings,
+  resolveSettings,
+} from './settings/resolve-settings';
+import type { Settings } from './settings/resolve-settings';
 import { isStaticNode, startStaticNode } from './static-node';
 import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
@@ -65,9 +71,9 @@ export async function runServer(
   const config = parseServerConfig(sources, host);
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
-  const variables = await checkSettingNames(files, sources);
-  await requireBucketNames(files, sources);
-  await requireFreePorts(host.network, config);
+  const settings = await resolveSettings(sources, files, config.roles, config);
+  const ports = portsOf(config, settings);
+  await requireFreePorts(host.network, config, Object.values(ports));
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
   const { requireApplyVersion } = await import('@azimuth/catalog');
   requireApplyVersion(readState(files, config.data)?.applyVersion);
@@ -77,14 +83,14 @@ export async function runServer(
   if (disks.unread.size > 0 && readState(files, config.data)?.cluster == null) requireRead(disks);
   requireDataDirectory(files, config.data, disks.found);
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(files, config.data);
-  const context = { ...openContext(sources, config, host), launch, disks };
+  const context = { ...openContext(config, host), settings, launch, disks };
   const { keys, state, nodes, logger } = context;
   checkProcessor(logger);
-  if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
+  logWarnings(logger, settings.warnings);
   requireOwnDisks(config, state.current, disks.found, disks.unread);
   const endpoints = nodes.endpoints();
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
-  const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
+  const listen = { host: config.listenHost, port: ports.admin };
   return startService(async (onClose) => {
     const tunnels = adminTunnelsOf(context);
     const admin = await startAdminServer(
@@ -97,6 +103,7 @@ export async function runServer(
     onClose(() => started?.stop() ?? nodes.close());
     onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);
+    logWarnings(logger, bootstrapWarnings(settings, state.cluster));
     await context.certificates.refresh();
     // It may have joined another cluster than that of its disks.
     requireOwnDisks(config, state.current, disks.found, disks.unread);
@@ -119,7 +126,7 @@ export async function runServer(
       return running;
     });
     return {
-      endpoint: `http://${formatAddress(config)}`,
+      endpoint: `http://${formatAddress({ host: config.host, port: ports.s3 })}`,
       region: state.cluster.region,
       accessKey: keys.accessKey,
       secretKey: keys.secretKey,
@@ -130,10 +137,9 @@ export async function runServer(
 }
 
 function openContext(
-  sources: ConfigSources,
   config: ServerConfig,
   host: Host,
-): Omit<ServerContext, 'launch' | 'disks'> {
+): Omit<ServerContext, 'settings' | 'launch' | 'disks'> {
   const { files, random } = host;
   refuseExposedSecret(files, config);
   files.mkdirSync(config.data, { recursive: true, mode: 0o700 });
@@ -144,7 +150,7 @@ function openContext(
   const { name: nodeId, zone } = state.current;
   const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
   const certificates = new ServerCertificates({ ...host, config, keys, state });
-  return { ...host, sources, config, keys, state, certificates, nodes: new NodeSet(host), logger };
+  return { ...host, config, keys, state, certificates, nodes: new NodeSet(host), logger };
 }
 
 function adminTunnelsOf(context: ServerContext): AdminTunnels {
@@ -167,15 +173,29 @@ function adminTunnelsOf(context: ServerContext): AdminTunnels {
   });
 }
 
+/** The ports of a server. Other servers compute them from `port`, so only a gateway's can move. */
+function portsOf({ port, roles }: ServerConfig, settings: Settings) {
+  const gateway = roles.includes('gateway') ? inputsOf(settings, 'gateway') : {};
+  return {
+    s3: Number(gateway['httpPort'] ?? port),
+    metadata: port + PORT_OFFSETS.metadata,
+    storage: port + PORT_OFFSETS.storage,
+    shards: port + PORT_OFFSETS.shards,
+    admin: port + PORT_OFFSETS.admin,
+    console: Number(gateway['consolePort'] ?? port + PORT_OFFSETS.console),
+  };
+}
+
 /** Checks all ports before anything is written, also those that the server needs only later. */
 async function requireFreePorts(
   network: Network,
   { listenHost, port }: ServerConfig,
+  ports: readonly number[],
 ): Promise<void> {
-  for (const offset of Object.values(PORT_OFFSETS)) {
-    if (await isPortFree(network, listenHost, port + offset)) continue;
+  for (const each of ports) {
+    if (await isPortFree(network, listenHost, each)) continue;
     throw new StoreError('UNAVAILABLE', {
-      reason: `cannot listen on ${formatAddress({ host: listenHost, port: port + offset })}`,
+      reason: `cannot listen on ${formatAddress({ host: listenHost, port: each })}`,
       hint: `a server needs the ports ${port} to ${port + PORT_OFFSETS.console}; see --port and --host`,
     });
   }

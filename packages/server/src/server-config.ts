@@ -2,12 +2,14 @@ import { isIPv4, isIPv6 } from 'node:net';
 
 import {
   ALL_ADDRESSES,
+  bootstrapOnly,
   hostSchema,
   invalidArgument,
   listOf,
   NODE_CONFIG_SHAPE,
   parseAddress,
   parseConfig,
+  redacted,
   secretSchema,
 } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
@@ -46,14 +48,13 @@ const profile = z
   .transform((text) => ({ k: Number(text.split('+')[0]), m: Number(text.split('+')[1]) }))
   .refine(({ k, m }) => k >= 1 && m >= 1 && k + m <= 32, 'from 1+1 up to 32 shards');
 
-/**
- * The settings of a server; see docs/operations/server.md. The settings of the roles can stand
- * beside them in the same file or environment.
- */
+/** The top level of the settings. Each role adds a section; see `settings/settings-schema.ts`. */
 export const serverConfigSchema = z.object({
+  /** The data directory. Required. */
   data: z.string({ error: 'name the data directory with --data' }).min(1),
-  /** Zone and name are fixed at the first start. */
+  /** The availability zone of this machine, fixed at the first startup. Default: `a`. */
   zone: NODE_CONFIG_SHAPE.zone.optional(),
+  /** The name of this server, fixed at the first startup. Default: from zone and address. */
   name: z
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,55}$/)
@@ -62,31 +63,43 @@ export const serverConfigSchema = z.object({
   topologyZone: z.string().default(''),
   /** Other servers, each with its S3 port. Later starts use it only to find servers that moved. */
   join: listOf(address).default([]),
-  /** The first secret issues this server's certificates. The others are trusted too. */
-  clusterSecret: listOf(
-    secretSchema.pipe(z.string().min(32, 'at least 32 random characters')),
-  ).default([]),
+  /**
+   * Secrets that admit a server. The first issues its certificates; the others are trusted too.
+   * Default: the file `cluster-secret` in `data`.
+   */
+  clusterSecret: redacted(
+    listOf(secretSchema.pipe(z.string().min(32, 'at least 32 random characters'))).default([]),
+  ),
   rootKey: NODE_CONFIG_SHAPE.rootKey,
+  /** The root access key. Default: derived from the cluster secret. */
   accessKey: z.string().optional(),
-  secretKey: z.string().optional(),
+  /** The root secret key. Default: derived from the cluster secret. */
+  secretKey: redacted(z.string().optional()),
+  /** The address or DNS name under which other servers reach this one. Default: detected. */
   host: hostSchema.optional(),
+  /** The address to listen on. Default: `host` if that is set, or else all addresses. */
   listenHost: NODE_CONFIG_SHAPE.listenHost,
+  /** The S3 port. The server also uses the next five. */
   port: firstPort.default(DEFAULT_PORT),
+  /** One directory for each disk. Default: `disk` in `data`. */
   disks: listOf(z.string().min(1)).default([]),
+  /** The roles that this server runs. */
   roles: listOf(z.enum(ROLES)).default([...ROLES]),
-  /** Settings for one role only. They override all others, also those that the server derives. */
-  roleSettings: z.partialRecord(z.enum(ROLES), z.record(z.string(), z.unknown())).default({}),
   addressMap: NODE_CONFIG_SHAPE.addressMap,
   /** Processes for requests and disks. 1 runs everything in one. Default: by cores and memory. */
   workers: z.coerce.number().int().min(1).max(WORKERS_MAX).optional(),
   logLevel: NODE_CONFIG_SHAPE.logLevel,
-  /** Region, profile and index groups are fixed when the cluster is founded. */
-  region: z
-    .string()
-    .regex(/^[a-z0-9-]{1,32}$/)
-    .default('us-east-1'),
-  profile: profile.optional(),
-  indexGroups: z.coerce.number().int().min(1).max(64).default(1),
+  /** The region of the cluster. */
+  region: bootstrapOnly(
+    z
+      .string()
+      .regex(/^[a-z0-9-]{1,32}$/)
+      .default('us-east-1'),
+  ),
+  /** The erasure code, as `K+M`. Default: 2+1, or 4+2 with several disks. */
+  profile: bootstrapOnly(profile.optional()),
+  /** The initial number of index groups. */
+  indexGroups: bootstrapOnly(z.coerce.number().int().min(1).max(64).default(1)),
 });
 
 export type ServerConfig = Readonly<z.infer<typeof serverConfigSchema>> & {

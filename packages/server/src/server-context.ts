@@ -1,4 +1,4 @@
-import type { ConfigSources, Logger, MetadataPeer } from '@azimuth/common';
+import type { Logger, MetadataPeer } from '@azimuth/common';
 import type { Host } from '@azimuth/runtime';
 
 import type { ClusterKeys } from './cluster-secret';
@@ -8,11 +8,12 @@ import { PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerDisks } from './server-disks';
 import type { StateFile } from './server-state';
+import type { Settings } from './settings/resolve-settings';
 import type { Launch } from './workers/worker-process';
 
 /** What the parts of a running server share. */
 export interface ServerContext extends Host {
-  readonly sources: ConfigSources;
+  readonly settings: Settings;
   readonly config: ServerConfig;
   readonly keys: ClusterKeys;
   readonly state: StateFile;

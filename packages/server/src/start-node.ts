@@ -12,6 +12,8 @@ import { PORT_OFFSETS } from './server-config';
 import { ownPeer } from './server-context';
 import type { ServerContext } from './server-context';
 import { diskPaths, missingDisks } from './server-disks';
+import { inputsOf } from './settings/resolve-settings';
+import type { ManagedSettings } from './settings/settings-schema';
 import { startInWorkers } from './workers/start-workers';
 
 /** Starts the node of one role, in this process or in workers. */
@@ -36,12 +38,11 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
   );
 }
 
-/** Settings that the server does not decide come from its sources. */
+/** The settings of a node: its section, and the values that only the server can know. */
 function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
-  const { sources, config, keys, state } = context;
+  const { settings, config, keys, state } = context;
   const self = ownPeer(context);
-  const flags = {
-    ...sources.flags,
+  const managed: ManagedSettings = {
     ...state.cluster,
     ...identityOf(state, role),
     // This server may have another address than at its last start.
@@ -50,17 +51,15 @@ function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
     ),
     host: config.host,
     listenHost: config.listenHost,
-    adminPort: 0,
     rootKey: formatRootKey(keys.rootKey),
     ...roleSettings(context, role),
-    ...config.roleSettings[role],
   };
-  return { ...sources, flags };
+  return { flags: { ...inputsOf(settings, role), ...managed } };
 }
 
-function roleSettings(context: ServerContext, role: NodeRole): object {
+function roleSettings(context: ServerContext, role: NodeRole): ManagedSettings {
   const { config, keys, state } = context;
-  const { data, port, disks } = config;
+  const { data, port } = config;
   switch (role) {
     case 'metadata':
       return {
@@ -68,9 +67,6 @@ function roleSettings(context: ServerContext, role: NodeRole): object {
         dataDirectory: metadataDirectory(data),
         whenEmpty: state.current.membership === 'founding' ? 'bootstrap' : 'join',
         zones: [...new Set(state.cluster.metadataPeers.map(({ zone }) => zone))],
-        canGrow: true,
-        // The default fits three servers like this one.
-        erasureProfile: config.profile ?? (disks.length < 2 ? { k: 2, m: 1 } : { k: 4, m: 2 }),
       };
     case 'storage':
       return {
@@ -80,12 +76,7 @@ function roleSettings(context: ServerContext, role: NodeRole): object {
         usedDiskPaths: diskPaths(config).filter((path) => isUsed(context, resolve(path))),
       };
     case 'gateway':
-      return {
-        httpPort: port,
-        consolePort: port + PORT_OFFSETS.console,
-        accessKey: keys.accessKey,
-        secretKey: keys.secretKey,
-      };
+      return { accessKey: keys.accessKey, secretKey: keys.secretKey };
     case 'curator':
     case 'replication':
       return {};

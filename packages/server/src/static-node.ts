@@ -11,7 +11,8 @@ import * as z from 'zod';
 import { checkProcessor } from './check-processor';
 import { NodeSet } from './node-set';
 import { ROLES, startRole } from './roles';
-import { checkSettingNames } from './setting-names';
+import type { NodeRole } from './roles';
+import { inputsOf, logWarnings, resolveSettings } from './settings/resolve-settings';
 
 const kindSchema = z.object({ data: z.unknown().optional(), nodeId: z.unknown().optional() });
 const rolesSchema = z.object({
@@ -24,13 +25,21 @@ export function isStaticNode(sources: ConfigSources, host: Host): boolean {
   return data === null || (data === undefined && nodeId !== undefined);
 }
 
+/** Returns the one role of a static node. @throws StoreError INVALID_ARGUMENT */
+export function staticRoleOf(sources: ConfigSources, host: Host): NodeRole {
+  return required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
+}
+
 /** @throws StoreError INVALID_ARGUMENT, and the errors of the role */
 export async function startStaticNode(sources: ConfigSources, host: Host) {
-  const role = required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
-  await checkSettingNames(host.files, { file: sources.file });
-  checkProcessor(host.process.createLogger('warn', { role }));
+  const role = staticRoleOf(sources, host);
+  const settings = await resolveSettings(sources, host.files, [role], null);
+  const logger = host.process.createLogger('warn', { role });
+  logWarnings(logger, settings.warnings);
+  checkProcessor(logger);
+  const flags = inputsOf(settings, role);
   const nodes = new NodeSet(host);
-  await nodes.start(role, role, {}, (node) => startRole(role, sources, node));
+  await nodes.start(role, role, {}, (node) => startRole(role, { flags }, node));
   nodes.waitsFor = null;
   return {
     endpoint: '',

@@ -7,7 +7,7 @@ const MIB = 1024 * 1024;
 const DAY_MS = 24 * 3_600_000;
 const bytes = z.coerce.number().int().min(0);
 
-/** Settings of a storage node. */
+/** The `storage` section of the settings. */
 export const storageConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   /**
@@ -60,6 +60,7 @@ export const storageConfigSchema = z.object({
     .number()
     .min(1)
     .default(14 * DAY_MS),
+  /** The lowest rate at which the scrubber reads. */
   scrubFloorBytesPerSecond: bytes.min(1).default(4 * MIB),
   /**
    * The scrubber never reads faster than this. If it therefore misses its period, it reports that.
@@ -70,6 +71,7 @@ export const storageConfigSchema = z.object({
    * Under client load the limit falls to a tenth.
    */
   repairBytesPerSecond: bytes.min(MIB).default(128 * MIB),
+  /** Limit for the requests and rebuild windows of repair on this node. */
   repairOperationsPerSecond: bytes.min(1).default(1_000),
   /** Memory for shards that this node rebuilds, or sums up for another node, at the same time. */
   repairArenaBytes: bytes.min(16 * MIB).default(64 * MIB),

@@ -25,10 +25,10 @@ export interface RoleFlags extends Readonly<Record<string, unknown>> {
   readonly exitWithParent: boolean;
 }
 
-/** Renames the flags to the names of the settings. */
+/** Renames the flags to the names of the settings, and clears those that are not settings. */
 export function settingsOf({
   identities,
   ...flags
 }: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  return { ...flags, identitiesFile: identities };
+  return { ...flags, identitiesFile: identities, config: undefined, exitWithParent: undefined };
 }

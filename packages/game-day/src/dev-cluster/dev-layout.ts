@@ -229,6 +229,9 @@ export function serverConfig(plan: DevRegionPlan, server: DevServer) {
     ...roleSettings(plan, node),
     ...plan.overrides[node.role],
   });
+  const sections: DevRegionPlan['overrides'] = Object.fromEntries(
+    nodes.map((node) => [node.role, settingsOf(node)]),
+  );
   return {
     data: join(plan.directory, name),
     name,
@@ -250,7 +253,7 @@ export function serverConfig(plan: DevRegionPlan, server: DevServer) {
     bulkMode: plan.bulkMode,
     logLevel: plan.logLevel,
     addressMap: plan.addressMapOf(owner),
-    roleSettings: Object.fromEntries(nodes.map((node) => [node.role, settingsOf(node)])),
+    ...sections,
   };
 }
 

@@ -75,8 +75,8 @@ describe('the servers of a development cluster', () => {
   it('keeps the ports, links, faults and settings of a gateway that moves', () => {
     const [before] = configsOfZone({ withFaults: true });
     const [, after] = configsOfZone({ withFaults: true, separated: ['a-gateway-1'] });
-    expect(after!.roleSettings['gateway']).toEqual(before!.roleSettings['gateway']);
-    expect(after!.roleSettings['gateway']).toMatchObject({
+    expect(after!.gateway).toEqual(before!.gateway);
+    expect(after!.gateway).toMatchObject({
       ...plan.gateway,
       httpPort: after!.port,
       addressMap: { '127.0.0.1:1': '127.0.0.1:11' },
@@ -89,7 +89,7 @@ describe('the servers of a development cluster', () => {
   });
 
   it('applies overrides to their role alone', () => {
-    const { curator, gateway } = configsOfZone()[0]!.roleSettings;
+    const { curator, gateway } = configsOfZone()[0]!;
     expect(curator).toMatchObject({ garbageGraceMs: 5 });
     expect(gateway).not.toHaveProperty('garbageGraceMs');
   });

@@ -8,7 +8,7 @@ const server = JSON.parse(readFileSync(process.argv[process.argv.indexOf('--conf
 const config = Object.assign(
   { adminPort: server.port + 4 },
   server,
-  ...Object.values(server.roleSettings),
+  ...server.roles.map((role) => server[role]),
 );
 const answer = (text) => (_request, response) => response.end(text);
 createServer((request, response) => {

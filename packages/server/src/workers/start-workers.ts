@@ -1,5 +1,5 @@
-import { environmentName, readSettings, startService, throwUncaught } from '@azimuth/common';
-import type { ConfigSources, FileSystem, Service } from '@azimuth/common';
+import { startService, throwUncaught } from '@azimuth/common';
+import type { ConfigSources, Service } from '@azimuth/common';
 import type { NodeHost } from '@azimuth/runtime';
 
 import type { NodeIdentity } from '../node-identity';
@@ -67,7 +67,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   );
   const bodyMemoryBytes = { ...GATEWAY_LIMITS.bodyMemoryBytes, defaultShareMin };
   const limits = { ...GATEWAY_LIMITS, bodyMemoryBytes };
-  return divideLimits(count, limits, settings, givenOf(context.files, limits, sources));
+  return divideLimits(count, limits, settings, Object.keys(sources.flags ?? {}));
 }
 
 /** The storage node stays in this process, and only its disks are in workers. */
@@ -79,7 +79,7 @@ async function startStorage(
   const { runStorage } = await import('@azimuth/storage-node');
   const sources = node.sourcesOf(false);
   return runStorage(sources, host, (settings, { secret }) => {
-    const given = givenOf(context.files, DISK_LIMITS, sources);
+    const given = Object.keys(sources.flags ?? {});
     const { count, shares } = divideLimits(splitOf(context).storage, DISK_LIMITS, settings, given);
     const options: WorkerPoolOptions = {
       ...poolOptionsOf(context, node),
@@ -107,14 +107,5 @@ function poolOptionsOf({ nodes, clock, logger }: ServerContext, { role, launch }
 }
 
 function specOf({ identity, sourcesOf }: NodeInWorkers, isReplacement: boolean, settings: object) {
-  const { file, env, flags } = sourcesOf(isReplacement);
-  return { identity, sources: { file, env: { ...env }, flags: { ...flags, ...settings } } };
-}
-
-/** The names of the limits that the operator has set. */
-function givenOf(files: FileSystem, limits: object, { file, env, flags }: ConfigSources): string[] {
-  const ofFile = file === undefined ? {} : readSettings(files, file);
-  return Object.keys(limits).filter(
-    (name) => (flags?.[name] ?? env?.[environmentName(name)] ?? ofFile[name]) !== undefined,
-  );
+  return { identity, sources: { flags: { ...sourcesOf(isReplacement).flags, ...settings } } };
 }

@@ -1,4 +1,4 @@
-import { jsonOf, StoreError } from '@azimuth/common';
+import { jsonOf, redacted, StoreError } from '@azimuth/common';
 import type { FileSystem, NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -22,8 +22,11 @@ const keyServerSchema = z.discriminatedUnion('driver', [
 ]);
 export type KeyServerConfig = z.infer<typeof keyServerSchema>;
 
-/** The setting of each role that opens keys. See docs/operations/encryption.md. */
-export const KEY_SERVER_SHAPE = { keyServer: jsonOf(keyServerSchema).optional() };
+/** The setting of each role that opens keys. */
+export const KEY_SERVER_SHAPE = {
+  /** The external key server: Vault, AWS KMS or PKCS #11. See docs/operations/encryption.md. */
+  keyServer: redacted(jsonOf(keyServerSchema).optional()),
+};
 
 /** Connects at the first call. Without a server, every call fails with KMS_UNAVAILABLE. */
 export function openDriver(

@@ -1,0 +1,200 @@
+/**
+ * Resolves the sources against the schema, once for each startup. A setting takes effect or is
+ * rejected. What release 1.0 tolerated gets a warning instead; see decision 51.
+ */
+import {
+  environmentName,
+  findSetting,
+  invalidArgument,
+  parseSetting,
+  readSettings,
+  traitsOf,
+} from '@azimuth/common';
+import type {
+  ConfigSources,
+  FileSystem,
+  GivenSetting,
+  LoadedSources,
+  Logger,
+} from '@azimuth/common';
+
+import { ROLES } from '../roles';
+import type { NodeRole } from '../roles';
+import type { ServerConfig } from '../server-config';
+import type { KnownCluster } from '../server-state';
+import { derivedDefaults, isShared, loadSchema, managedBy } from './settings-schema';
+import type { SettingDefinition } from './settings-schema';
+
+/** A setting with its value. */
+interface Setting extends SettingDefinition {
+  /** The names that set it, by priority. */
+  readonly names: readonly string[];
+  /** Undefined when the default applies. */
+  readonly given: GivenSetting | undefined;
+  /** The value before validation, which can be sent to a worker. */
+  readonly input: unknown;
+  readonly value: unknown;
+  /** Why the value is invalid. They never quote it. */
+  readonly errors: readonly string[];
+  /** False in the section of a role that this server does not have. */
+  readonly isActive: boolean;
+}
+
+/** A setting that the operator should change, although the server starts with it. */
+interface SettingWarning {
+  readonly kind: 'unsafe' | 'ignored' | 'ambiguous' | 'invalid';
+  readonly setting: string;
+  readonly reason: string;
+}
+
+/** The resolved settings of a server or a static node. */
+export interface Settings {
+  readonly all: readonly Setting[];
+  readonly warnings: readonly SettingWarning[];
+}
+
+/**
+ * Finds and validates the value of each setting.
+ *
+ * @param server the top-level settings; null for a static node, which has only `roles` of them
+ * @throws StoreError INVALID_ARGUMENT that names the unknown, managed or invalid settings
+ */
+export async function resolveSettings(
+  sources: ConfigSources,
+  files: FileSystem,
+  roles: readonly NodeRole[],
+  server: ServerConfig | null,
+): Promise<Settings> {
+  const schema = await loadSchema();
+  const file = sources.file === undefined ? {} : readSettings(files, sources.file);
+  const loaded = { ...sources, file: flatten(file), flags: flatten(sources.flags ?? {}) };
+  const unknown = Object.keys(loaded.file).filter((name) => !definitionOf(schema, name));
+  if (unknown.length > 0)
+    throw invalidArgument(`unknown settings in ${sources.file ?? ''}: ${unknown.join(', ')}`);
+
+  const defaults = server === null ? {} : derivedDefaults(server);
+  const settable = schema.filter((each) =>
+    server === null ? each.section !== null || each.key === 'roles' : !managedBy(each),
+  );
+  const all = settable.map((definition): Setting => {
+    const { name, section, key, field } = definition;
+    const names = name in defaults || section === null ? [name] : [name, key];
+    const given = findSetting(names, field, loaded, files);
+    const input = given === undefined ? defaults[name] : given.input;
+    const { data: value, error } = parseSetting(field, input, files);
+    const errors = (error?.issues ?? []).map(
+      ({ path, message }) => `${[given?.name ?? key, ...path].join('.')}: ${message}`,
+    );
+    const isActive = section === null || roles.includes(section);
+    return { ...definition, names, given, input, value, errors, isActive };
+  });
+
+  const active = all.filter(({ isActive }) => isActive);
+  const ignored = ignoredSettings(schema, all, loaded);
+  const errors = new Set([
+    ...ignored.filter(isInSection).map(({ setting, reason }) => `${setting}: ${reason}`),
+    ...active.flatMap((each) => (server !== null && isTolerated(each) ? [] : each.errors)),
+  ]);
+  if (errors.size > 0) throw invalidArgument(`wrong settings: ${[...errors].join('; ')}`);
+  const variables = ignoredVariables(schema, all, loaded);
+  const warnings = [...ignored, ...variables, ...ambiguities(active), ...active.flatMap(risksOf)];
+  return { all, warnings };
+}
+
+/** Returns the section of a role, by key, without the defaults that the role applies itself. */
+export function inputsOf({ all }: Settings, role: NodeRole): Record<string, unknown> {
+  const inputs = all.filter(({ section, input }) => section === role && input !== undefined);
+  return Object.fromEntries(inputs.map(({ key, input }) => [key, input]));
+}
+
+/** Returns a warning for each given value that differs from that of the cluster. */
+export function bootstrapWarnings({ all }: Settings, cluster: KnownCluster): SettingWarning[] {
+  return all.flatMap(({ name, given, value }) => {
+    if (name !== 'region' && name !== 'indexGroups') return [];
+    if (given === undefined || value === cluster[name]) return [];
+    const reason = `the cluster was bootstrapped with ${cluster[name]}`;
+    return { kind: 'ignored', setting: name, reason };
+  });
+}
+
+export function logWarnings(logger: Logger, warnings: readonly SettingWarning[]): void {
+  for (const { kind, ...fields } of warnings) logger.warn(fields, `${kind} setting`);
+}
+
+/** `{ storage: { ip } }` → `{ 'storage.ip': ip }`. */
+function flatten(values: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const entries = Object.entries(values).flatMap(([name, value]): [string, unknown][] => {
+    const isSection = ROLES.some((role) => role === name) && typeof value === 'object';
+    if (!isSection) return [[name, value]];
+    return Object.entries(value ?? {}).map(([key, each]) => [`${name}.${key}`, each]);
+  });
+  return Object.fromEntries(entries);
+}
+
+function definitionOf(schema: readonly SettingDefinition[], name: string) {
+  return schema.find((each) => each.name === name || each.key === name);
+}
+
+function isInSection({ setting }: SettingWarning): boolean {
+  return setting.includes('.');
+}
+
+/** Only some servers start a metadata node. In 1.0, the others ran with invalid values for it. */
+function isTolerated({ section, key, given }: Setting): boolean {
+  return section === 'metadata' && given?.name === key;
+}
+
+/** The names in the file and the flags that set nothing. */
+function ignoredSettings(
+  schema: readonly SettingDefinition[],
+  all: readonly Setting[],
+  { file, flags = {} }: LoadedSources,
+): SettingWarning[] {
+  const read = new Set(all.flatMap(({ names }) => names));
+  return [...Object.entries(file), ...Object.entries(flags)]
+    .filter(([name, value]) => value != null && !read.has(name))
+    .map(([name]) => ignore(name, definitionOf(schema, name)));
+}
+
+/** The `AZIMUTH_*` variables that set nothing. Kubernetes sets some too, so they are no error. */
+function ignoredVariables(
+  schema: readonly SettingDefinition[],
+  all: readonly Setting[],
+  { env = {} }: LoadedSources,
+): SettingWarning[] {
+  const read = new Set(all.flatMap(({ names }) => names.map(environmentName)));
+  const find = (variable: string) =>
+    schema.find(({ name, key }) => [name, key].map(environmentName).includes(variable));
+  return Object.keys(env)
+    .filter((variable) => variable.startsWith('AZIMUTH_') && !read.has(variable))
+    .map((variable) => ignore(variable, find(variable)));
+}
+
+function ignore(setting: string, definition: SettingDefinition | undefined): SettingWarning {
+  return { kind: 'ignored', setting, reason: whyIgnored(definition) };
+}
+
+function whyIgnored(definition: SettingDefinition | undefined): string {
+  if (definition === undefined) return 'no such setting';
+  if (definition.section === null) return 'a static node does not have it';
+  const source = managedBy(definition);
+  if (source === undefined) return `set ${definition.name} instead`;
+  return `the server derives it from the top-level setting ${source}`;
+}
+
+/** The names without a section that set different things in several roles. */
+function ambiguities(active: readonly Setting[]): SettingWarning[] {
+  const unqualified = active.filter(({ key, given }) => given?.name === key && !isShared(key));
+  return [...new Set(unqualified.map(({ key }) => key))].flatMap((setting) => {
+    const names = unqualified.filter(({ key }) => key === setting).map(({ name }) => name);
+    if (names.length === 1) return [];
+    return { kind: 'ambiguous', setting, reason: `it sets ${names.join(' and ')}` };
+  });
+}
+
+function risksOf({ name: setting, field, value, errors }: Setting): SettingWarning[] {
+  if (errors.length > 0)
+    return [{ kind: 'invalid', setting, reason: `its role cannot start: ${errors.join('; ')}` }];
+  if (traitsOf(field).isUnsafe?.(value) !== true) return [];
+  return [{ kind: 'unsafe', setting, reason: 'this value is for tests only' }];
+}
