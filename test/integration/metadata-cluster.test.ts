@@ -135,4 +135,11 @@ describe('a metadata cluster of three nodes', () => {
     });
     expect(Buffer.from(found?.body?.inline ?? []).toString()).toBe('x');
   }, 60_000);
+
+  it('starts from a settings file of release 1.0 that lists `nodes`', async () => {
+    for (const { nodeId } of cluster.peers) await cluster.stopNode(nodeId);
+    await cluster.startListed();
+    const { metadata } = await connect();
+    expect(await metadata.status()).toHaveLength(3);
+  }, 60_000);
 });

@@ -69,9 +69,27 @@ export class MetadataCluster {
   }
 
   async startPeer(peer: MetadataPeer, more: Record<string, unknown> = {}): Promise<void> {
+    const flags = { roles: ['metadata'], ...this.#settingsOf(peer), ...more };
+    this.nodes.set(peer.nodeId, await runServer({ flags }, systemHost));
+  }
+
+  /** Starts all nodes as one server, from a settings file that lists their own files. */
+  async startListed(): Promise<void> {
+    const write = (name: string, settings: object): string => {
+      const path = join(this.directory, `${name}.json`);
+      writeFileSync(path, JSON.stringify(settings));
+      return path;
+    };
+    const nodes = this.peers.map((peer) => ({
+      role: 'metadata',
+      config: write(peer.nodeId, this.#settingsOf(peer)),
+    }));
+    this.nodes.set('list', await runServer({ file: write('list', { nodes }) }, systemHost));
+  }
+
+  #settingsOf(peer: MetadataPeer): object {
     const { nodeId } = peer;
-    const flags = {
-      roles: ['metadata'],
+    return {
       clusterId: CLUSTER_ID,
       nodeId,
       zone: peer.zone,
@@ -82,9 +100,7 @@ export class MetadataCluster {
       zones: ZONES,
       indexGroups: 2,
       logLevel: 'silent',
-      ...more,
     };
-    this.nodes.set(nodeId, await runServer({ flags }, systemHost));
   }
 
   async stopNode(nodeId: string): Promise<void> {

@@ -38,7 +38,7 @@ import {
   resolveSettings,
 } from './settings/resolve-settings';
 import type { Settings } from './settings/resolve-settings';
-import { isStaticNode, startStaticNode } from './static-node';
+import { isStaticNode, startStaticNodes } from './static-node';
 import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
@@ -67,7 +67,7 @@ export async function runServer(
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
   const { files } = host;
-  if (isStaticNode(sources, host)) return startStaticNode(sources, host);
+  if (isStaticNode(sources, host)) return startStaticNodes(sources, host);
   const config = parseServerConfig(sources, host);
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;

@@ -3,7 +3,14 @@
  * ran it. Its settings name its identity, certificate, ports and peers. It has neither the cluster
  * secret nor an admin certificate, so it cannot join or follow the membership.
  */
-import { listOf, parseConfig, required } from '@azimuth/common';
+import {
+  listOf,
+  NODE_CONFIG_SHAPE,
+  parseConfig,
+  required,
+  startAdminServer,
+  startService,
+} from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { Host } from '@azimuth/runtime';
 import * as z from 'zod';
@@ -19,8 +26,20 @@ const rolesSchema = z.object({
   roles: listOf(z.enum(ROLES)).refine(({ length }) => length === 1, 'a static node has one role'),
 });
 
-/** True when the settings have `nodeId` instead of `data`, or when `data` is null. */
+/** A settings file that names the files of several static nodes, which share one process. */
+const listSchema = z.object({
+  nodes: z.array(z.object({ role: z.enum(ROLES), config: z.string().min(1) })).optional(),
+});
+const listAdminSchema = z.object(NODE_CONFIG_SHAPE).pick({ host: true, adminPort: true });
+
+interface StaticNode {
+  readonly role: NodeRole;
+  readonly sources: ConfigSources;
+}
+
+/** True when the settings have `nodeId` or `nodes` instead of `data`, or when `data` is null. */
 export function isStaticNode(sources: ConfigSources, host: Host): boolean {
+  if (listedNodes(sources, host) !== undefined) return true;
   const { data, nodeId } = parseConfig(kindSchema, sources, host.files);
   return data === null || (data === undefined && nodeId !== undefined);
 }
@@ -30,24 +49,45 @@ export function staticRoleOf(sources: ConfigSources, host: Host): NodeRole {
   return required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
 }
 
-/** @throws StoreError INVALID_ARGUMENT, and the errors of the role */
-export async function startStaticNode(sources: ConfigSources, host: Host) {
-  const role = staticRoleOf(sources, host);
-  const settings = await resolveSettings(sources, host.files, [role], null);
-  const logger = host.process.createLogger('warn', { role });
-  logWarnings(logger, settings.warnings);
-  checkProcessor(logger);
-  const flags = inputsOf(settings, role);
+/** Starts one static node, or those of a list. @throws StoreError INVALID_ARGUMENT, role errors */
+export function startStaticNodes(sources: ConfigSources, host: Host) {
+  const listed = listedNodes(sources, host);
   const nodes = new NodeSet(host);
-  await nodes.start(role, role, {}, (node) => startRole(role, { flags }, node));
-  nodes.waitsFor = null;
-  return {
-    endpoint: '',
-    region: '',
-    accessKey: '',
-    secretKey: '',
-    whyNotReady: () => nodes.whyNotReady(),
-    reload: () => nodes.reload(),
-    close: () => nodes.close(),
-  };
+  checkProcessor(host.process.createLogger('warn', { role: 'server' }));
+  return startService(async (onClose) => {
+    if (listed !== undefined) {
+      const config = parseConfig(listAdminSchema, { file: sources.file }, host.files);
+      const listen = { host: config.host, port: config.adminPort };
+      const admin = await startAdminServer(nodes.endpoints(), listen, host);
+      onClose(() => admin.close());
+    }
+    onClose(() => nodes.close());
+    for (const node of listed ?? [{ role: staticRoleOf(sources, host), sources }])
+      await start(nodes, node, host);
+    nodes.waitsFor = null;
+    return {
+      endpoint: '',
+      region: '',
+      accessKey: '',
+      secretKey: '',
+      whyNotReady: () => nodes.whyNotReady(),
+      reload: () => nodes.reload(),
+    };
+  });
+}
+
+/** Returns the nodes that the settings file lists, in startup order; undefined without a list. */
+function listedNodes({ file, env = {} }: ConfigSources, host: Host): StaticNode[] | undefined {
+  return parseConfig(listSchema, { file }, host.files)
+    .nodes?.toSorted((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
+    .map(({ role, config }) => ({ role, sources: { file: config, env } }));
+}
+
+async function start(nodes: NodeSet, { role, sources }: StaticNode, host: Host): Promise<void> {
+  const settings = await resolveSettings(sources, host.files, [role], null);
+  logWarnings(host.process.createLogger('warn', { role }), settings.warnings);
+  const flags = inputsOf(settings, role);
+  await nodes.start(`${role}-${nodes.names.length}`, role, {}, (node) =>
+    startRole(role, { flags }, node),
+  );
 }
