@@ -7,6 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { assert } from '../assert';
 import { ALL_ADDRESSES } from '../network';
 import type { Network } from '../network';
+import { guardedLookup } from './credential-endpoints';
 
 /**
  * Connections that may wait to be accepted: the default of Linux's `somaxconn`. With Node's 511, a
@@ -38,7 +39,10 @@ export const systemNetwork: Network = {
   },
   createAgent: ({ protocol }, options) =>
     new (protocol === 'https:' ? HttpsAgent : Agent)({ ...options, keepAlive: true }),
-  request: (url, options) => (url.protocol === 'https:' ? requestHttps : request)(url, options),
+  request(url, options) {
+    const open = url.protocol === 'https:' ? requestHttps : request;
+    return open(url, { ...options, lookup: guardedLookup(url, options.lookup) });
+  },
   interfaces: () => Object.values(networkInterfaces()).flatMap((each) => each ?? []),
 };
 
