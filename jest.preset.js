@@ -1,5 +1,8 @@
 'use strict';
 
+/** Libraries that ship only ES modules. Node.js can `require` them, but Jest cannot. */
+const ES_MODULES = '/node_modules/(openid-client|oauth4webapi)/';
+
 /** The one transform and module resolution that every test project shares. */
 module.exports = {
   testEnvironment: require.resolve('./test/jest/environment.js'),
@@ -13,7 +16,9 @@ module.exports = {
         module: { type: 'commonjs', lazy: { patterns: ['.'] } },
       },
     ],
+    [`${ES_MODULES}.+\\.js$`]: [require.resolve('@swc/jest'), { jsc: { target: 'es2022' } }],
   },
+  transformIgnorePatterns: [`^(?!.*${ES_MODULES}).*/node_modules/`],
   restoreMocks: true,
   errorOnDeprecated: true,
 };

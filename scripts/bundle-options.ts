@@ -11,6 +11,7 @@ const RARELY_USED = [
   '@redis/client',
   'amqplib',
   'hyparquet-writer',
+  'openid-client',
 ];
 
 /** How our programs are bundled for Node.js. */

@@ -11,10 +11,10 @@ import { startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';
 import type { Browser, Route } from 'playwright-core';
 
+import { CLIENT, startProvider } from '../../packages/console/test/identity-provider';
 import { soon } from '../chaos/eventually';
 import { openBrowser, Visitor } from './browser';
 import type { Keys } from './browser';
-import { CLIENT, startProvider } from './identity-provider';
 
 const Bucket = 'photos';
 const TENANT = {

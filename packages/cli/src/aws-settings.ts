@@ -1,5 +1,6 @@
 import { homedir } from 'node:os';
 
+import { awsCredentialChain } from '@azimuth/cluster-client';
 import { invalidArgument, lookUp } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 import type { S3Endpoint } from '@azimuth/s3-protocol';
@@ -62,22 +63,14 @@ export function awsEndpointOf(env: CliContext['env']): string | undefined {
   return env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'];
 }
 
-/** As in the AWS CLI, keys in variables win over `AWS_PROFILE`, and `--profile` wins over both. */
-async function readCredentials(profile: string | undefined, env: CliContext['env']) {
-  const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = env;
-  if (profile === undefined && accessKey && secretKey)
-    return { accessKey, secretKey, sessionToken: env['AWS_SESSION_TOKEN'] || undefined };
-  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
-  const found = await defaultProvider(profile === undefined ? {} : { profile })().catch(() => {
+/** @throws StoreError INVALID_ARGUMENT, so that no command retries */
+function readCredentials(profile: string | undefined, env: CliContext['env']) {
+  const credentials = awsCredentialChain(env, profile);
+  return credentials().catch(() => {
     const hint =
       'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or name a profile with --profile';
     throw invalidArgument('found no AWS credentials', hint);
   });
-  return {
-    accessKey: found.accessKeyId,
-    secretKey: found.secretAccessKey,
-    sessionToken: found.sessionToken,
-  };
 }
 
 function requireUrl(text: string | undefined): string {

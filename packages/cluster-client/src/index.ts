@@ -1,3 +1,4 @@
+export { awsCredentialChain } from './adapters/aws-credentials';
 export {
   BackupCatalog,
   BACKUPS_MAX,

@@ -1,15 +1,21 @@
 /**
- * Sign-in through OpenID Connect: the authorization code flow with PKCE. STS then verifies the ID
- * token and gives the role, as it does for any other client.
+ * Sign-in through OpenID Connect: the authorization code flow with PKCE, by `openid-client`. STS
+ * then verifies the ID token and gives the role, as it does for any other client.
  *
  * @see https://openid.net/specs/openid-connect-core-1_0.html#CodeFlowAuth
  * @see https://www.rfc-editor.org/rfc/rfc7636
  */
 import { hash } from 'node:crypto';
 
-import { invalidArgument, sendHttp, StoreError, trustedAuthorities } from '@azimuth/common';
+import {
+  invalidArgument,
+  required,
+  sendHttp,
+  StoreError,
+  trustedAuthorities,
+} from '@azimuth/common';
 import type { FileSystem, NetworkContext, Random } from '@azimuth/common';
-import * as z from 'zod';
+import type { ClientAuth, Configuration, CustomFetchOptions } from 'openid-client';
 
 import type { ConsoleConfig, SignOnSettings } from './console-config';
 
@@ -17,13 +23,8 @@ const FLOW_MS = 10 * 60_000;
 const METADATA_KEPT_MS = 60_000;
 const LIMITS = { timeoutMs: 10_000, answerBytesMax: 256 * 1024 };
 
-const tokensSchema = z.looseObject({ id_token: z.string() });
-const claimsSchema = z.looseObject({
-  sub: z.string(),
-  nonce: z.string(),
-  aud: z.union([z.string(), z.array(z.string())]),
-  iss: z.string(),
-});
+/** Loads the library at the first sign-in, so that other servers never parse it. */
+const loadLibrary = () => import('openid-client');
 
 /** What the browser keeps, sealed, while it is at the provider. */
 export interface Flow {
@@ -38,9 +39,8 @@ export class SignOn {
   readonly #settings: SignOnSettings;
   readonly #parts: NetworkContext & { readonly random: Random };
   readonly #ca: string[] | undefined;
-  readonly #url: z.ZodURL;
-  #metadata:
-    { readonly untilMs: number; readonly endpoints: ReturnType<SignOn['discover']> } | undefined;
+  readonly #allowsHttp: boolean;
+  #cached: { readonly untilMs: number; readonly provider: Promise<Configuration> } | undefined;
 
   constructor(
     settings: SignOnSettings,
@@ -54,27 +54,28 @@ export class SignOn {
       oidcAuthorities === undefined
         ? undefined
         : trustedAuthorities(parts.files.readFileSync(oidcAuthorities).toString());
-    this.#url = z.url({ protocol: oidcLoopbackHttp ? /^https?$/ : /^https$/ });
-    if (!this.#url.safeParse(settings.issuer).success)
+    this.#allowsHttp = oidcLoopbackHttp;
+    if (!oidcLoopbackHttp && new URL(settings.issuer).protocol !== 'https:')
       throw invalidArgument('the issuer in consoleOidc must be an https URL');
   }
 
   /** Returns where to send the browser. @throws StoreError when the provider does not answer */
-  async begin(browser: string, redirectUri: string): Promise<{ url: string; flow: Flow }> {
+  async begin(browser: string, callbackUrl: string): Promise<{ url: string; flow: Flow }> {
+    if (!URL.canParse(callbackUrl)) throw invalidArgument('the Host header is invalid');
+    // The library normalizes it for the token request, and the provider compares the two.
+    const redirectUri = new URL(callbackUrl).href;
     const { clock, random } = this.#parts;
     const secret = random.bytes(32).toString('base64url');
-    const url = new URL((await this.#endpoints()).authorization_endpoint);
+    const oidc = await loadLibrary();
     const query = {
-      response_type: 'code',
-      client_id: this.#settings.clientId,
       scope: this.#settings.scope,
       redirect_uri: redirectUri,
       state: derived('state', secret),
       nonce: derived('nonce', secret),
-      code_challenge: derived('', secret),
+      code_challenge: await oidc.calculatePKCECodeChallenge(secret),
       code_challenge_method: 'S256',
     };
-    for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+    const url = await this.#withProvider((provider) => oidc.buildAuthorizationUrl(provider, query));
     const expiresMs = clock.wallMs() + FLOW_MS;
     return { url: url.href, flow: { browser, redirectUri, secret, expiresMs } };
   }
@@ -85,71 +86,90 @@ export class SignOn {
    * @throws StoreError UNAUTHENTICATED, and as `begin`
    */
   async finish(flows: readonly Flow[], query: URLSearchParams) {
-    const { clientId, clientSecret, roleArn, issuer } = this.#settings;
+    const { roleArn, issuer } = this.#settings;
     const flow = flows.find(({ secret }) => derived('state', secret) === query.get('state'));
     if (flow === undefined)
       throw refused('the sign-in has not begun in this browser, or too long ago');
-    if (query.has('error')) throw refused('the identity provider has refused the sign-in');
-    const form = new URLSearchParams({
-      grant_type: 'authorization_code',
-      code: query.get('code') ?? '',
-      redirect_uri: flow.redirectUri,
-      code_verifier: flow.secret,
-      client_id: clientId,
-    });
-    const basic = [clientId, clientSecret ?? ''].map(encodeURIComponent).join(':');
-    const headers = {
-      'content-type': 'application/x-www-form-urlencoded',
-      ...(clientSecret !== undefined && { authorization: `Basic ${btoa(basic)}` }),
-    };
-    const request = { method: 'POST', headers, body: Buffer.from(form.toString()) };
-    const tokens = await this.#ask((await this.#endpoints()).token_endpoint, tokensSchema, request);
-    const claims = parse(
-      Buffer.from(tokens.id_token.split('.')[1] ?? '', 'base64url'),
-      claimsSchema,
+    const oidc = await loadLibrary();
+    const callback = new URL(`?${query.toString()}`, flow.redirectUri);
+    const tokens = await this.#withProvider((provider) =>
+      oidc.authorizationCodeGrant(provider, callback, {
+        pkceCodeVerifier: flow.secret,
+        expectedState: derived('state', flow.secret),
+        expectedNonce: derived('nonce', flow.secret),
+      }),
     );
-    const isOurs = claims.iss === issuer && [claims.aud].flat().includes(clientId);
-    if (!isOurs || claims.nonce !== derived('nonce', flow.secret))
-      throw refused('the ID token belongs to another sign-in');
+    const claims = required(tokens.claims(), 'ID token');
+    // The library accepts every tenant of a multi-tenant Microsoft issuer.
+    if (claims.iss !== issuer) throw refused('the ID token is from another issuer');
     const parameters = {
       Action: 'AssumeRoleWithWebIdentity',
       Version: '2011-06-15',
       RoleArn: roleArn,
       RoleSessionName: sessionNameOf(claims.sub),
-      WebIdentityToken: tokens.id_token,
+      WebIdentityToken: required(tokens.id_token, 'ID token'),
     };
     return { browser: flow.browser, form: new URLSearchParams(parameters) };
   }
 
-  /** Reads the endpoints of the provider. */
-  discover() {
-    const url = `${this.#settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
-    return this.#ask(
-      url,
-      z.looseObject({ authorization_endpoint: this.#url, token_endpoint: this.#url }),
-    );
-  }
-
-  /** Anybody can begin a sign-in, so that must not cost a request to the provider. */
-  #endpoints(): ReturnType<SignOn['discover']> {
+  /**
+   * Runs `work` with the provider's metadata. Anybody can begin a sign-in, so the result of the
+   * discovery is cached, also when it fails.
+   */
+  async #withProvider<Result>(
+    work: (provider: Configuration) => Result | Promise<Result>,
+  ): Promise<Result> {
     const nowMs = this.#parts.clock.monotonicMs();
-    if (this.#metadata === undefined || nowMs >= this.#metadata.untilMs)
-      this.#metadata = { untilMs: nowMs + METADATA_KEPT_MS, endpoints: this.discover() };
-    return this.#metadata.endpoints;
+    if (this.#cached === undefined || nowMs >= this.#cached.untilMs)
+      this.#cached = { untilMs: nowMs + METADATA_KEPT_MS, provider: this.#discover() };
+    try {
+      return await work(await this.#cached.provider);
+    } catch (error) {
+      // The library wraps our network errors, and its own detailed ones.
+      const { cause, message } = error as Error;
+      if (cause instanceof StoreError) throw cause;
+      throw refused(`OpenID Connect: ${cause instanceof Error ? cause.message : message}`);
+    }
   }
 
-  async #ask<Schema extends z.ZodType>(url: string, schema: Schema, request = {}) {
+  async #discover(): Promise<Configuration> {
+    const { issuer, clientId } = this.#settings;
+    const oidc = await loadLibrary();
+    return oidc.discovery(new URL(issuer), clientId, undefined, clientAuth(this.#settings), {
+      [oidc.customFetch]: (url, options) => this.#fetch(url, options),
+      // eslint-disable-next-line @typescript-eslint/no-deprecated -- marked only to stand out
+      execute: this.#allowsHttp ? [oidc.allowInsecureRequests] : [],
+    });
+  }
+
+  /** The library's transport, with our limits and trusted certificates, and without redirects. */
+  async #fetch(url: string, { method, headers, body }: CustomFetchOptions): Promise<Response> {
     const { network, clock } = this.#parts;
-    const answer = await sendHttp(url, {
-      ...request,
+    const response = await sendHttp(url, {
+      method,
+      headers,
+      ...(body instanceof URLSearchParams && { body: Buffer.from(body.toString()) }),
       ...LIMITS,
       network,
       clock,
       connection: { ca: this.#ca },
     });
-    if (answer.status !== 200) throw refused(`the identity provider answers with ${answer.status}`);
-    return parse(answer.body, schema);
+    if (response.status !== 200) throw refused(`the identity provider returns ${response.status}`);
+    return new Response(response.body.toString());
   }
+}
+
+/**
+ * Client authentication by HTTP Basic (RFC 6749, 2.3.1). The library's own also escapes `-`, `.`
+ * and `_`, which would lock out the users of a provider that does not decode the header.
+ */
+function clientAuth({ clientId, clientSecret }: SignOnSettings): ClientAuth {
+  return (_provider, _client, form, headers) => {
+    form.set('client_id', clientId);
+    if (clientSecret === undefined) return;
+    const basic = [clientId, clientSecret].map(encodeURIComponent).join(':');
+    headers.set('authorization', `Basic ${btoa(basic)}`);
+  };
 }
 
 /** The subject itself where IAM allows it, so that the audit trail shows who it was. */
@@ -160,14 +180,6 @@ function sessionNameOf(subject: string): string {
 
 function derived(purpose: string, secret: string): string {
   return hash('sha256', purpose + secret, 'base64url');
-}
-
-function parse<Schema extends z.ZodType>(bytes: Buffer, schema: Schema): z.infer<Schema> {
-  try {
-    return schema.parse(JSON.parse(bytes.toString()));
-  } catch {
-    throw refused('the answer of the identity provider is not OpenID Connect');
-  }
 }
 
 function refused(reason: string): StoreError {

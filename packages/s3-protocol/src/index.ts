@@ -170,7 +170,7 @@ export { Provisioner } from './client/provisioning';
 export { S3RequestSigner } from './client/s3-request-signer';
 export type { S3Credentials } from './client/s3-request-signer';
 export { S3Session } from './client/s3-session';
-export type { S3Answer, S3Call, S3Endpoint } from './client/s3-session';
+export type { CredentialProvider, S3Answer, S3Call, S3Endpoint } from './client/s3-session';
 export { parseTaggingResponse } from './client/tag-set';
 export { withTrailingChecksum } from './client/trailing-checksum';
 export { encodeKey, encodeQuery, encodeValue } from './client/url-encoding';

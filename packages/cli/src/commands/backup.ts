@@ -65,7 +65,7 @@ export function backupCommand(context: CliContext): CliCommand {
     .description(
       'A backup has all metadata and the keyring, encrypted under the root key. It has no shards. ' +
         'By default, the cluster takes one every hour onto its storage disks, in each zone. A ' +
-        'bucket needs AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_ENDPOINT_URL.',
+        'bucket uses the AWS credential chain, AWS_REGION and AWS_ENDPOINT_URL.',
     );
   addCreate(command.command('create'));
   addList(command.command('list'));

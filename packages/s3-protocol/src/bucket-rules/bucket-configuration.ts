@@ -37,9 +37,9 @@ export interface BucketConfigurations {
   readonly encryption: BucketEncryption;
   readonly logging: LoggingConfiguration;
   readonly notification: NotificationConfiguration;
-  /** Set by `azimuth quota`. S3 has no operation for it. */
+  /** Set by `azimuth bucket quota`. S3 has no operation for it. */
   readonly quota: Quota;
-  /** Set by `azimuth rate-limit`. S3 has no operation for it. */
+  /** Set by `azimuth bucket rate-limit`. S3 has no operation for it. */
   readonly 'rate-limit': RateLimit;
   readonly lifecycle: LifecycleConfiguration;
   readonly 'object-lock': ObjectLockConfiguration;

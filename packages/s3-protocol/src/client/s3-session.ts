@@ -22,6 +22,16 @@ export interface S3Endpoint extends S3Credentials {
   readonly url: string;
 }
 
+type AccessKey = Pick<S3Credentials, 'accessKey' | 'secretKey' | 'sessionToken'>;
+
+/** Returns the access key for the next request. It renews a temporary key before that expires. */
+export type CredentialProvider = () => Promise<AccessKey>;
+
+/** An endpoint whose access key may change between requests. */
+interface RefreshingEndpoint extends Omit<S3Endpoint, keyof AccessKey> {
+  readonly credentials: CredentialProvider;
+}
+
 export interface S3Call {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
   /** `/bucket/key`, percent-encoded. */
@@ -52,25 +62,33 @@ export interface S3SessionLimits {
  */
 export class S3Session {
   readonly #url: URL;
-  readonly #signer: S3RequestSigner;
+  readonly #signer: S3RequestSigner | (() => Promise<S3RequestSigner>);
   readonly #network: Network;
   readonly #clock: Clock;
   readonly #silentMsMax: number;
   readonly #agent: Agent;
 
-  constructor(endpoint: S3Endpoint, { network, clock }: NetworkContext, limits: S3SessionLimits) {
+  constructor(
+    endpoint: S3Endpoint | RefreshingEndpoint,
+    { network, clock }: NetworkContext,
+    limits: S3SessionLimits,
+  ) {
     const { silentMsMax, socketsMax = 4, ca } = limits;
     this.#url = new URL(endpoint.url);
-    this.#signer = new S3RequestSigner(endpoint);
+    this.#signer =
+      'accessKey' in endpoint
+        ? new S3RequestSigner(endpoint)
+        : async () => new S3RequestSigner({ ...endpoint, ...(await endpoint.credentials()) });
     this.#network = network;
     this.#clock = clock;
     this.#silentMsMax = silentMsMax;
     this.#agent = network.createAgent(this.#url, { maxSockets: socketsMax, ca });
   }
 
-  /** @throws the errors of `sendHttp` */
-  send(call: S3Call, signal?: AbortSignal): Promise<S3Answer> {
-    const signature = this.#signer.headers(call, this.#url.host, this.#clock.wallMs());
+  /** @throws the errors of `sendHttp` and of the credential provider */
+  async send(call: S3Call, signal?: AbortSignal): Promise<S3Answer> {
+    const signer = this.#signer instanceof S3RequestSigner ? this.#signer : await this.#signer();
+    const signature = signer.headers(call, this.#url.host, this.#clock.wallMs());
     return sendHttp(this.#url, {
       method: call.method,
       path: call.query === undefined ? call.path : `${call.path}?${call.query}`,

@@ -5,19 +5,19 @@ import type { Clock, FileSystem, NetworkContext } from '@azimuth/common';
 import { encodeKey, listBucket, S3Session, textOf } from '@azimuth/s3-protocol';
 import type { S3Answer, S3Call } from '@azimuth/s3-protocol';
 
+import { awsCredentialChain } from '../../adapters/aws-credentials';
 import { isObjectName } from '../backup-format';
 import { retried } from './backup-store';
 import type { BackupStore } from './backup-store';
 
 const SILENT_MS_MAX = 60_000;
 
-/** Keeps the objects under a prefix of an S3 bucket. */
+/** Keeps the objects under a prefix of an S3 bucket. It signs with the AWS credential chain. */
 export class BucketStore implements BackupStore {
   readonly name: string;
   readonly #bucket: string;
   readonly #prefix: string;
   readonly #session: S3Session;
-  readonly #headers: Readonly<Record<string, string>>;
   readonly #clock: Clock;
 
   /**
@@ -32,22 +32,17 @@ export class BucketStore implements BackupStore {
   ) {
     const [, bucket, prefix = ''] = /^s3:\/\/([a-z0-9.-]+)(?:\/(.*?)\/?)?$/.exec(location) ?? [];
     if (bucket === undefined) throw invalidArgument(`${location} is not s3://BUCKET/PREFIX`);
-    const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = env;
-    const { AWS_SESSION_TOKEN: token, AWS_CA_BUNDLE: caFile } = env;
+    const caFile = env['AWS_CA_BUNDLE'];
     const region = env['AWS_REGION'] ?? env['AWS_DEFAULT_REGION'] ?? 'us-east-1';
     const url = env['AWS_ENDPOINT_URL'] ?? `https://s3.${region}.amazonaws.com`;
-    if (accessKey === undefined || secretKey === undefined) {
-      const hint = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
-      throw invalidArgument(`the credentials for ${location} are missing`, hint);
-    }
     if (!/^https?:/.test(url) || !URL.canParse(url))
       throw invalidArgument('AWS_ENDPOINT_URL is not an HTTP or HTTPS URL');
     this.name = location;
     this.#bucket = bucket;
     this.#prefix = prefix === '' ? '' : `${prefix}/`;
     this.#clock = context.clock;
-    this.#headers = token === undefined ? {} : { 'x-amz-security-token': token };
-    this.#session = new S3Session({ url, region, accessKey, secretKey }, context, {
+    const credentials = awsCredentialChain(env);
+    this.#session = new S3Session({ url, region, credentials }, context, {
       silentMsMax: SILENT_MS_MAX,
       ...(caFile !== undefined && { ca: context.files.readFileSync(caFile).toString() }),
     });
@@ -85,9 +80,8 @@ export class BucketStore implements BackupStore {
   }
 
   #send(call: S3Call): Promise<S3Answer> {
-    const headers = { ...call.headers, ...this.#headers };
     return retried(this.#clock, async () => {
-      const answer = await this.#session.send({ ...call, headers });
+      const answer = await this.#session.send(call);
       if (answer.status < 300) return answer;
       const code = textOf(String(answer.body), 'Code');
       if (code === 'NoSuchKey') return answer;

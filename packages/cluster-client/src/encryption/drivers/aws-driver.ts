@@ -3,16 +3,23 @@ import type { NetworkContext, StoreErrorCode } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
+import { awsCredentialChain } from '../../adapters/aws-credentials';
 import { dataKeySchema, KEY_SERVER_TIMEOUT_MS } from './key-driver';
 import type { KeyDriver } from './key-driver';
 
-export const awsSchema = z.strictObject({
-  driver: z.literal('aws'),
-  url: z.url(),
-  region: z.string(),
-  accessKey: z.string(),
-  secretKey: secretSchema,
-});
+export const awsSchema = z
+  .strictObject({
+    driver: z.literal('aws'),
+    url: z.url(),
+    region: z.string(),
+    /** Without `accessKey` and `secretKey`, the driver uses the AWS credential chain. */
+    accessKey: z.string().optional(),
+    secretKey: secretSchema.optional(),
+  })
+  .refine(
+    ({ accessKey, secretKey }) => (accessKey === undefined) === (secretKey === undefined),
+    'set both accessKey and secretKey, or neither',
+  );
 
 const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
   ['NotFoundException', 'KMS_KEY_NOT_FOUND'],
@@ -25,7 +32,10 @@ const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
 
 /** @see https://docs.aws.amazon.com/kms/latest/APIReference/API_GenerateDataKey.html */
 export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkContext): KeyDriver {
-  const session = new S3Session({ ...config, service: 'kms' }, context, {
+  const { url, region, accessKey, secretKey } = config;
+  const hasKey = accessKey !== undefined && secretKey !== undefined;
+  const identity = hasKey ? { accessKey, secretKey } : { credentials: awsCredentialChain() };
+  const session = new S3Session({ url, region, ...identity, service: 'kms' }, context, {
     silentMsMax: KEY_SERVER_TIMEOUT_MS,
     socketsMax: 32,
   });

@@ -6,8 +6,12 @@ import { listenOn, portOf } from '@azimuth/common';
 
 export const CLIENT = { clientId: 'console', clientSecret: 'a secret of the client' };
 
-/** An OpenID provider at which `subject` is always signed in. It checks the secret and PKCE. */
-export async function startProvider(subject: string) {
+/**
+ * An OpenID provider at which `subject` is always signed in. It checks the secret and PKCE.
+ *
+ * @param overrides replace claims of its ID tokens
+ */
+export async function startProvider(subject: string, overrides: object = {}) {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   let asked = new URLSearchParams();
   const idToken = (): string => {
@@ -16,7 +20,9 @@ export async function startProvider(subject: string) {
       sub: subject,
       aud: CLIENT.clientId,
       nonce: asked.get('nonce'),
+      iat: Math.round(Date.now() / 1_000),
       exp: Math.round(Date.now() / 1_000) + 300,
+      ...overrides,
     };
     const content = [{ alg: 'RS256' }, claims]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
@@ -34,13 +40,17 @@ export async function startProvider(subject: string) {
         .end();
     } else if (pathname === '/token') {
       void text(response.req).then((body) => {
-        const verifier = new URLSearchParams(body).get('code_verifier') ?? '';
+        const form = new URLSearchParams(body);
+        const verifier = form.get('code_verifier') ?? '';
         const isClient =
           decodeURIComponent(atob(headers.authorization!.slice(6))) ===
           Object.values(CLIENT).join(':');
         const isGood =
-          isClient && hash('sha256', verifier, 'base64url') === asked.get('code_challenge');
-        response.writeHead(isGood ? 200 : 400).end(JSON.stringify({ id_token: idToken() }));
+          isClient &&
+          form.get('redirect_uri') === asked.get('redirect_uri') &&
+          hash('sha256', verifier, 'base64url') === asked.get('code_challenge');
+        const tokens = { access_token: 'unused', token_type: 'Bearer', id_token: idToken() };
+        response.writeHead(isGood ? 200 : 400).end(JSON.stringify(tokens));
       });
     } else {
       response.end(

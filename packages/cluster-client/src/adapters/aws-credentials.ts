@@ -1,0 +1,51 @@
+import { StoreError } from '@azimuth/common';
+import type { CredentialProvider } from '@azimuth/s3-protocol';
+
+/** Limits for calls to STS. The SDK has none, and all later requests wait for a call that hangs. */
+const STS_LIMITS = { requestTimeout: 10_000, throwOnRequestTimeout: true };
+
+/**
+ * The AWS credential chain of this process: variables, profiles, a web identity token, and the role
+ * of the container or instance. The provider throws StoreError UNAVAILABLE when it finds no key.
+ *
+ * These credentials belong to the machine. Never use them for an endpoint or a bucket that came
+ * from a request or from the metadata.
+ *
+ * @param env as in the AWS CLI, a key in these variables wins over `AWS_PROFILE`
+ * @param profile wins over all variables
+ * @see https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html
+ */
+export function awsCredentialChain(
+  env: Readonly<Record<string, string | undefined>> = process.env,
+  profile?: string,
+): CredentialProvider {
+  const { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey } = env;
+  if (profile === undefined && accessKey && secretKey) {
+    const sessionToken = env['AWS_SESSION_TOKEN'] || undefined;
+    return () => Promise.resolve({ accessKey, secretKey, sessionToken });
+  }
+  let loaded: ReturnType<typeof loadChain> | undefined;
+  return async () => {
+    loaded ??= loadChain(profile);
+    const chain = await loaded;
+    const { accessKeyId, secretAccessKey, sessionToken } = await chain().catch(throwNotFound);
+    return { accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken };
+  };
+}
+
+/** Loads the SDK's chain, which caches a key and renews it five minutes before it expires. */
+async function loadChain(profile: string | undefined) {
+  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  return defaultProvider({
+    ...(profile !== undefined && { profile }),
+    // Otherwise a corrected profile would need a restart.
+    ignoreCache: true,
+    clientConfig: { requestHandler: STS_LIMITS },
+  });
+}
+
+/** Leaves the SDK's message out of the reason: it may name roles and paths, and tenants see it. */
+function throwNotFound(cause: unknown): never {
+  const hint = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role';
+  throw new StoreError('UNAVAILABLE', { reason: 'found no AWS credentials', hint }, cause);
+}
