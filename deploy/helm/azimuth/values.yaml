@@ -97,7 +97,7 @@ controller:
     limits: { memory: 1Gi }
 
 gameDay:
-  # Allows `azimuth gameday --kubernetes` to kill and freeze servers.
+  # Allows `azimuth cluster gameday --kubernetes` to kill and freeze servers.
   enabled: false
 
 cosi:

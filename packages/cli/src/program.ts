@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
-import { ROLES } from '@azimuth/server';
 import type { NodeRole } from '@azimuth/server';
 import { Command } from 'commander';
 
@@ -11,38 +10,24 @@ import type { CliContext } from './cli-context';
 import { accessCommand } from './commands/access';
 import { auditCommand } from './commands/audit/audit';
 import { backupCommand } from './commands/backup';
-import { benchCommand } from './commands/bench';
-import { bucketCommand, lifecycleCommand } from './commands/buckets/bucket';
-import { inventoryCommand } from './commands/buckets/inventory';
-import { quotaCommand, rateLimitCommand } from './commands/buckets/limits';
-import { recoveryWindowCommand } from './commands/buckets/rewind';
-import { notificationCommand } from './commands/buckets/notification';
-import { clockCommand } from './commands/clock';
+import { bucketCommand } from './commands/buckets/bucket';
+import { clusterCommand } from './commands/cluster';
 import { completionCommand } from './commands/completion';
 import { devCommand } from './commands/dev/dev';
-import { explainCommand } from './commands/explain';
-import { gameDayCommand } from './commands/game-day';
 import { addGatewayOptions, settingsOf } from './commands/gateway-options';
 import type { RoleFlags } from './commands/gateway-options';
 import { importCommand } from './commands/import';
 import { jobsCommand } from './commands/jobs';
-import { encryptCommand, kmsCommand } from './commands/kms';
-import { cosiCommand, rolloutCommand } from './commands/kubernetes';
+import { kmsCommand } from './commands/kms';
+import { cosiCommand } from './commands/kubernetes';
 import { addMetadataCommands } from './commands/metadata';
-import { planCommand } from './commands/plan';
-import { lossCommand } from './commands/loss';
 import { addRecoverCommand, recoveryCommand } from './commands/recovery';
-import { profileCommand } from './commands/profile';
-import { repairCommand } from './commands/repair';
 import { regionCommand } from './commands/replication/region';
 import { addReplicationCommands } from './commands/replication/replication';
 import { runServerProcess, serverCommand } from './commands/server';
 import { statusCommand } from './commands/status';
-import { storageClassCommand } from './commands/storage-class';
 import { topologyCommand } from './commands/topology';
-import { traceCommand } from './commands/trace';
 
-const BUCKETS = 'Buckets and accounts:';
 const ROLE_SUMMARY: Readonly<Record<NodeRole, string>> = {
   gateway: 'run a gateway, which serves S3 over HTTP',
   metadata: 'list, change and recover the metadata nodes',
@@ -60,7 +45,7 @@ export function createProgram(context: CliContext): Command {
     .version(ownVersion(), '--version', 'print the version')
     .option(...REMOTE_OPTIONS.endpoint)
     .option(...REMOTE_OPTIONS.profile)
-    // Some commands have options of these names for something else.
+    // Commands declare these options too, and some use `--endpoint` for another store.
     .enablePositionalOptions()
     .hook('preAction', refuseIgnoredEndpoint)
     .showHelpAfterError('(see --help)')
@@ -70,34 +55,17 @@ export function createProgram(context: CliContext): Command {
   };
   const scopes = ['zone', 'node', 'disk'] as const;
   add('Run a cluster:', serverCommand(context), devCommand(context));
-  add('Look and test:', statusCommand(context), explainCommand(context), repairCommand(context));
-  add('Look and test:', traceCommand(context), benchCommand(context));
-  add('Look and test:', planCommand(context), gameDayCommand(context));
-  add('Change the cluster:', ...scopes.map((scope) => topologyCommand(scope, context)));
-  add(
-    'Change the cluster:',
-    regionCommand(context),
-    profileCommand(context),
-    storageClassCommand(context),
-    jobsCommand(context),
-    clockCommand(context),
-    recoveryCommand(context),
-    lossCommand(context),
-  );
-  add('Change the cluster:', backupCommand(context));
-  add('Change the cluster:', importCommand(context));
-  add(BUCKETS, bucketCommand(context), lifecycleCommand(context));
-  add(BUCKETS, quotaCommand(context), rateLimitCommand(context), recoveryWindowCommand(context));
-  add(BUCKETS, notificationCommand(context), inventoryCommand(context), auditCommand(context));
-  add('Access:', accessCommand(context));
-  add('Encryption:', kmsCommand(context), encryptCommand(context));
-  add('Kubernetes:', rolloutCommand(context), cosiCommand(context));
-  for (const role of ROLES) {
-    const command = roleCommand(role, context);
-    if (command.commands.length > 0) add('Change the cluster:', command);
-    else program.addCommand(command, { hidden: true });
-  }
+  add('Operate:', statusCommand(context), clusterCommand(context), jobsCommand(context));
+  add('Topology:', ...scopes.map((scope) => topologyCommand(scope, context)));
+  add('Topology:', roleCommand('metadata', context));
+  add('Data:', bucketCommand(context), importCommand(context));
+  add('Disaster recovery:', backupCommand(context), recoveryCommand(context));
+  add('Disaster recovery:', roleCommand('replication', context), regionCommand(context));
+  add('Security:', accessCommand(context), auditCommand(context), kmsCommand(context));
   add('Shell:', completionCommand(program, context));
+  for (const role of ['gateway', 'storage', 'curator'] as const)
+    program.addCommand(roleCommand(role, context), { hidden: true });
+  program.addCommand(cosiCommand(context), { hidden: true });
   return program;
 }
 

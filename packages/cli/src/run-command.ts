@@ -3,6 +3,7 @@ import type { Host } from '@azimuth/runtime';
 import { CommanderError } from 'commander';
 import type { Command, OutputConfiguration } from 'commander';
 
+import { expandAliases } from './aliases';
 import type { CliContext } from './cli-context';
 import { renderError } from './output/error-text';
 import { visibleText } from './output/visible-text';
@@ -50,7 +51,7 @@ export async function runCommand(
   });
   detachFromProcess(program, { writeOut, writeErr });
   try {
-    await program.parseAsync(args, { from: 'user' });
+    await program.parseAsync(expandAliases(args), { from: 'user' });
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;

@@ -162,7 +162,9 @@ describe('the first line of azimuth status', () => {
   it('advises to accept a loss beyond the parity, until that is done', () => {
     const lost = { ...IN_ZONE_B, state: 'sealed', slots: ['removed'] } as const;
     const lineOf = (group: PlacementGroup) => linesOf({ map: makeMap(null, [group]) })[0];
-    expect(lineOf(lost)).toContain('`azimuth loss list`, and then `azimuth loss accept --yes`');
+    expect(lineOf(lost)).toContain(
+      '`azimuth recovery loss list`, and then `azimuth recovery loss accept --yes`',
+    );
     expect(lineOf({ ...lost, acceptedLoss: ['removed'] })).toMatch(/^healthy/);
   });
 
@@ -386,7 +388,7 @@ describe('azimuth status', () => {
   });
 });
 
-describe('azimuth explain', () => {
+describe('azimuth bucket explain', () => {
   it('takes keys with slashes, spaces and newlines', () => {
     expect(parseS3Url('s3://photos/a/b c\nd')).toEqual({ bucket: 'photos', key: 'a/b c\nd' });
   });

@@ -12,7 +12,7 @@ const request = {
   profiles: [],
 };
 
-describe('azimuth plan', () => {
+describe('azimuth cluster plan', () => {
   it('compares the usual profiles that fit, cheapest first', () => {
     const { layouts, refused } = planLayouts(request);
     expect(layouts.map(({ profile }) => profile).sort()).toEqual(

@@ -1,6 +1,11 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
 import { systemHost } from '@azimuth/runtime';
 import type { Command } from 'commander';
 
+import { expandAliases } from '../src/aliases';
+import { wordsAfter } from '../src/commands/completion';
 import { createProgram } from '../src/program';
 import { runCommand } from '../src/run-command';
 
@@ -29,7 +34,14 @@ function makeProgram(env: Record<string, string> = {}): Command {
 
 it('gives --json to each command, unless it runs a server or prints for a shell', () => {
   const program = makeProgram();
-  const servers = ['server', 'server worker', 'dev', 'backup serve', 'rollout controller', 'cosi'];
+  const servers = [
+    'server',
+    'server worker',
+    'dev',
+    'backup serve',
+    'cluster rollout controller',
+    'cosi',
+  ];
   const roles = ['gateway', 'metadata', 'storage', 'curator', 'replication'];
 
   expect(withoutJson(program).sort()).toEqual(
@@ -49,7 +61,14 @@ it.each([
 });
 
 it.each([
-  [['plan', '--json'], 0, '"hardware"', ''],
+  [['cluster', 'plan', '--json'], 0, '"hardware"', ''],
+  [['plan', '--profile', '7+5'], 0, '7+5', ''],
+  [['cluster', 'plan', '--erasure-profile', '7+5'], 0, '7+5', ''],
+  [['cluster', 'plan', '--profile', 'absent'], 1, '', 'no AWS profile absent'],
+  [['--profile', 'absent', 'plan'], 1, '', 'no AWS profile absent'],
+  [['server', 'credentials', '--profile', 'wrong'], 1, '', 'profile: '],
+  [['help', 'quota'], 0, 'Usage: azimuth bucket quota', ''],
+  [['profile'], 1, '', '/from/the/variable'],
   [['zone', 'drain', '--help'], 0, 'Usage: azimuth zone drain', ''],
   [['jobs', 'pause'], 1, '', 'missing required argument'],
   [['status'], 1, '', '/from/the/variable'],
@@ -65,4 +84,47 @@ it.each([
   expect(exitCode).toBe(code);
   expect(output.out).toContain(out);
   expect(output.err).toContain(err);
+});
+
+describe('the command lines of 1.0', () => {
+  const program = makeProgram();
+  // Each line has a command of that release, and all its options.
+  const lines = readFileSync(join(__dirname, 'commands-1.0.txt'), 'utf8').trim().split('\n');
+
+  it.each(lines)('still has %s', (line) => {
+    let command = program;
+    for (const word of expandAliases(line.split(' '))) {
+      const options = command.options.map(({ long }) => long);
+      expect([...command.commands.map((each) => each.name()), ...options]).toContain(word);
+      command = command.commands.find((each) => each.name() === word) ?? command;
+    }
+  });
+
+  it.each([
+    ['--profile plan quota list', '--profile plan bucket quota list'],
+    ['--endpoint=URL trace --profile east', '--endpoint=URL cluster trace --profile east'],
+    [
+      '--profile east storage-class set GLACIER --profile=6+3',
+      '--profile east cluster storage-class set GLACIER --erasure-profile=6+3',
+    ],
+    ['jobs pause repair', 'jobs pause repair'],
+    ['constructor', 'constructor'],
+  ])('reads `%s` as `%s`', (line, expanded) => {
+    expect(expandAliases(line.split(' ')).join(' ')).toBe(expanded);
+  });
+
+  it('completes an alias, but does not offer it', () => {
+    expect(wordsAfter(program, ['quota'])).toContain('recount');
+    expect(wordsAfter(program, [])).not.toContain('quota');
+  });
+});
+
+it('means an AWS profile by every --profile', () => {
+  const optionsOf = (command: Command): Command['options'] => [
+    ...command.options,
+    ...command.commands.flatMap(optionsOf),
+  ];
+  const profiles = optionsOf(makeProgram()).filter(({ long }) => long === '--profile');
+
+  expect(profiles.filter(({ description }) => !description.startsWith('AWS profile'))).toEqual([]);
 });

@@ -2,7 +2,7 @@ import type { ClusterStatus, Explanation, ResultOf, StepOf } from '@azimuth/admi
 import type { Clock, Random } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
-/** What to run, by the names of the options of `azimuth gameday`. */
+/** What to run, by the names of the options of `azimuth cluster gameday`. */
 export interface GameDayPlan {
   /** Directory of the running development cluster. */
   readonly data: string;
@@ -39,7 +39,7 @@ export interface ClusterInspector {
   map(timeoutMs: number): Promise<ClusterMap | null>;
   /** The verdict of `azimuth status`. */
   health(): Promise<ResultOf<'GetStatus'>['health']>;
-  /** As `azimuth loss accept --yes`. Returns the versions that it lists. */
+  /** As `azimuth recovery loss accept --yes`. Returns the versions that it lists. */
   acceptLoss(): Promise<readonly StepOf<'AcceptLoss'>[]>;
   /** As `azimuth disk remove`. */
   removeDisk(diskId: string): Promise<unknown>;

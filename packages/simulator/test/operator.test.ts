@@ -33,7 +33,10 @@ it('generates each mutating admin operation, or excludes it with a reason', () =
 
 it.each([
   ['repair is paused; run `azimuth jobs resume repair`', ['jobs resume repair']],
-  ['run `azimuth loss list`, and then `azimuth loss accept`', ['loss list', 'loss accept']],
+  [
+    'run `azimuth recovery loss list`, and then `azimuth recovery loss accept`',
+    ['recovery loss list', 'recovery loss accept'],
+  ],
   ['read `azimuth recovery report`, and then run `azimuth recovery finish`', ['recovery finish']],
   ['start it; if it is gone for good, run `azimuth zone retire b`\nrun `azimuth a`', ['a']],
   ['read the page before you run `azimuth server declare-lost history`', []],

@@ -1,7 +1,7 @@
 /**
  * P1 and P3 under load: the leader's zone freezes and thaws, and all processes of a zone are
  * killed. No data is lost, no read returns stale data, and the cluster restores its
- * protection without an operator. `azimuth game-day` measures how long clients must retry.
+ * protection without an operator. `azimuth cluster gameday` measures how long clients must retry.
  */
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { S3Client } from '@aws-sdk/client-s3';

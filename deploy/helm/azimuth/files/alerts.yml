@@ -229,7 +229,7 @@ groups:
         annotations:
           runbook_url: docs/operations/notifications.md
           summary: '{{ $value }} events wait for the target {{ $labels.target }}'
-          action: Run `azimuth notification target test`. A full event log drops its oldest events.
+          action: Run `azimuth bucket notification target test`. A full event log drops its oldest events.
 
       - alert: AzimuthGatewayInternalErrors
         expr: sum by (scope) (increase(azimuth_gateway_internal_errors_total[1h])) > 0
@@ -274,7 +274,7 @@ groups:
         annotations:
           runbook_url: docs/operations/rewind.md
           summary: Somebody has asked to shorten a recovery window
-          action: Run `azimuth recovery-window list`. If nobody intended it, revoke the key and run `azimuth recovery-window cancel`.
+          action: Run `azimuth bucket recovery-window list`. If nobody intended it, revoke the key and run `azimuth bucket recovery-window cancel`.
 
       - alert: AzimuthClockJump
         expr: azimuth_clock_jump_seconds != 0
@@ -283,7 +283,7 @@ groups:
         annotations:
           runbook_url: docs/operations/clocks.md
           summary: The clock of the cluster has jumped
-          action: Correct a wrong time before data expires by it. If it is right, run `azimuth clock accept`.
+          action: Correct a wrong time before data expires by it. If it is right, run `azimuth cluster clock accept`.
 
       - alert: AzimuthClockSkew
         expr: abs(azimuth_clock_skew_seconds) > 60

@@ -69,6 +69,7 @@ spec:
       serviceAccountName: {{ $name }}
       containers:
         - name: azimuth
+          {{- /* The form of 1.0, because image.tag may name that release. */}}
           args: [rollout, controller]
           {{- include "azimuth.container" (dict "root" . "hasRootKey" true "hasCredentials" .Values.gameDay.enabled) | nindent 10 }}
             - { name: AZIMUTH_RELEASE, value: {{ .Release.Name | quote }} }

@@ -60,7 +60,10 @@ export const NOTIFICATION_OPERATIONS = {
 export async function notificationTargetNamed(call: Call, name: string): Promise<TargetRecord> {
   const record = await new Targets(call).records.read(name);
   if (record !== null) return record;
-  throw invalidArgument(`there is no target ${name}`, 'see `azimuth notification target list`');
+  throw invalidArgument(
+    `there is no target ${name}`,
+    'see `azimuth bucket notification target list`',
+  );
 }
 
 async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {

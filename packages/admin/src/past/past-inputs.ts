@@ -36,7 +36,7 @@ export async function bucketOrDeleted(
 /** @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT when several have the name */
 export async function deletedBucket(call: WithMetadata, named: Named): Promise<DeletedBucket> {
   const [found, other] = await deletedBucketsNamed(call, named);
-  const hint = '`azimuth recovery-window list` shows the deleted buckets and their ids';
+  const hint = '`azimuth bucket recovery-window list` shows the deleted buckets and their ids';
   if (other !== undefined)
     throw invalidArgument('several deleted buckets have this name; choose one with --id', hint);
   if (found !== undefined) return found;

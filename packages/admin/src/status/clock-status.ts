@@ -42,7 +42,7 @@ export function downtimeNotice(summary: ClockSummary | undefined): string[] {
 
 function adviceFor({ acceptedInMs }: ClockJump): string {
   const wait = acceptedInMs === null ? '' : `wait ${durationOf(acceptedInMs)} or `;
-  return `correct it if it is wrong, otherwise ${wait}run \`azimuth clock accept --yes\` (accepting a wrong time ends retention early)`;
+  return `correct it if it is wrong, otherwise ${wait}run \`azimuth cluster clock accept --yes\` (accepting a wrong time ends retention early)`;
 }
 
 function durationOf(signedMs: number): string {

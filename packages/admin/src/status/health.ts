@@ -175,7 +175,8 @@ function outageProblem({ scope, name, reason }: OutageStatus): Problem {
 
 function lossesOf({ backlog, groupsBeyondParity: groups }: CheckedStatus): Problem[] {
   const blobs = backlog.blobsBeyondRepair ?? 0;
-  const accept = 'otherwise run `azimuth loss list`, and then `azimuth loss accept --yes`';
+  const accept =
+    'otherwise run `azimuth recovery loss list`, and then `azimuth recovery loss accept --yes`';
   return [
     ...when(
       groups > 0,

@@ -15,7 +15,7 @@ import type {
 } from '@azimuth/placement';
 import type { MetadataStatus } from '@azimuth/records';
 
-/** The output of `azimuth plan --json`. */
+/** The output of `azimuth cluster plan --json`. */
 export type LayoutPlan = ReturnType<typeof planLayouts>;
 export type OneZoneForecast = LayoutPlan['oneZone'][number];
 

@@ -6,7 +6,7 @@ const WARNING = [
   'if it is ahead, locks (COMPLIANCE too), recovery windows and lifecycle rules expire early',
   'if it is behind, new writes and deletions are backdated: their default retention, recovery ' +
     'windows and lifecycle end early after the correction',
-  'nothing has changed; if the time is right, run `azimuth clock accept --yes`',
+  'nothing has changed; if the time is right, run `azimuth cluster clock accept --yes`',
 ];
 
 export function clockCommand(context: CliContext): CliCommand {

@@ -1,6 +1,7 @@
 import { lookUp, required } from '@azimuth/common';
 import { Argument, Command } from 'commander';
 
+import { expandAliases } from '../aliases';
 import type { CliContext } from '../cli-context';
 
 const ASK = 'azimuth completion words --';
@@ -31,7 +32,7 @@ export function completionCommand(program: Command, { print }: CliContext): Comm
 
 /** The commands, options and choices that can follow some words of a command line. */
 export function wordsAfter(program: Command, words: readonly string[]): readonly string[] {
-  const command = words.reduce(
+  const command = expandAliases(words).reduce(
     (above, word) => above.commands.find((each) => each.name() === word) ?? above,
     program,
   );

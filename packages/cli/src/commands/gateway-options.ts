@@ -28,7 +28,8 @@ export interface RoleFlags extends Readonly<Record<string, unknown>> {
 /** Renames the flags to the names of the settings. */
 export function settingsOf({
   identities,
+  erasureProfile,
   ...flags
 }: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  return { ...flags, identitiesFile: identities };
+  return { ...flags, identitiesFile: identities, profile: erasureProfile };
 }

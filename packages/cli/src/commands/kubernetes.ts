@@ -28,7 +28,7 @@ export function rolloutCommand(context: CliContext): Command {
     .summary('show or await the upgrade of a Helm release')
     .description(
       'Says whether all pods are up to date and protection is full. Exits with 2 when not. Run it ' +
-        'in the pod of the controller: kubectl exec deploy/azimuth-controller -- azimuth rollout',
+        'in the pod of the controller: kubectl exec deploy/azimuth-controller -- azimuth cluster rollout',
     )
     .option('--wait', 'print each step until the upgrade is done', false)
     .option('--timeout <seconds>', 'stop waiting after this time', positive, 3_600)

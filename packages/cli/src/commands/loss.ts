@@ -75,6 +75,6 @@ function renderTotals(totals: Totals): string[] {
     ...lines,
     totals.isAccepted
       ? 'accepted; nothing was deleted: upload these versions again or delete them, and follow `azimuth status`'
-      : 'nothing has changed; to go on without this data, run `azimuth loss accept --yes`',
+      : 'nothing has changed; to go on without this data, run `azimuth recovery loss accept --yes`',
   ];
 }

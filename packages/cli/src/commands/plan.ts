@@ -11,7 +11,7 @@ import { renderPlan } from '../output/plan-text';
 
 interface PlanValues extends Omit<PlanInput, 'profiles' | 'conditions'> {
   readonly diskSize?: number;
-  readonly profile: string[];
+  readonly erasureProfile: string[];
   readonly set: string[];
   readonly repairSpeed?: number;
 }
@@ -49,7 +49,11 @@ export function planCommand(context: CliContext): CliCommand {
     )
     .option('--fill <part>', 'used fraction of the disks (default: 0.7)', part)
     .option('--voters <count>', 'metadata voters (default: 3)', positive)
-    .option('--profile <k+m...>', 'profiles to compare (default: common profiles that fit)', [])
+    .option(
+      '--erasure-profile <k+m...>',
+      'profiles to compare (default: common profiles that fit)',
+      [],
+    )
     .option('--repair-speed <size>', 'bytes that the cluster rebuilds per second: 200MB', bytes)
     .option(
       '--measure-seconds <count>',
@@ -63,14 +67,14 @@ export function planCommand(context: CliContext): CliCommand {
       [],
     )
     .json()
-    .runs(async (admin, { diskSize, profile, set, repairSpeed, ...rest }: PlanValues) => {
+    .runs(async (admin, { diskSize, erasureProfile, set, repairSpeed, ...rest }: PlanValues) => {
       const sizes = { diskBytes: diskSize, repairBytesPerSecond: repairSpeed };
-      const input = { ...rest, ...sizes, profiles: profile, conditions: set };
+      const input = { ...rest, ...sizes, profiles: erasureProfile, conditions: set };
       const { data, config } = command.opts<ClusterLocation>();
       // A variable must not replace the machines that somebody describes.
-      const isAsked =
-        command.getOptionValueSourceWithGlobals('endpoint') === 'cli' ||
-        command.parent?.getOptionValueSource('profile') === 'cli';
+      const isAsked = ['endpoint', 'profile'].some(
+        (name) => command.getOptionValueSourceWithGlobals(name) === 'cli',
+      );
       const plan =
         (data ?? config) === undefined && !isAsked
           ? planLayouts(planRequest(input))

@@ -8,7 +8,7 @@ import { parseProfile } from '../option-parsers';
 import { renderBytes } from '../output/table';
 
 export function profileCommand(context: CliContext): CliCommand {
-  const command = new CliCommand('profile', context);
+  const command = new CliCommand('erasure-profile', context);
   command
     .command('show', { isDefault: true })
     .summary('show the profile, and what is left of its last change')
@@ -30,7 +30,7 @@ export function profileCommand(context: CliContext): CliCommand {
       text: ({ to }, { wait }) =>
         wait === true
           ? `the objects have the profile ${named(to)}`
-          : `new objects get ${named(to)}; \`azimuth profile\` shows how far the stored ones are`,
+          : `new objects get ${named(to)}; \`azimuth cluster erasure-profile\` shows the progress`,
     });
   return command.summary('show and change the erasure profile of large objects');
 }

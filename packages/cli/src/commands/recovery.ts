@@ -4,6 +4,7 @@ import { CliCommand } from '../cli-command';
 import type { CliContext } from '../cli-context';
 import { renderRecoveryPlan, renderRecoveryReport } from '../output/recovery-text';
 import { ABOVE_EPOCH } from './backup';
+import { lossCommand } from './loss';
 
 interface RecoverFlags {
   readonly data?: string;
@@ -72,5 +73,6 @@ export function recoveryCommand(context: CliContext): CliCommand {
     .calls('FinishRecovery', {
       text: ({ wasHeld }) => (wasHeld ? 'the cluster deletes shards again' : 'there was no hold'),
     });
-  return command.summary('see what a recovery or a restore has lost, and finish it');
+  command.addCommand(lossCommand(context));
+  return command.summary('see what a recovery, a restore or failed disks have lost, and accept it');
 }

@@ -44,13 +44,15 @@ export function repairCommand(context: CliContext): CliCommand {
           return finishedMs === null ? groupsDone / groupsTotal : 0;
         },
         text: () =>
-          wait ? [] : 'the verification is requested; `azimuth repair status` shows its progress',
+          wait
+            ? []
+            : 'the verification is requested; `azimuth cluster repair status` shows its progress',
         exitCode: (result) => ((result.shardsMissing ?? 0) > 0 ? 2 : 0),
       });
       if (wait && shardsMissing === null)
         throw new StoreError('TIMEOUT', {
           reason: `the verification has not ended: ${last}`,
-          hint: 'it continues; `azimuth repair status` shows its progress',
+          hint: 'it continues; `azimuth cluster repair status` shows its progress',
         });
     });
   return command.summary('show the progress of repair, or check every shard');

@@ -43,7 +43,10 @@ export function serverCommand(context: CliContext): Command {
       '--workers <count>',
       'processes for requests and disks (default: one for each core; 1 up to two cores)',
     )
-    .option('--profile <k+m>', 'erasure code of a new cluster (default: 2+1; 4+2 with more disks)')
+    .option(
+      '--erasure-profile <k+m>',
+      'erasure code of a new cluster (default: 2+1; 4+2 with more disks)',
+    )
     .option('--region <name>', 'region of a new cluster (default: us-east-1)')
     .option('--access-key <key>', 'root access key (default: derived from the cluster secret)')
     .option('--secret-key <key>', 'root secret key; safer in AZIMUTH_SECRET_KEY')

@@ -23,7 +23,11 @@ export function storageClassCommand(context: CliContext): CliCommand {
       'New objects and transitions use the new settings. Stored objects keep their profile.',
     )
     .addArgument(new Argument('<class>').choices([...STORAGE_CLASSES.keys()]))
-    .option('--profile <k+m>', 'data shards and parity shards of large objects', parseProfile)
+    .option(
+      '--erasure-profile <k+m>',
+      'data shards and parity shards of large objects',
+      parseProfile,
+    )
     .option('--pool <name>', `a pool in the diskPools of storage nodes, or "${DEFAULT_POOL}"`)
     .option(
       '--restore-seconds <tier=seconds,…>',
@@ -31,7 +35,7 @@ export function storageClassCommand(context: CliContext): CliCommand {
       parseDelays,
     )
     .calls('SetStorageClass', {
-      fields: { class: 'storageClass' },
+      fields: { class: 'storageClass', erasureProfile: 'profile' },
       text: (_, { storageClass }) => `saved the settings of ${storageClass}`,
     });
   return command.summary('choose the disks and the erasure profile of each storage class');

@@ -16,7 +16,7 @@ import {
 } from './durability-text';
 import { renderColumns, renderTime } from './table';
 
-/** Renders the output of `azimuth explain s3://bucket/key`. */
+/** Renders the output of `azimuth bucket explain s3://bucket/key`. */
 export function renderExplanation(version: Explanation): string[] {
   const { bucket, head, indexGroup, metadata, inlineBytes, blobs } = version;
   const lines = [
@@ -38,7 +38,7 @@ function describeMetadata(metadata: MetadataDurability | null): string {
   return `${survival} (voters: ${describeVoters(metadata)})`;
 }
 
-/** Renders the output of `azimuth explain --all-versions`. */
+/** Renders the output of `azimuth bucket explain --all-versions`. */
 export function renderVersions({ versions, isTruncated }: ResultOf<'ExplainVersions'>): string[] {
   const lines = versions.flatMap((version, index) => [
     ...(index === 0 ? [] : ['']),
@@ -53,7 +53,7 @@ export function renderVersions({ versions, isTruncated }: ResultOf<'ExplainVersi
   return lines;
 }
 
-/** Renders the output of `azimuth explain s3://bucket`. */
+/** Renders the output of `azimuth bucket explain s3://bucket`. */
 export function renderBucket(explained: BucketExplanation): string[] {
   const { bucket, versioning, outagePolicy, sample, versions } = explained;
   const { profiles, metadata, blobsAtRisk, atLeast } = explained;

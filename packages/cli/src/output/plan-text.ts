@@ -38,7 +38,7 @@ const REPAIR: Columns<LayoutForecast> = {
   'REPAIR A YEAR': ({ crossZone }) => renderBytes(crossZone.rebuildBytesPerYear),
 };
 
-/** Renders the output of `azimuth plan`. */
+/** Renders the output of `azimuth cluster plan`. */
 export function renderPlan(plan: LayoutPlan): string[] {
   const { hardware, conditions, repairSpeedFrom, oneZone, refused } = plan;
   const layouts = [...plan.layouts, ...oneZone];

@@ -59,7 +59,7 @@ function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined)
   const { groupsWithoutSources: count = 0 } = slots ?? {};
   if (count > 0) {
     lines.push(
-      `  ${counted(count, 'placement group')} cannot be rebuilt until disks return, or their loss is accepted; see \`azimuth loss list\``,
+      `  ${counted(count, 'placement group')} cannot be rebuilt until disks return, or their loss is accepted; see \`azimuth recovery loss list\``,
     );
   }
   return lines;
@@ -105,8 +105,8 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
 }
 
 /**
- * Uses the speed that `azimuth plan` assumes. The speed measured during an outage covers too little
- * data to predict the rebuild of a whole node.
+ * Uses the speed that `azimuth cluster plan` assumes. The speed measured during an outage covers
+ * too little data to predict the rebuild of a whole node.
  */
 function timeFor(bytes: number): string {
   const { repairBytesPerSecond } = DEFAULT_CONDITIONS;

@@ -163,7 +163,7 @@ export function describeWindow(
 ): string {
   const window = days === 0 ? 'no recovery window' : `a recovery window of ${counted(days, 'day')}`;
   if (dueMs == null) return `${whose}: ${window}`;
-  return `pending for ${whose}: ${window} from ${renderTime(dueMs)}; \`azimuth recovery-window cancel\` stops that, and \`set\` with --data applies it now`;
+  return `pending for ${whose}: ${window} from ${renderTime(dueMs)}; \`azimuth bucket recovery-window cancel\` stops that, and \`set\` with --data applies it now`;
 }
 
 export function renderWindows({

@@ -31,7 +31,7 @@ export function renderSummary(
     ...downtimeNotice(status.clock),
     ...(status.pendingWindows > 0
       ? [
-          `${counted(status.pendingWindows, 'recovery window')} will be shortened; see \`azimuth recovery-window list\``,
+          `${counted(status.pendingWindows, 'recovery window')} will be shortened; see \`azimuth bucket recovery-window list\``,
         ]
       : []),
     ...suspensionNotice(status.suspendedPrincipals),

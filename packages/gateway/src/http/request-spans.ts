@@ -3,7 +3,7 @@ import type { Clock } from '@azimuth/common';
 
 import type { OperationContext } from '../s3/operation';
 
-/** Measures where one request spends its time, for `azimuth trace`. */
+/** Measures where one request spends its time, for `azimuth cluster trace`. */
 export class RequestSpans {
   /** In ms by name. The names are ours, so there are only a few. */
   readonly durations = new Map<string, number>();

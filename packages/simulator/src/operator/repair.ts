@@ -63,7 +63,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
 
 async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
   const { run } = admin;
-  const command = args.slice(0, 2).join(' ');
+  const command = nounAndVerb(args);
   // Until the schedule is over, a clock may be wrong by the time that the command arrives.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
   const target = line.endsWith('in that region') ? admin.peer : admin;
@@ -73,6 +73,12 @@ async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice
   if (exitCode === 0) run.cover(`advice ${command}`);
   if (command === 'disk replace') await swapDisk(admin, status, args[2] ?? '');
   if (command === 'node replace') addSuccessor(admin, args[2] ?? '');
+}
+
+/** The last two words of a command's name, such as `clock accept` or `disk replace`. */
+function nounAndVerb(args: readonly string[]): string {
+  const isNested = args[0] === 'cluster' || args[1] === 'loss';
+  return (isNested ? args.slice(1, 3) : args.slice(0, 2)).join(' ');
 }
 
 function addSuccessor({ region, removedServers, replaced }: RegionAdmin, name: string): void {

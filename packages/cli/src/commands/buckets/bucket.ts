@@ -12,7 +12,12 @@ import { describeMassExpiry, describePreview } from '../../output/lifecycle-text
 import { describeKept } from '../../output/rewind-text';
 import { renderBytes, renderTable } from '../../output/table';
 import { renderUsage } from '../../output/usage-text';
-import { addPastCommands } from './rewind';
+import { explainCommand } from '../explain';
+import { encryptCommand } from '../kms';
+import { inventoryCommand } from './inventory';
+import { quotaCommand, rateLimitCommand } from './limits';
+import { notificationCommand } from './notification';
+import { addPastCommands, recoveryWindowCommand } from './rewind';
 
 const RECONNECT_MS = 2_000;
 
@@ -65,10 +70,19 @@ export function bucketCommand(context: CliContext): CliCommand {
       text: (usage) => [...renderUsage(usage, usage.versionsStored), ...describeKept(usage.kept)],
     });
   addPastCommands(command);
-  return command.summary('settings, changes and figures that S3 has no operation for');
+  return command
+    .summary('explain, rewind, limit and encrypt buckets: what S3 has no operation for')
+    .addCommand(explainCommand(context))
+    .addCommand(encryptCommand(context))
+    .addCommand(recoveryWindowCommand(context))
+    .addCommand(quotaCommand(context))
+    .addCommand(rateLimitCommand(context))
+    .addCommand(lifecycleCommand(context))
+    .addCommand(inventoryCommand(context))
+    .addCommand(notificationCommand(context));
 }
 
-export function lifecycleCommand(context: CliContext): CliCommand {
+function lifecycleCommand(context: CliContext): CliCommand {
   const lifecycle = new CliCommand('lifecycle', context);
   const warningOf = (bucket: string, totals: LifecycleProgress): string[] =>
     isMassExpiry(totals) ? [describeMassExpiry(bucket, totals)] : [];

@@ -119,9 +119,11 @@ const MENDS: {
         )
       : api('delete-bucket-inventory-configuration', bucket, '--id ID'),
   quota: (bucket, isOn) =>
-    isOn ? `azimuth quota set ${bucket} --size SIZE` : `azimuth quota remove ${bucket}`,
+    isOn
+      ? `azimuth bucket quota set ${bucket} --size SIZE`
+      : `azimuth bucket quota remove ${bucket}`,
   recoveryWindow: (bucket, isOn) =>
-    `azimuth recovery-window set ${bucket} --days ${isOn ? 'DAYS' : '0'}`,
+    `azimuth bucket recovery-window set ${bucket} --days ${isOn ? 'DAYS' : '0'}`,
   acls: (bucket, isOn) =>
     api(
       'put-bucket-ownership-controls',
@@ -236,7 +238,7 @@ const CHECKS: Readonly<
     target !== undefined && [
       'high',
       `its events wait for the missing target ${target}`,
-      `azimuth notification target set ${target} --url URL --account ${accountId}`,
+      `azimuth bucket notification target set ${target} --url URL --account ${accountId}`,
     ],
   'log-target': ({ name, logTarget }) =>
     logTarget?.exists === false && [
@@ -250,7 +252,7 @@ const CHECKS: Readonly<
       failure !== undefined && [
         'medium',
         `its inventory ${id} failed: ${failure.reason}`,
-        `azimuth inventory run ${name} ${id}`,
+        `azimuth bucket inventory run ${name} ${id}`,
       ]
     );
   },
