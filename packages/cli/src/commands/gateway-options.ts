@@ -28,7 +28,14 @@ export interface RoleFlags extends Readonly<Record<string, unknown>> {
 /** Renames the flags to the names of the settings, and clears those that are not settings. */
 export function settingsOf({
   identities,
+  erasureProfile,
   ...flags
 }: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  return { ...flags, identitiesFile: identities, config: undefined, exitWithParent: undefined };
+  return {
+    ...flags,
+    identitiesFile: identities,
+    profile: erasureProfile,
+    config: undefined,
+    exitWithParent: undefined,
+  };
 }
