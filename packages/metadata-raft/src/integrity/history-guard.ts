@@ -3,7 +3,7 @@ import { HistoryFile } from '@azimuth/cluster-client';
 import type { SeenHistory, Staleness } from '@azimuth/cluster-client';
 import { StoreError, sumOf } from '@azimuth/common';
 import type { Clock, FileSystem, Logger } from '@azimuth/common';
-import { ABSTAIN, isAtLeast, NO_FLOOR } from '@azimuth/raft';
+import { ABSTAIN, NO_FLOOR } from '@azimuth/raft';
 import type { LogPosition, Message, MetadataDriver, RaftNode } from '@azimuth/raft';
 import { recoveryEpochOfTerm } from '@azimuth/records';
 import type { Greeting, History, SessionRequest } from '@azimuth/records';
@@ -11,17 +11,9 @@ import { JobRunner } from '@azimuth/runtime';
 
 import type { GroupEndpoint } from '../group-endpoint';
 import type { PeerGreeter } from '../membership/peer-questions';
-import {
-  floorOf,
-  groupsToGuard,
-  hasForgotten,
-  includes,
-  isForked,
-  isStale,
-  isSuperseded,
-  wasFurther,
-} from './history';
-import type { GuardedGroup } from './history';
+import { includes, isForked, isStale, isSuperseded, wasFurther } from './history';
+import { planVotes, VOTERS_WAIT_MS } from './vote-plan';
+import type { GroupVote } from './vote-plan';
 
 const ROUND_MS = 1_000;
 /** A running node greets the others this seldom. It remembers their progress for their next start. */
@@ -31,16 +23,15 @@ const NODES_PER_GREETING = 5;
 /** Each greeting costs a TLS handshake, and a quiet cluster makes no progress that matters. */
 const QUIET_ROUNDS_PER_GREETING = 600;
 const ASK_INTERVAL_MS = 100;
-/** How long a starting node waits for the other voters before it votes without their answer. */
-const VOTERS_WAIT_MS = 5_000;
-/** Two voters may have become three since a copy was made. The third needs this long to call. */
-const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
-interface Floor {
-  readonly committed: LogPosition;
-  readonly floor: LogPosition;
-  readonly isReached: boolean;
-}
+/**
+ * Why a node has stopped serving sessions. Several reasons can apply, and each lasts until restart.
+ *
+ * - `stale`: a peer has a newer history (H4, H7). No peer is trusted any more.
+ * - `contradicted`: a leader lacks a committed entry (H5). Raft gets no more messages.
+ * - `older-than-disks`: the only voter lacks entries that its disks have seen. Raft continues.
+ */
+type FenceReason = 'stale' | 'contradicted' | 'older-than-disks';
 
 export interface HistoryGuardOptions {
   readonly files: FileSystem;
@@ -93,6 +84,8 @@ export class HistoryGuard {
   readonly #keptEnd: LogPosition;
   readonly #seenAtStart: History;
   readonly #rounds: JobRunner;
+  readonly #fences = new Set<FenceReason>();
+  readonly #loggedMessages = new Set<string>();
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
   /** By index group. Raft itself forgets in a crash what was committed. */
@@ -105,19 +98,12 @@ export class HistoryGuard {
    * progress first.
    */
   #historyAtStart: History | null = null;
-  /** `root` may catch up through other nodes than an index group. The proof would then be gone. */
-  #wasFurther = false;
-  #hasMetStranger = false;
   #roundCount = 0;
   /** Since the last greeting. */
   #wasAlert = false;
   /** The sum of the commit indexes of the index groups at the last mark (H6). */
   #markedSum = 0;
   #isMarking = false;
-  #hasWarned = false;
-  #isStale = false;
-  #isOlderThanDisks = false;
-  #isContradicted = false;
 
   constructor(options: HistoryGuardOptions) {
     const { dataDirectory, seen, clock, logger } = options;
@@ -146,11 +132,11 @@ export class HistoryGuard {
   }
 
   get isFenced(): boolean {
-    return this.#isStale || this.#isOlderThanDisks || this.#isContradicted;
+    return this.#fences.size > 0;
   }
 
   get isOlderThanDisks(): boolean {
-    return this.#isOlderThanDisks;
+    return this.#fences.has('older-than-disks');
   }
 
   /** False while this node is fenced, or has not asked the others about its past yet. */
@@ -222,15 +208,15 @@ export class HistoryGuard {
   }
 
   trusts(peer: string): boolean {
-    return !this.#isStale && !this.#forked.has(peer);
+    return !this.#fences.has('stale') && !this.#forked.has(peer);
   }
 
   /** Returns whether Raft may see a message (H5). */
   admits(group: string, node: RaftNode, message: Message): boolean {
-    if (this.#isContradicted) return false;
+    if (this.#fences.has('contradicted')) return false;
     const committed = group === 'root' ? this.#keptEnd : this.#committed.get(group);
     if (!node.contradicts(message, committed ?? NO_FLOOR)) return true;
-    this.#isContradicted = true;
+    this.#fences.add('contradicted');
     const hint = 'see "An old copy of a server" in docs/operations/server.md';
     const fields = { group, leader: message.from, hint };
     this.#options.logger.error(fields, 'the leader lacks committed entries; not following it');
@@ -244,12 +230,11 @@ export class HistoryGuard {
     } else if (this.#isAlone()) {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
-    } else if (!this.#hasMetStranger) {
+    } else {
       // One caller must not stop a cluster of several servers.
-      this.#hasMetStranger = true;
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
-      this.#options.logger.error({ clusterId, hint }, message);
+      this.#logOnce({ clusterId, hint }, message);
     }
     return this.greeting();
   }
@@ -273,10 +258,15 @@ export class HistoryGuard {
   }
 
   #fence(staleness: Staleness): void {
-    if (this.#isStale) return;
-    this.#isStale = true;
+    if (this.#fences.has('stale')) return;
+    this.#fences.add('stale');
     this.#options.logger.error({ reason: staleness.reason }, 'metadata is stale; stopped serving');
     this.#options.onStale(staleness);
+  }
+
+  #logOnce(fields: Record<string, unknown>, message: string): void {
+    if (!this.#loggedMessages.has(message)) this.#options.logger.error(fields, message);
+    this.#loggedMessages.add(message);
   }
 
   #applied(): History {
@@ -317,7 +307,7 @@ export class HistoryGuard {
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
       // The node keeps running, so that the servers of a newer history can reach it.
-      this.#isOlderThanDisks = true;
+      this.#fences.add('older-than-disks');
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
     }
@@ -377,11 +367,29 @@ export class HistoryGuard {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
-    const held = new Map<string, Floor>();
-    while (!signal.aborted && !this.#isStale) {
-      const answers = await this.#askAboutPast();
+    const held = new Map<string, GroupVote>();
+    // Decided in the first round. `root` may catch up before an index group, and erase the proof.
+    let isRolledBack: boolean | undefined;
+    const atStart = this.greeting();
+    while (!signal.aborted && !this.#fences.has('stale')) {
+      const peers = await this.#greetAll();
+      isRolledBack ??= wasFurther(atStart, peers);
+      this.#historyAtStart = null;
       const waitedMs = clock.monotonicMs() - startedMs;
-      if (this.#moveFloors(held, answers, waitedMs)) {
+      const own = this.greeting();
+      const votes = planVotes(held, {
+        own,
+        peers,
+        seen: this.#seenAtStart,
+        isRolledBack,
+        waitedMs,
+      });
+      for (const [group, vote] of votes) {
+        held.set(group, vote);
+        driver.setVoteFloor(group, vote.isReached ? NO_FLOOR : vote.floor);
+        if (vote.blockedBy.length > 0 && peers.length > 0) this.#logBlocked(vote.blockedBy);
+      }
+      if ([...votes.values()].every(({ isReached }) => isReached)) {
         // A group that has moved away meanwhile may come back.
         for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
         break;
@@ -392,56 +400,8 @@ export class HistoryGuard {
     if (!signal.aborted) driver.seekLeaders();
   }
 
-  /** One round of H3. Returns true when all floors are reached. */
-  #moveFloors(held: Map<string, Floor>, answers: readonly Greeting[], waitedMs: number): boolean {
-    const own = this.greeting();
-    const groups = groupsToGuard(own, answers);
-    for (const [group, guarded] of groups) {
-      const before = held.get(group) ?? { committed: NO_FLOOR, floor: ABSTAIN, isReached: false };
-      if (before.isReached) continue;
-      const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
-      const { committed, floor: known } = floorOf(group, before.committed, answers);
-      const floor = this.#isInformed(group, guarded, answers, waitedMs) ? known : ABSTAIN;
-      // Under load the others are always a little ahead, so the floor of the last round counts.
-      const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
-      this.#options.driver.setVoteFloor(group, isReached ? NO_FLOOR : floor);
-      held.set(group, { committed, floor, isReached });
-    }
-    return [...groups.keys()].every((group) => held.get(group)?.isReached);
-  }
-
-  async #askAboutPast(): Promise<Greeting[]> {
-    const atStart = this.#historyAtStart && this.greeting();
-    const answers = await this.#greetAll();
-    this.#wasFurther ||= atStart !== null && wasFurther(atStart, answers);
-    this.#historyAtStart = null;
-    return answers;
-  }
-
-  /** False while a voter that does not answer may have entries that nobody else has. */
-  #isInformed(
-    group: string,
-    { voters, heirs }: GuardedGroup,
-    answers: readonly Greeting[],
-    waitedMs: number,
-  ): boolean {
-    const { nodeId, logger } = this.#options;
-    const heard = [nodeId, ...answers.map((answer) => answer.nodeId)];
-    const silent = voters.filter((voter) => !heard.includes(voter));
-    const heardHeirs = heirs.filter((heir) => heard.includes(heir)).length;
-    if (heirs.length > 0 && heardHeirs <= heirs.length / 2) return false;
-    const logs = answers.flatMap((answer) => answer.logs);
-    if (logs.some((log) => log.group === group && log.hasLeader)) return true;
-    if (silent.length === 0) return voters.length > 2 || waitedMs >= UNKNOWN_VOTER_WAIT_MS;
-    if (waitedMs < VOTERS_WAIT_MS) return false;
-    const ofVoters = answers.filter((answer) => voters.includes(answer.nodeId));
-    if (!this.#wasFurther && !hasForgotten(this.greeting(), this.#seenAtStart, ofVoters))
-      return true;
-    if (!this.#hasWarned && answers.length > 0) {
-      const hint = 'start them; see "An old copy of a server" in docs/operations/server.md';
-      logger.error({ silent, hint }, 'metadata is an old copy; not voting until all voters answer');
-      this.#hasWarned = true;
-    }
-    return false;
+  #logBlocked(silent: readonly string[]): void {
+    const hint = 'start them; see "An old copy of a server" in docs/operations/server.md';
+    this.#logOnce({ silent, hint }, 'metadata is an old copy; not voting until all voters answer');
   }
 }

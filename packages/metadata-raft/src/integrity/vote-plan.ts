@@ -1,0 +1,88 @@
+/**
+ * Decides for which logs a restarted node may vote: rule H3 of `HistoryGuard`. Pure. See "A vote
+ * floor" in docs/decisions/0025-old-copies.md.
+ */
+import { ABSTAIN, isAtLeast, NO_FLOOR } from '@azimuth/raft';
+import type { LogPosition } from '@azimuth/raft';
+import type { Greeting, History } from '@azimuth/records';
+
+import { floorOf, groupsToGuard, hasForgotten } from './history';
+import type { GuardedGroup } from './history';
+
+/** How long a starting node waits for the other voters before it votes without their response. */
+export const VOTERS_WAIT_MS = 5_000;
+/** How long two voters wait for a call from a third, which a rolled-back replica may not know. */
+const UNKNOWN_VOTER_WAIT_MS = 1_500;
+
+/** What a starting node knows after one round of handshakes. */
+export interface VoteEvidence {
+  readonly own: Greeting;
+  readonly peers: readonly Greeting[];
+  /** The history that the other directories of this server had recorded at startup. */
+  readonly seen: History;
+  /** True when, in the first round, a peer remembered a longer `root` log of this node. */
+  readonly isRolledBack: boolean;
+  /** Time since the first round began. */
+  readonly waitedMs: number;
+}
+
+/** The vote restriction of one Raft group. */
+export interface GroupVote {
+  /** The newest entry that any peer has reported as committed. */
+  readonly committed: LogPosition;
+  /** The log that a candidate must have. */
+  readonly floor: LogPosition;
+  /** True once this node's own log has reached the floor, so that Raft's usual rule suffices. */
+  readonly isReached: boolean;
+  /** The unreachable voters for which a rolled-back replica waits without a time limit. */
+  readonly blockedBy: readonly string[];
+}
+
+const UNDECIDED: GroupVote = {
+  committed: NO_FLOOR,
+  floor: ABSTAIN,
+  isReached: false,
+  blockedBy: [],
+};
+
+/** Returns the next restriction of each group that had not reached its floor in `previous`. */
+export function planVotes(
+  previous: ReadonlyMap<string, GroupVote>,
+  evidence: VoteEvidence,
+): Map<string, GroupVote> {
+  const { own, peers } = evidence;
+  const votes = new Map<string, GroupVote>();
+  for (const [group, guarded] of groupsToGuard(own, peers)) {
+    const before = previous.get(group) ?? UNDECIDED;
+    if (before.isReached) continue;
+    const last = own.logs.find((log) => log.group === group)?.last ?? NO_FLOOR;
+    const { committed, floor: known } = floorOf(group, before.committed, peers);
+    const { isInformed, blockedBy = [] } = assess(group, guarded, evidence);
+    const floor = isInformed ? known : ABSTAIN;
+    // Under load the others are always a little ahead, so the floor of the last round counts.
+    const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
+    votes.set(group, { committed, floor, isReached, blockedBy });
+  }
+  return votes;
+}
+
+/** Decides whether enough voters have responded. An unreachable one may have unique entries. */
+function assess(
+  group: string,
+  { voters, heirs }: GuardedGroup,
+  { own, peers, seen, isRolledBack, waitedMs }: VoteEvidence,
+): { readonly isInformed: boolean; readonly blockedBy?: readonly string[] } {
+  const heard = [own, ...peers].map(({ nodeId }) => nodeId);
+  const silent = voters.filter((voter) => !heard.includes(voter));
+  const heardHeirs = heirs.filter((heir) => heard.includes(heir)).length;
+  if (heirs.length > 0 && heardHeirs <= heirs.length / 2) return { isInformed: false };
+  const logs = peers.flatMap((peer) => peer.logs);
+  if (logs.some((log) => log.group === group && log.hasLeader)) return { isInformed: true };
+  if (silent.length === 0)
+    return { isInformed: voters.length > 2 || waitedMs >= UNKNOWN_VOTER_WAIT_MS };
+  if (waitedMs < VOTERS_WAIT_MS) return { isInformed: false };
+  const ofVoters = peers.filter(({ nodeId }) => voters.includes(nodeId));
+  if (isRolledBack || hasForgotten(own, seen, ofVoters))
+    return { isInformed: false, blockedBy: silent };
+  return { isInformed: true };
+}
