@@ -58,10 +58,8 @@ it('refuses newer data with a clear message, and does it no harm', async () => {
   }
   // Without the note in server.json, as on a single metadata node, the replica refuses.
   const note = join(server.process.data, 'server.json');
-  writeFileSync(
-    note,
-    readFileSync(note, 'utf8').replace(/"applyVersion": \d+/, '"applyVersion": 0'),
-  );
+  const state = JSON.parse(readFileSync(note, 'utf8')) as object;
+  writeFileSync(note, JSON.stringify({ ...state, applyVersion: 0, checksum: undefined }));
   const older = otherBuild(join(server.directory, 'older'), 'APPLY_VERSION', () => 0);
   await expect(server.start({}, older)).rejects.toThrow(/is from a newer release/);
 

@@ -22,7 +22,7 @@ function externalDependencies(name: string): string[] {
 }
 
 const EXPECTED: Readonly<Record<string, readonly string[]>> = {
-  common: ['pino', 'prom-client', 'zod'],
+  common: ['@node-rs/crc32', 'pino', 'prom-client', 'zod'],
   kv: ['@node-rs/crc32', 'level'],
   erasure: ['reed-solomon-erasure'],
   rpc: ['@grpc/grpc-js', '@grpc/proto-loader', '@peculiar/x509', 'reflect-metadata'],

@@ -105,6 +105,7 @@ export type {
   WriteOptions,
 } from './files/file-system';
 export { fileStamp } from './files/file-stamp';
+export { decodeStateRecord, encodeStateRecord, readStateRecord } from './files/state-record';
 export { writeDurably } from './files/durable-file';
 export { WatchLog } from './watch-log';
 export { withPatience, withTimeout } from './with-timeout';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { nullIfMissing, StoreError } from '@azimuth/common';
+import { decodeStateRecord, encodeStateRecord, nullIfMissing, StoreError } from '@azimuth/common';
 import type { FileSystem, OpenFile } from '@azimuth/common';
 import { crc32c } from '@node-rs/crc32';
 
@@ -42,9 +42,11 @@ export class SyncedLogs {
   async verify(): Promise<void> {
     const names = (await this.#files.readdir(this.#directory).catch(nullIfMissing)) ?? [];
     if (!names.includes(SYNCED_PATH)) return;
-    const synced = decode(await this.#files.readFile(join(this.#directory, SYNCED_PATH)));
+    const synced = decodeStateRecord(
+      await this.#files.readFile(join(this.#directory, SYNCED_PATH)),
+    );
     if (synced === null) throw damaged(SYNCED_PATH);
-    for (const [name, prefix] of Object.entries(synced)) {
+    for (const [name, prefix] of Object.entries(synced as Prefixes)) {
       const found = await this.#withLog(name, (file) => extend(file, NOTHING, prefix[0])).catch(
         nullIfMissing,
       );
@@ -77,7 +79,7 @@ export class SyncedLogs {
     const path = join(this.#directory, SYNCED_PATH);
     await withFile(this.#files.open(`${path}.draft`, 'write-or-create', 0o640), async (draft) => {
       await draft.truncate(0);
-      await draft.write([encode(synced)], 0);
+      await draft.write([Buffer.from(encodeStateRecord(synced))], 0);
       await draft.datasync();
     });
     await this.#files.rename(`${path}.draft`, path);
@@ -106,24 +108,6 @@ async function extend(file: OpenFile, start: Prefix, endBytes: number): Promise<
     prefix = [prefix[0] + chunk.length, crc32c(chunk, prefix[1])];
   }
   return prefix;
-}
-
-function encode(prefixes: Prefixes): Buffer {
-  return Buffer.from(`${JSON.stringify({ ...prefixes, checksum: checksumOf(prefixes) })}\n`);
-}
-
-/** Returns null for corrupt bytes. */
-function decode(bytes: Buffer): Prefixes | null {
-  try {
-    const { checksum, ...prefixes } = JSON.parse(bytes.toString()) as Record<string, unknown>;
-    return checksum === checksumOf(prefixes) ? (prefixes as Prefixes) : null;
-  } catch {
-    return null;
-  }
-}
-
-function checksumOf(prefixes: object): string {
-  return crc32c(JSON.stringify(prefixes)).toString(16).padStart(8, '0');
 }
 
 function damaged(file: string): StoreError {

@@ -17,21 +17,17 @@ import { createSecret, hasStoredSecret, refuseExposedSecret, requireKeys } from 
 import { findCluster } from './joining/find-cluster';
 import { formerClusterRoute } from './joining/former-cluster';
 import { NodeSet } from './node-set';
+import { openState, readDirectories } from './open-state';
 import { ServerCertificates } from './server-certificates';
 import { parseServerConfig, PORT_OFFSETS } from './server-config';
 import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
-import {
-  diskPaths,
-  readDisks,
-  requireDataDirectory,
-  requireOwnDisks,
-  requireRead,
-  withUnmounted,
-} from './server-disks';
+import { diskPaths, readDisks, requireOwnDisks } from './server-disks';
 import { ServerRoles } from './server-roles';
-import { readState, StateFile } from './server-state';
+import { readState } from './server-state';
 import { checkSettingNames, requireBucketNames } from './setting-names';
+import { planStartup } from './startup-plan';
+import type { StartupPlan } from './startup-plan';
 import { isStaticNode, startStaticNode } from './static-node';
 import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
@@ -71,17 +67,14 @@ export async function runServer(
   // The replica of `root` checks this too, but only after it has replayed a part of its log.
   const { requireApplyVersion } = await import('@azimuth/catalog');
   requireApplyVersion(readState(files, config.data)?.applyVersion);
-  const paths = diskPaths(config);
-  const disks = withUnmounted(await readDisks(paths, host), paths, readState(files, config.data));
-  // Without a cluster, a disk that cannot be read may be the only proof that there was one.
-  if (disks.unread.size > 0 && readState(files, config.data)?.cluster == null) requireRead(disks);
-  requireDataDirectory(files, config.data, disks.found);
+  const found = readDirectories(files, config, await readDisks(diskPaths(config), host));
+  const plan = planStartup(config, found);
+  const { disks } = found;
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(files, config.data);
-  const context = { ...openContext(sources, config, host), launch, disks };
+  const context = { ...openContext(sources, config, host, plan), launch, disks };
   const { keys, state, nodes, logger } = context;
   checkProcessor(logger);
   if (variables.length > 0) logger.warn({ variables }, 'ignoring unknown environment variables');
-  requireOwnDisks(config, state.current, disks.found, disks.unread);
   const endpoints = nodes.endpoints();
   const conditions = { ...endpoints.conditions, ...(isNewSecret && formerClusterRoute(context)) };
   const listen = { host: config.listenHost, port: config.port + PORT_OFFSETS.admin };
@@ -133,14 +126,14 @@ function openContext(
   sources: ConfigSources,
   config: ServerConfig,
   host: Host,
+  plan: StartupPlan,
 ): Omit<ServerContext, 'launch' | 'disks'> {
   const { files, random } = host;
   refuseExposedSecret(files, config);
   files.mkdirSync(config.data, { recursive: true, mode: 0o700 });
-  if (config.join.length === 0 && readState(files, config.data)?.cluster == null)
-    createSecret(files, config, random);
+  if (config.join.length === 0 && plan.kind === 'initialize') createSecret(files, config, random);
   const keys = requireKeys(files, config);
-  const state = new StateFile(files, config, keys.rootKey, random);
+  const state = openState(host, config, plan, keys.rootKey);
   const { name: nodeId, zone } = state.current;
   const logger = host.process.createLogger(config.logLevel, { role: 'server', nodeId, zone });
   const certificates = new ServerCertificates({ ...host, config, keys, state });

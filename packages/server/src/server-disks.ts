@@ -1,13 +1,12 @@
 import { join, resolve } from 'node:path';
 
 import { invalidArgument, StoreError } from '@azimuth/common';
-import type { FileSystem } from '@azimuth/common';
 import type { ClusterMapDelta, ClusterMapDocument } from '@azimuth/records';
 import type { Host } from '@azimuth/runtime';
 import type { DiskIdentity } from '@azimuth/storage-node';
 
 import type { ServerConfig } from './server-config';
-import { LOST_MARK, readState, refuseMissing } from './server-state';
+import { refuseMissing } from './server-state';
 import type { ServerState } from './server-state';
 
 export type FoundDisk = DiskIdentity & { readonly path: string };
@@ -59,26 +58,6 @@ export function requireRead({ found, unread }: ServerDisks): readonly FoundDisk[
     );
   }
   return found;
-}
-
-/**
- * A disk with an identity shows that the data directory once had a server.
- *
- * @throws StoreError INVALID_ARGUMENT when that directory is empty and was not declared lost
- */
-export function requireDataDirectory(
-  files: FileSystem,
-  data: string,
-  [disk]: readonly FoundDisk[],
-): void {
-  if (
-    disk === undefined ||
-    readState(files, data) !== null ||
-    files.existsSync(join(data, LOST_MARK))
-  )
-    return;
-  const reason = `${data} has no server.json, but ${disk.path} is a disk of the server ${disk.nodeId}`;
-  refuseMissing(data, data, reason);
 }
 
 /**

@@ -3,19 +3,19 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 
 import {
+  encodeStateRecord,
   invalidArgument,
   NODE_CONFIG_SHAPE,
-  readSettings,
+  readStateRecord,
   required,
   requireFormat,
   splitRootKey,
   writeDurably,
 } from '@azimuth/common';
 import type { FileSystem, MetadataPeer, Random } from '@azimuth/common';
-import { METADATA_ID_SUFFIX_BYTES, serverNameOf } from '@azimuth/records';
+import { METADATA_ID_SUFFIX_BYTES } from '@azimuth/records';
 import * as z from 'zod';
 
-import { hasLog, metadataDirectory, readReplicaOwner } from './joining/replica-directory';
 import type { ServerConfig } from './server-config';
 
 const clusterSchema = z.object({
@@ -65,6 +65,7 @@ export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
 /** The state of a server that has a cluster. */
 export type ClusterMember = ServerState & { readonly cluster: KnownCluster };
+type NameAndZone = Pick<ServerState, 'name' | 'zone'>;
 
 const FORMAT = 2;
 export const STATE_FILE_NAME = 'server.json';
@@ -100,16 +101,21 @@ export function withoutReplica(state: ServerState, random: Random): ServerState 
 /** The state of a server without a cluster. Its settings override the name and zone of `known`. */
 export function freshState(
   config: ServerConfig,
-  known: Pick<ServerState, 'name' | 'zone'> | null,
+  known: NameAndZone | null,
   rootKey: Buffer,
   random: Random,
 ): ServerState {
-  const zone = config.zone ?? known?.zone ?? 'a';
-  const name = config.name ?? known?.name ?? defaultName(zone, config);
+  const { name, zone } = nameAndZoneOf(config, known);
   const metadataId = newMetadataId(name, random);
   const empty = { hasReplica: false, disks: [], address: null, cluster: null };
   const rootKeyHash = hashOfRootKey(rootKey);
   return { name, zone, metadataId, membership: 'none', ...empty, rootKeyHash };
+}
+
+/** The name and zone of a server: from its settings, else from `known`, else the defaults. */
+export function nameAndZoneOf(config: ServerConfig, known: NameAndZone | null): NameAndZone {
+  const zone = config.zone ?? known?.zone ?? 'a';
+  return { name: config.name ?? known?.name ?? defaultName(zone, config), zone };
 }
 
 /** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
@@ -121,7 +127,8 @@ export function readState(files: FileSystem, data: string): ServerState | null {
   throw invalidArgument(
     `${file} is corrupt`,
     'restore that file; if the other servers have a quorum, you can instead run ' +
-      `\`azimuth server declare-lost ${data} --data ${data}\``,
+      `\`azimuth server declare-lost ${data} --data ${data}\`; ` +
+      'see "A state file is corrupt" in docs/operations/server.md',
   );
 }
 
@@ -133,24 +140,15 @@ export function isStateCorrupt(files: FileSystem, data: string): boolean {
 
 /** Returns null for corrupt content. An I/O error or another format is no corruption, and throws. */
 function decodeState(files: FileSystem, file: string): ServerState | null {
-  let fields: Readonly<Record<string, unknown>>;
-  try {
-    fields = readSettings(files, file);
-  } catch (error) {
-    // Only an I/O error has a cause.
-    if ((error as Error).cause !== undefined) throw error;
-    return null;
-  }
+  const fields = readStateRecord(files, file, { isChecksumOptional: true });
+  if (fields === null) return null;
   requireFormat(file, fields['format'], FORMAT);
   return stateSchema.safeParse(fields).data ?? null;
 }
 
 export function writeState(files: FileSystem, data: string, state: ServerState): void {
-  writeDurably(
-    files,
-    join(data, STATE_FILE_NAME),
-    `${JSON.stringify({ format: FORMAT, ...state }, null, 2)}\n`,
-  );
+  const record = encodeStateRecord({ format: FORMAT, ...state }, { indent: 2 });
+  writeDurably(files, join(data, STATE_FILE_NAME), record);
 }
 
 /** @throws StoreError INVALID_ARGUMENT for a directory that the server once had */
@@ -168,34 +166,11 @@ export class StateFile {
   readonly #data: string;
   #state: ServerState;
 
-  /** @throws StoreError INVALID_ARGUMENT when the settings or the files contradict the state */
-  constructor(files: FileSystem, config: ServerConfig, rootKey: Buffer, random: Random) {
-    const { data } = config;
-    const kept = readState(files, data);
-    const fresh = freshState(config, kept, rootKey, random);
+  /** @param stored what `server.json` in `data` holds now */
+  constructor(files: FileSystem, data: string, stored: ServerState) {
     this.#files = files;
     this.#data = data;
-    if (kept?.cluster == null) {
-      if (hasLog(files, data))
-        throw invalidArgument(`${data} has metadata, but no server.json`, 'restore that file');
-      // Other founders may have seen the id already.
-      this.#state = kept?.name === fresh.name ? { ...fresh, metadataId: kept.metadataId } : fresh;
-      // Only a server that founds a cluster alone knows that its root key is right.
-      if (config.join.length > 0) this.#state = { ...this.#state, rootKeyHash: '' };
-      writeState(files, data, this.#state);
-      files.rmSync(join(data, LOST_MARK), { force: true });
-      return;
-    }
-    if (kept.secondCluster !== undefined) {
-      throw invalidArgument(`${SECOND_CLUSTER}: ${kept.secondCluster}`, secondClusterHint(data));
-    }
-    if (kept.isRecovering === true) {
-      const hint = 'run `azimuth metadata recover` or `azimuth backup restore` again';
-      throw invalidArgument('a recovery or a restore of this server was interrupted', hint);
-    }
-    requireSame(kept, fresh);
-    this.#state = kept;
-    this.change(replicaIn(files, data, kept));
+    this.#state = stored;
   }
 
   get current(): ServerState {
@@ -213,29 +188,6 @@ export class StateFile {
   }
 }
 
-/**
- * Returns the state that the metadata directory implies. It may be older or newer than
- * `server.json`. The cluster decides later whether it still wants that replica.
- */
-export function replicaIn(
-  files: FileSystem,
-  data: string,
-  kept: ServerState,
-): Partial<ServerState> {
-  const directory = metadataDirectory(data);
-  const owner = readReplicaOwner(files, data);
-  if (owner === null) {
-    if (kept.hasReplica) refuseMissing(data, directory, `the Raft log in ${directory} is missing`);
-    return {};
-  }
-  const { clusterId, metadataId } = owner;
-  if (clusterId !== kept.cluster?.clusterId || serverNameOf(metadataId) !== kept.name) {
-    const server = `the server ${serverNameOf(metadataId)} of the cluster ${clusterId}`;
-    throw invalidArgument(`the metadata in ${directory} belongs to ${server}`, 'check the mounts');
-  }
-  return metadataId === kept.metadataId ? {} : { metadataId, membership: 'voter' };
-}
-
 function newMetadataId(name: string, random: Random): string {
   return `${name}-${random.bytes(METADATA_ID_SUFFIX_BYTES).toString('hex')}`;
 }
@@ -245,20 +197,4 @@ function newMetadataId(name: string, random: Random): string {
  */
 function defaultName(zone: string, { host, port }: ServerConfig): string {
   return `${zone}-${createHash('sha256').update(`${host}:${port}`).digest('hex').slice(0, 6)}`;
-}
-
-function requireSame(kept: ServerState, wanted: ServerState): void {
-  for (const key of ['zone', 'name'] as const) {
-    if (kept[key] === wanted[key]) continue;
-    throw invalidArgument(
-      `this server has the ${key} ${kept[key]}, not ${wanted[key]}`,
-      `omit --${key}`,
-    );
-  }
-  if (!kept.rootKeyHash.split(',').some((hash) => wanted.rootKeyHash.includes(hash))) {
-    throw invalidArgument(
-      'the cluster secret or the root key has changed',
-      'use those of the last start; to change one, name both: NEW,OLD',
-    );
-  }
 }

@@ -20,8 +20,8 @@ import { planRecovery } from '../src/recovery/recover-metadata';
 import { nextRecovery, requireSurvivor } from '../src/recovery/recovery-step';
 import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
 import { parseServerConfig } from '../src/server-config';
-import { freshState, StateFile, writeState } from '../src/server-state';
-import { touch, useDataDirectory } from './data-directory';
+import { freshState, writeState } from '../src/server-state';
+import { startState, touch, useDataDirectory } from './data-directory';
 
 const CLUSTER = { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1 };
 const FUTURE_MS = 4e12;
@@ -44,7 +44,7 @@ function makeServer() {
   return {
     config,
     state,
-    start: () => new StateFile(systemFiles, config, rootKey, seededRandom(1)),
+    start: () => startState(config, rootKey, seededRandom(1)),
   };
 }
 

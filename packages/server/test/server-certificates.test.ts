@@ -9,8 +9,7 @@ import { adminSettingsOf, clusterSecretOf, provenCredentialsOf } from '../src/ad
 import { requireKeys } from '../src/cluster-secret';
 import { ServerCertificates } from '../src/server-certificates';
 import { parseServerConfig } from '../src/server-config';
-import { StateFile } from '../src/server-state';
-import { useDataDirectory } from './data-directory';
+import { startState, useDataDirectory } from './data-directory';
 
 const SECRET = 's'.repeat(32);
 const DAY_MS = 86_400_000;
@@ -24,7 +23,7 @@ async function open(flags: object = {}, laterMs = 0): Promise<ServerCertificates
   const sources = sourcesOf(flags);
   const config = parseServerConfig(sources, systemHost);
   const [keys, random] = [requireKeys(systemFiles, config), seededRandom(1)];
-  const state = new StateFile(systemFiles, config, keys.rootKey, random);
+  const state = startState(config, keys.rootKey, random);
   const metadataPeers = [{ nodeId: 'a', zone: 'a', host: 'a', port: 1 }];
   state.change({
     cluster: { clusterId: 'c'.repeat(32), region: 'r', indexGroups: 1, metadataPeers },

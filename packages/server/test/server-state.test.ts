@@ -18,8 +18,9 @@ import { freePort } from '@azimuth/testkit';
 import { declareLost } from '../src/declare-lost';
 import { claimDirectory } from '../src/joining/replica-directory';
 import { parseServerConfig } from '../src/server-config';
-import { readState, StateFile } from '../src/server-state';
-import type { ServerState } from '../src/server-state';
+import { readState } from '../src/server-state';
+import type { ServerState, StateFile } from '../src/server-state';
+import { startState } from './data-directory';
 
 const ROOT_KEY = Buffer.alloc(32, 1);
 let data: string;
@@ -30,8 +31,7 @@ beforeEach(() => {
 afterEach(() => rmSync(data, { recursive: true }));
 
 function open(flags: object = {}, rootKey = ROOT_KEY): StateFile {
-  return new StateFile(
-    systemFiles,
+  return startState(
     parseServerConfig({ flags: { data, ...flags } }, systemHost),
     rootKey,
     systemRandom,
@@ -144,6 +144,8 @@ it.each([{ clusterId: 'e'.repeat(32) }, { metadataId: 'other-000000' }])(
 it.each([
   ['its syntax', '{', 'z'],
   ['a field', 'voter', 'vnter'],
+  ['only its checksum', '"indexGroups": 1', '"indexGroups": 3'],
+  ['its format', '"format": 2', '"format": 3'],
 ])(
   'can be declared lost when a flipped bit in server.json breaks %s',
   async (_, intact, flipped) => {
@@ -160,3 +162,21 @@ it.each([
     expect(readdirSync(join(data, 'metadata', 'set-aside'))).toHaveLength(1);
   },
 );
+
+it('refuses a replica whose recovery epoch has a flipped bit', () => {
+  voterOf(3);
+  const file = join(data, 'metadata', 'owner.json');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('Epoch":0', 'Epoch":1'));
+  expect(() => open()).toThrow('owner.json is missing or corrupt');
+});
+
+it('opens the records of release 1.0 without a write, and adds a checksum with a change', () => {
+  const before = voterOf(3);
+  const file = join(data, 'server.json');
+  for (const path of [file, join(data, 'metadata', 'owner.json')])
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/,\s*"checksum": ?"\w+"/, ''));
+  expect(open().current).toEqual(before);
+  expect(readFileSync(file, 'utf8')).not.toContain('checksum');
+  open().change({ applyVersion: 1 });
+  expect(readFileSync(file, 'utf8')).toContain('checksum');
+});

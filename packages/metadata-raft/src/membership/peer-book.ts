@@ -1,7 +1,12 @@
 import { join } from 'node:path';
 
 import { SettingsPrecedence } from '@azimuth/cluster-client';
-import { isResourceExhaustion, writeDurably } from '@azimuth/common';
+import {
+  decodeStateRecord,
+  encodeStateRecord,
+  isResourceExhaustion,
+  writeDurably,
+} from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 import type { RaftPeer } from '@azimuth/raft';
 import type { MetadataNodeEntry } from '@azimuth/records';
@@ -69,7 +74,7 @@ export class PeerBook {
     writeDurably(
       this.#files,
       join(this.#directory, PEERS_FILE_NAME),
-      JSON.stringify({ index, peers } satisfies Kept),
+      encodeStateRecord({ index, peers } satisfies Kept),
     );
     return true;
   }
@@ -101,10 +106,11 @@ function byNodeId(peers: readonly RaftPeer[]): ReadonlyMap<string, RaftPeer> {
 
 function readKept(files: FileSystem, path: string): Kept {
   try {
-    const { index, peers } = JSON.parse(files.readFileSync(path).toString()) as Kept;
-    return { index, peers: [...peers] };
+    const bytes = files.readFileSync(path);
+    const kept = decodeStateRecord(bytes, { isChecksumOptional: true }) as Kept | null;
+    if (kept !== null) return { index: kept.index, peers: [...kept.peers] };
   } catch (error) {
     if (isResourceExhaustion(error)) throw error;
-    return { index: 0, peers: [] };
   }
+  return { index: 0, peers: [] };
 }

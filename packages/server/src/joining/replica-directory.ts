@@ -2,7 +2,14 @@
 import { join } from 'node:path';
 
 import type { FileSystem } from '@azimuth/common';
-import { makeSetAside, parseConfig, SET_ASIDE, writeDurably } from '@azimuth/common';
+import {
+  encodeStateRecord,
+  invalidArgument,
+  makeSetAside,
+  readStateRecord,
+  SET_ASIDE,
+  writeDurably,
+} from '@azimuth/common';
 import * as z from 'zod';
 
 const OWNER_FILE = 'owner.json';
@@ -20,6 +27,9 @@ const ownerSchema = z.object({
 /** A replica carries its id, so that the id returns with the directory after a missing mount. */
 type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
 
+/** The content of a metadata directory. `unidentified` is a log without an intact `owner.json`. */
+export type FoundReplica = ReplicaOwner | 'none' | 'unidentified';
+
 export function metadataDirectory(data: string): string {
   return join(data, 'metadata');
 }
@@ -35,10 +45,25 @@ export function readReplicaOwner(files: FileSystem, data: string): ReplicaOwner 
 
 /** As {@link readReplicaOwner}, for a metadata directory in any place. */
 export function ownerIn(files: FileSystem, directory: string): ReplicaOwner | null {
+  return requireOwner(directory, findReplica(files, directory));
+}
+
+/** Reads whose replica a directory holds. @throws StoreError INVALID_ARGUMENT for an I/O error */
+export function findReplica(files: FileSystem, directory: string): FoundReplica {
+  if (contentsOf(files, join(directory, 'log')).length === 0) return 'none';
   const file = join(directory, OWNER_FILE);
-  return contentsOf(files, join(directory, 'log')).length > 0
-    ? parseConfig(ownerSchema, { file }, files)
-    : null;
+  if (!files.existsSync(file)) return 'unidentified';
+  const fields = readStateRecord(files, file, { isChecksumOptional: true });
+  return ownerSchema.safeParse(fields).data ?? 'unidentified';
+}
+
+/** Returns a replica's owner, or null for none. @throws StoreError INVALID_ARGUMENT if unknown */
+export function requireOwner(directory: string, replica: FoundReplica): ReplicaOwner | null {
+  if (replica !== 'unidentified') return replica === 'none' ? null : replica;
+  throw invalidArgument(
+    `${join(directory, OWNER_FILE)} is missing or corrupt`,
+    'restore that file; see "A state file is corrupt" in docs/operations/server.md',
+  );
 }
 
 /** Prepares the directory for a new replica. */
@@ -56,7 +81,7 @@ export function claimDirectory(
 }
 
 export function writeReplicaOwner(files: FileSystem, data: string, owner: ReplicaOwner): void {
-  writeDurably(files, join(metadataDirectory(data), OWNER_FILE), JSON.stringify(owner));
+  writeDurably(files, join(metadataDirectory(data), OWNER_FILE), encodeStateRecord(owner));
 }
 
 /** True when the directory has a replica that the recovery with this epoch has given up. */

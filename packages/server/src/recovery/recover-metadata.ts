@@ -8,10 +8,16 @@ import type { Recovery } from '@azimuth/records';
 import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
-import { hasLog, metadataDirectory, ownerIn, readReplicaOwner } from '../joining/replica-directory';
+import {
+  findReplica,
+  metadataDirectory,
+  ownerIn,
+  readReplicaOwner,
+} from '../joining/replica-directory';
 import { requireCertificates } from '../server-certificates';
 import { parseServerConfig } from '../server-config';
-import { knownMetadataNodes, readState, replicaIn } from '../server-state';
+import { knownMetadataNodes, readState } from '../server-state';
+import { reconcileReplica } from '../startup-plan';
 import { backupsOnDisks } from './backup-places';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
@@ -66,14 +72,15 @@ export async function planRecovery(
   const kept = readState(host.files, data);
   if (kept?.cluster == null)
     throw invalidArgument(`no server has a cluster in ${data}`, 'check --data');
-  if (!hasLog(host.files, data)) {
+  const replica = findReplica(host.files, metadataDirectory(data));
+  if (replica === 'none') {
     throw invalidArgument(
       `${metadataDirectory(data)} has no replica`,
       'mount it, recover on a server that has one, or restore a backup',
     );
   }
   requireCertificates(host.files, data, requireKeys(host.files, config));
-  const state = { ...kept, ...replicaIn(host.files, data, kept), cluster: kept.cluster };
+  const state = { ...kept, ...reconcileReplica(data, kept, replica), cluster: kept.cluster };
   const others = (choice.from ?? []).map((path) => requireSibling(host.files, resolve(path), data));
   const survivor = { ...(await requireSurvivor(config, state, host, choice.aboveEpoch)), others };
   const ends = await inspect(survivor);

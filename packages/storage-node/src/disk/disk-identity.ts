@@ -1,4 +1,6 @@
 import {
+  decodeStateRecord,
+  encodeStateRecord,
   isSystemError,
   nullIfMissing,
   requireFormat,
@@ -9,7 +11,7 @@ import type { OpenFile, OpenMode, Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
 import { Disk, readWhole } from './disk';
-import { checksumOf, draftOf, encodeSealed, replaceFile } from './replace-file';
+import { draftOf, replaceFile } from './replace-file';
 
 /**
  * The identity of a disk. It is written once, when the disk is formatted. A reformatted disk gets a
@@ -142,16 +144,8 @@ export class MountedDisk extends Disk {
 }
 
 function decodeIdentity(bytes: Buffer): DiskIdentity {
-  let parsed: Partial<Record<string, unknown>>;
-  try {
-    parsed = JSON.parse(bytes.toString('utf8')) as Partial<Record<string, unknown>>;
-  } catch (error) {
-    throw new StoreError('STATE_CORRUPT', { reason: 'disk.json is not JSON' }, error);
-  }
-  const { checksum, ...fields } = parsed;
-  if (checksum !== checksumOf(fields)) {
-    throw new StoreError('STATE_CORRUPT', { reason: 'disk.json does not match its checksum' });
-  }
+  const fields = decodeStateRecord(bytes);
+  if (fields === null) throw new StoreError('STATE_CORRUPT', { reason: 'disk.json is corrupt' });
   requireFormat('the disk', fields['formatVersion'], DISK_FORMAT_VERSION);
   return {
     diskId: String(fields['diskId']),
@@ -165,7 +159,7 @@ async function format(disk: Disk, owner: DiskOwner, random: Random): Promise<Dis
   const { clusterId, zone, nodeId } = owner;
   const identity = { diskId: random.bytes(16).toString('hex'), clusterId, zone, nodeId };
   const fields = { formatVersion: DISK_FORMAT_VERSION, ...identity };
-  await replaceFile(disk, IDENTITY_PATH, encodeSealed(fields));
+  await replaceFile(disk, IDENTITY_PATH, encodeStateRecord(fields));
   // The directory entry of the disk's own directory must be durable too.
   await disk.syncParent();
   return identity;

@@ -1,7 +1,9 @@
+import { decodeStateRecord, encodeStateRecord, nullIfMissing } from '@azimuth/common';
 import * as z from 'zod';
 
+import { readWhole } from '../disk/disk';
 import type { Disk } from '../disk/disk';
-import { encodeSealed, readSealed, replaceFile } from '../disk/replace-file';
+import { replaceFile } from '../disk/replace-file';
 
 /** The progress of the scrub of a disk. A restart continues from it. */
 const positionSchema = z.object({
@@ -24,16 +26,18 @@ export type ScrubPosition = Readonly<z.infer<typeof positionSchema>>;
 
 /** The file lies on the disk itself, so that a replacement disk starts its own scrub. */
 const POSITION_PATH = 'scrub.json';
+const POSITION_BYTES_MAX = 4096;
 const FORMAT_VERSION = 1;
 
 /** Returns null if no position is stored or it is damaged. The scrub then starts again. */
 export async function loadPosition(disk: Disk): Promise<ScrubPosition | null> {
-  const fields = await readSealed(disk, POSITION_PATH);
+  const bytes = await readWhole(disk, POSITION_PATH, POSITION_BYTES_MAX).catch(nullIfMissing);
+  const fields = bytes && decodeStateRecord(bytes);
   if (fields?.['formatVersion'] !== FORMAT_VERSION) return null;
   return positionSchema.safeParse(fields).data ?? null;
 }
 
 export function savePosition(disk: Disk, position: ScrubPosition): Promise<void> {
   const fields = { formatVersion: FORMAT_VERSION, ...position };
-  return replaceFile(disk, POSITION_PATH, encodeSealed(fields));
+  return replaceFile(disk, POSITION_PATH, encodeStateRecord(fields));
 }

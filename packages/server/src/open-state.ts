@@ -1,0 +1,72 @@
+/** The I/O before and after `planStartup`. */
+import { join } from 'node:path';
+
+import { invalidArgument } from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import type { Host } from '@azimuth/runtime';
+
+import { findReplica, metadataDirectory } from './joining/replica-directory';
+import type { ServerConfig } from './server-config';
+import { diskPaths, withUnmounted } from './server-disks';
+import type { ServerDisks } from './server-disks';
+import {
+  freshState,
+  hashOfRootKey,
+  LOST_MARK,
+  readState,
+  StateFile,
+  writeState,
+} from './server-state';
+import type { FoundDirectories, StartupPlan } from './startup-plan';
+
+/** Reads the input of `planStartup`. @throws StoreError INVALID_ARGUMENT, as `readState` */
+export function readDirectories(
+  files: FileSystem,
+  config: ServerConfig,
+  disks: ServerDisks,
+): FoundDirectories {
+  const state = readState(files, config.data);
+  return {
+    state,
+    isDeclaredLost: files.existsSync(join(config.data, LOST_MARK)),
+    replica: findReplica(files, metadataDirectory(config.data)),
+    disks: withUnmounted(disks, diskPaths(config), state),
+  };
+}
+
+/**
+ * Applies a startup plan to `server.json`. Resuming without a change writes nothing, so it works on
+ * a full volume.
+ *
+ * @throws StoreError INVALID_ARGUMENT for another root key than that of the last startup
+ */
+export function openState(
+  { files, random }: Pick<Host, 'files' | 'random'>,
+  config: ServerConfig,
+  plan: StartupPlan,
+  rootKey: Buffer,
+): StateFile {
+  const { data } = config;
+  if (plan.kind === 'resume') {
+    requireSameRootKey(plan.state.rootKeyHash, rootKey);
+    const file = new StateFile(files, data, plan.state);
+    file.change(plan.change);
+    return file;
+  }
+  const state = { ...freshState(config, plan.state, rootKey, random) };
+  // Other bootstrapping servers may have seen the id already.
+  if (plan.state?.name === state.name) state.metadataId = plan.state.metadataId;
+  // Only a server that bootstraps a cluster alone knows that its root key is right.
+  if (config.join.length > 0) state.rootKeyHash = '';
+  writeState(files, data, state);
+  files.rmSync(join(data, LOST_MARK), { force: true });
+  return new StateFile(files, data, state);
+}
+
+function requireSameRootKey(storedHashes: string, rootKey: Buffer): void {
+  if (storedHashes.split(',').some((hash) => hashOfRootKey(rootKey).includes(hash))) return;
+  throw invalidArgument(
+    'the cluster secret or the root key has changed',
+    'use those of the last start; to change one, name both: NEW,OLD',
+  );
+}
