@@ -3,7 +3,7 @@
  * build is this one with a lower number, unless `OLDER_PROGRAM` names a real `azimuth.js`.
  */
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -16,13 +16,26 @@ import { eventually, pause, soon } from '../eventually';
 
 const Bucket = 'upgraded';
 const SIZES = [100, 20_000, 300_000];
+/** What the Helm chart of 1.0 writes, and settings that now belong to sections. */
+const SETTINGS_OF_1_0 = {
+  drainMs: 30_000,
+  lameDuckMs: 5_000,
+  profile: '2+1',
+  region: 'us-east-1',
+  otherRegions: ['eu-west-1'],
+  scrubPeriodMs: 86_400_000,
+  // Release 1.0 ignores it. Three servers on one machine could not share it.
+  consolePort: 9_443,
+};
 const credentials = { accessKeyId: 'servertest', secretAccessKey: 'a secret for these tests' };
 const directory = mkdtempSync(join(tmpdir(), 'azimuth-upgrade-'));
+const settingsFile = join(directory, 'settings.json');
 const written = new Map<string, Buffer>();
 let servers: readonly ServerProcess[];
 let env: Record<string, string>;
 
 beforeAll(async () => {
+  writeFileSync(settingsFile, JSON.stringify(SETTINGS_OF_1_0));
   const port = await freePort(18);
   servers = [0, 1, 2].map((n) => new ServerProcess(join(directory, `${n}`), port + 6 * n));
   env = {
@@ -44,7 +57,7 @@ const clientOf = ({ address }: ServerProcess): S3 =>
 async function restart(server: ServerProcess, program: string): Promise<void> {
   await server.stop('SIGTERM');
   server.program = program;
-  await server.start(['--zone', `z${servers.indexOf(server)}`], env);
+  await server.start(['--config', settingsFile, '--zone', `z${servers.indexOf(server)}`], env);
 }
 
 function waitUntilZoneSafe(): Promise<void> {
