@@ -240,7 +240,7 @@ describe('lifecycle passes', () => {
       lines.push(...[more].flat().map(({ when, action, key }) => `${key} ${action} ${when}`));
       return Promise.resolve();
     };
-    const call = { metadata, view, clock: s3.clock, report };
+    const call = { metadata, view, clock: s3.clock, report, signal: new AbortController().signal };
     const totals = await previewLifecycle(call, { bucket: BUCKET, withDisabled: true });
     expect(lines).toEqual([
       'a move to GLACIER 2026-01-04T00:00:00.000Z',

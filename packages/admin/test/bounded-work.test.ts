@@ -1,4 +1,4 @@
-import { TimeSlicer } from '@azimuth/common';
+import { schedulerOf } from '@azimuth/common';
 
 import { writeJson } from '../src/api/write-json';
 import { listBuckets } from '../src/buckets/bucket-records';
@@ -69,7 +69,11 @@ it('writes a long result in small chunks, with the text of JSON.stringify', asyn
     result: { none: undefined, '"': [undefined, NaN], empty: {}, nothing: null, rows },
   };
   const chunks: Uint8Array[] = [];
-  await writeJson(value, (chunk) => void chunks.push(chunk), new TimeSlicer(cluster.clock, ''));
+  await writeJson(
+    value,
+    (chunk) => void chunks.push(chunk),
+    schedulerOf(cluster.clock).background(''),
+  );
   expect(Buffer.concat(chunks).toString()).toBe(`${JSON.stringify(value)}\n`);
   expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(100_000);
 });

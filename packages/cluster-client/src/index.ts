@@ -106,7 +106,7 @@ export type {
 } from './storage/storage-client';
 export { StorageStubs } from './storage/storage-stubs';
 export { SuspectDisks } from './storage/suspect-disks';
-export { ChangePace } from './view/change-pace';
+export { ChangeLimiter } from './view/change-limiter';
 export {
   awaitedView,
   CUT_OFF_AGE_MS,

@@ -34,8 +34,7 @@ export {
   unlessAborted,
   withAnySignal,
 } from './on-abort';
-export { Pace, PaceCore } from './limits/pace';
-export type { PaceCost, PaceLimits } from './limits/pace';
+export { RateLimiter, TokenBucket } from './limits/token-bucket';
 export { isResourceExhaustion, waitForDescriptors } from './process/resource-exhaustion';
 export { existing } from './files/existing';
 export { isOutOfSpace } from './files/out-of-space';
@@ -54,11 +53,10 @@ export {
   splitRootKey,
   tryOpenText,
 } from './sealed-text';
-export { Roster } from './limits/roster';
+export { LinkedList } from './linked-list';
 export { accountOf, memberOf } from './limits/share-tree';
-export { SharedPlaces } from './limits/shared-places';
-export { SharedRoom } from './limits/shared-room';
-export type { Claim } from './limits/shared-room';
+export { FairShareQuota } from './limits/fair-share-quota';
+export type { Claim } from './limits/fair-share-quota';
 export {
   hasCode,
   invalidArgument,
@@ -86,7 +84,7 @@ export {
   requireStrongCredentials,
   SECRET_KEY_LENGTH_MIN,
 } from './strong-credentials';
-export { Tally } from './limits/tally';
+export { Tally } from './tally';
 export { throwDeferred, throwUncaught } from './process/rethrow';
 export { descriptorBudget } from './process/descriptor-budget';
 export type { Machine, Process } from './process/process';
@@ -122,8 +120,9 @@ export { NO_SIBLINGS } from './process/siblings';
 export type { Siblings, Topic } from './process/siblings';
 export { Demand } from './limits/demand';
 export { PreAuthConnections, preAuthLimit } from './limits/pre-auth-connections';
-export { WaitingRoom } from './limits/waiting-room';
-export { TimeSlicer } from './limits/time-slicer';
+export { PreAuthQueue } from './limits/pre-auth-queue';
+export { schedulerOf } from './limits/thread-scheduler';
+export type { BackgroundTask, ThreadScheduler } from './limits/thread-scheduler';
 export { ThreadLoad } from './limits/thread-load';
 export { Throttle } from './limits/throttle';
 export { addTo, countEach, getOrAdd, groupBy, inBatches, lowerBound, sumOf } from './collections';

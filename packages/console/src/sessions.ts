@@ -10,7 +10,7 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
-import { ChangePace, Documents } from '@azimuth/cluster-client';
+import { ChangeLimiter, Documents } from '@azimuth/cluster-client';
 import type { ClusterView, DocumentAccess } from '@azimuth/cluster-client';
 import { required, sealText, tryOpenText } from '@azimuth/common';
 import type { Clock, Random, Siblings } from '@azimuth/common';
@@ -62,13 +62,13 @@ export class Sessions {
   readonly #parts: SessionParts;
   /** By account. */
   readonly #ended: Documents<readonly Ended[]>;
-  readonly #pace: ChangePace;
+  readonly #limiter: ChangeLimiter;
 
   constructor(config: ConsoleConfig, parts: SessionParts) {
     this.#config = config;
     this.#parts = parts;
     this.#ended = new Documents(parts, 'console-sign-outs');
-    this.#pace = new ChangePace(parts);
+    this.#limiter = new ChangeLimiter(parts);
   }
 
   /** Null for a credential that does not exist. @throws StoreError when that is not certain */
@@ -116,7 +116,7 @@ export class Sessions {
         (before ?? []).filter((each) => each.expiresMs > nowMs),
         added,
       );
-    await this.#pace.changeDocument(
+    await this.#limiter.changeDocument(
       accountId,
       () => this.#ended.update(accountId, change, () => accountId),
       () => this.#ended.all().get(accountId),

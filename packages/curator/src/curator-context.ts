@@ -9,7 +9,7 @@ import type {
   StorageClient,
 } from '@azimuth/cluster-client';
 import { tryAll } from '@azimuth/common';
-import type { Clock, FairSemaphore, Logger, Pace, Random, Throttle } from '@azimuth/common';
+import type { Clock, FairSemaphore, Logger, Random, RateLimiter, Throttle } from '@azimuth/common';
 import type { Codec } from '@azimuth/erasure';
 import type { PlacementGroup } from '@azimuth/placement';
 import type { WorkShare } from '@azimuth/runtime';
@@ -42,7 +42,7 @@ export interface CuratorContext {
   readonly metrics: CuratorMetrics;
   readonly throttle: Throttle;
   /** Limits the repair traffic that this curator causes. */
-  readonly repairPace: Pace;
+  readonly repairLimiter: RateLimiter;
   readonly progress: RepairProgress;
   /** The part of the `SHARED_JOBS` that this curator does. */
   readonly share: WorkShare;
@@ -67,7 +67,7 @@ export interface CuratorContext {
   leaderNowMs(): number;
   /** The time that has certainly been reached. Whatever destroys data compares with this. */
   trustedNowMs(): number;
-  /** The clock by which backups age; see `Lease.elapsedMs`. Valid only in the leading curator. */
+  /** The clock by which backups age; see `Lease.elapsedMs`. */
   elapsedMs(): number;
   /** Aborts when the lease is lost, the job is paused or the process stops. */
   readonly signal: AbortSignal;

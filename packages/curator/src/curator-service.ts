@@ -5,11 +5,11 @@ import {
   ObjectKeys,
   watchRootKey,
 } from '@azimuth/cluster-client';
-import { BEAT_MS, FairSemaphore, Pace, Throttle } from '@azimuth/common';
+import { BEAT_MS, FairSemaphore, RateLimiter, Throttle } from '@azimuth/common';
 import type { FileSystem, NetworkContext, Service } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';
-import { createJobMetrics, JobRunner, Lease, OnCallGroup } from '@azimuth/runtime';
-import type { Job, JobHost, NodeHost } from '@azimuth/runtime';
+import { createJobMetrics, JobOwnership, JobRunner } from '@azimuth/runtime';
+import type { Job, JobHost, NodeHost, OwnershipTerm } from '@azimuth/runtime';
 import type { Registry } from 'prom-client';
 
 import { BackupHolds } from './backups/backup-holds';
@@ -27,6 +27,9 @@ type CuratorParts = Pick<CuratorContext, Clients> &
     readonly files: FileSystem;
     readonly registry: Registry;
   };
+
+/** The part of the context that is the same in all terms. */
+type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipTerm['clocks']>;
 
 /**
  * Arena windows for one rebuild or copy: all shards of the source and of the copy, for profiles
@@ -50,30 +53,32 @@ export async function startCurator(
 ): Promise<Service> {
   const { metadata, view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);
-  const lease = new Lease({ metadata, clock, logger, name: 'curator', holder: config.nodeId });
   const keys = new ObjectKeys(config, parts);
   const { rootKey } = keys.kms.keyring;
   // Transitions need the root key. Repair does not, so a curator without it may still lead.
-  const isFit = (): boolean => rootKey.isComplete || lease.isHeld;
-  const onCall = new OnCallGroup({ ...parts, name: 'curator', nodeId: config.nodeId, isFit });
-  const shared: Omit<CuratorContext, 'signal'> = {
+  const ownership = new JobOwnership({
+    ...parts,
+    name: 'curator',
+    leader: { holder: config.nodeId },
+    member: { holder: config.nodeId, isFit: () => rootKey.isComplete },
+  });
+  const shared: ProcessContext = {
     ...parts,
     metrics,
     codec: createCodec({ arenaBytes: config.arenaBytes }),
     dataPath: createDataPath({
       ...parts,
       zone: config.zone,
-      blobTimeMs: () => (lease.isHeld ? lease : onCall).leaderNowMs,
+      blobTimeMs: () => ownership.leaderNowMs,
       codec: createCodec({ arenaBytes: TRANSITION_MEMORY_BYTES }),
     }),
     keys,
     throttle: new Throttle(clock, config.tranquility),
-    repairPace: new Pace(clock, {
+    repairLimiter: new RateLimiter(clock, {
       bytesPerSecond: config.repairBytesPerSecond,
       operationsPerSecond: config.repairOperationsPerSecond,
     }),
     progress: new RepairProgress(),
-    share: onCall.leaderShare,
     holds: new BackupHolds(parts),
     zone: config.zone,
     holder: config.nodeId,
@@ -82,37 +87,57 @@ export async function startCurator(
       waitingMax: REBUILDS_WAITING_MAX,
     }),
     settings: config,
-    ...clocksOf(lease),
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);
   const quiet = { isQuiet: () => view.isQuiet === true, intervalMs: QUIET_INTERVAL_MS };
   // Jobs on one beat also share a ReadIndex round.
   const host = { ...parts, jobMetrics, quiet, beatMs: BEAT_MS };
-  const lead = async (term: AbortSignal): Promise<void> => {
-    metrics.isLeader.set(1);
-    shared.progress.forget();
-    const jobs = curatorJobs(shared).map((job) => (isShared(job) ? onCall.watch(job) : job));
-    await new JobRunner(jobs, host).run(term);
-    metrics.isLeader.set(0);
-    forgetLeaderGauges(metrics);
-  };
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
     config,
   );
-  const keeping = lease.keep(lead, { clock, logger }, stopped.signal);
-  const helping = onCall.keep(helpOf(shared, { onCall, lease, host }), stopped.signal);
+  const running = runJobs(shared, ownership, host, stopped.signal);
   const stopWatching = watchRootKey(rootKey, { ...parts, role: 'curator', nodeId: config.nodeId });
   logger.info({ adminPort: admin.port }, 'curator started');
   return {
     async close() {
       stopWatching();
       stopped.abort();
-      await Promise.all([keeping, helping]);
+      await running;
       await admin.close();
     },
   };
+}
+
+/** Runs all jobs while this curator leads, and the shared ones while it is only a member. */
+function runJobs(
+  ofLeader: ProcessContext,
+  ownership: JobOwnership,
+  host: JobHost,
+  stop: AbortSignal,
+): Promise<void> {
+  const { metrics, clock, logger } = ofLeader;
+  // A member sees only its part of the work, so it keeps its counts apart from those of a leader.
+  const ofMember = {
+    ...ofLeader,
+    progress: new RepairProgress(),
+    holds: new BackupHolds(ofLeader),
+  };
+  const onRebalance = (): void => ofMember.holds.forgetGarbage();
+  const work = async ({ signal, share, clocks }: OwnershipTerm): Promise<void> => {
+    const { isLeader } = share;
+    metrics.isLeader.set(Number(isLeader));
+    if (isLeader) ofLeader.progress.forget();
+    else onRebalance();
+    const jobs = curatorJobs({ ...(isLeader ? ofLeader : ofMember), ...clocks, share })
+      .filter((job) => isLeader || isShared(job))
+      .map((job) => (isShared(job) ? ownership.watch(job) : job));
+    await new JobRunner(jobs, host).run(signal);
+    metrics.isLeader.set(0);
+    forgetLeaderGauges(metrics);
+  };
+  return ownership.run(work, { clock, logger, onRebalance }, stop);
 }
 
 /** The next holder of the lease exports these. Our last values would keep an alert firing. */
@@ -124,39 +149,4 @@ function forgetLeaderGauges({ replication, backup, lifecycle }: CuratorContext['
 
 function isShared({ name }: Job): boolean {
   return SHARED_JOBS.includes(name);
-}
-
-/** A helper sees only its part of the work, so it keeps its counts apart from those of a leader. */
-function helpOf(
-  leading: Omit<CuratorContext, 'signal'>,
-  { onCall, lease, host }: { onCall: OnCallGroup; lease: Lease; host: JobHost },
-): Parameters<OnCallGroup['keep']>[0] {
-  const context = {
-    ...leading,
-    share: onCall.helperShare,
-    progress: new RepairProgress(),
-    holds: new BackupHolds(leading),
-    leaderNowMs: () => onCall.leaderNowMs,
-    trustedNowMs: () => onCall.trustedNowMs,
-  };
-  return {
-    isLeader: () => lease.isHeld,
-    onNewShare: () => context.holds.forgetGarbage(),
-    async run(term) {
-      const jobs = curatorJobs(context).filter(isShared);
-      await new JobRunner(
-        jobs.map((job) => onCall.watch(job)),
-        host,
-      ).run(term);
-      context.metrics.lifecycle.lagSeconds.reset();
-    },
-  };
-}
-
-function clocksOf(lease: Lease) {
-  return {
-    leaderNowMs: () => lease.leaderNowMs,
-    trustedNowMs: () => lease.trustedNowMs,
-    elapsedMs: () => lease.elapsedMs,
-  };
 }

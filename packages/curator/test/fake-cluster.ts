@@ -8,7 +8,7 @@ import type {
 } from '@azimuth/cluster-client';
 import {
   FairSemaphore,
-  Pace,
+  RateLimiter,
   seededRandom,
   silentLogger,
   StoreError,
@@ -239,7 +239,7 @@ export class FakeCluster {
       ),
       metrics: createCuratorMetrics(new Registry()),
       throttle: new Throttle(clock, 0),
-      repairPace: new Pace(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
+      repairLimiter: new RateLimiter(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
       progress: this.progress,
       share: { isLeader: true, workers: () => 1, owns: () => true },
       backups: {

@@ -27,9 +27,9 @@ import { consoleHostOf } from './http/console-host';
 import type { ErrorBoundary } from './http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS } from './http/incoming-body';
 import { limitedWarnings } from './http/limited-warnings';
+import { AdmissionControl } from './http/limits/admission';
 import { Congestion } from './http/limits/congestion';
 import { RateLimits } from './http/limits/rate-limits';
-import { RequestPlaces } from './http/limits/request-place';
 import { Pipeline } from './http/pipeline';
 import type { PipelineOptions } from './http/pipeline';
 import { RequestIds } from './http/request-id';
@@ -304,7 +304,7 @@ function pipelineOptionsOf(
   const { authenticator, authorizer, queryApi } = identity;
   const requestLog = new RequestLog(clock);
   const adminApi = new AdminApi({ ...parts, ...identity, cluster, requests: requestLog });
-  const places = new RequestPlaces({
+  const admission = new AdmissionControl({
     requestsInFlightMax: s3RequestsMax(config.requestsInFlightMax, config.connectionsMax),
     downloadsMax: downloadsMax(config.bodyMemoryBytes),
     rateLimits: new RateLimits({
@@ -323,7 +323,7 @@ function pipelineOptionsOf(
     onServed: (served) => reports.record(served),
     leaders,
     authenticator,
-    authorizer: places.slicing(authorizer),
+    authorizer: admission.slicing(authorizer),
     queryApi: {
       serve: (request) => (isOwnRequest(request.head) ? adminApi : queryApi).serve(request),
     },
@@ -334,7 +334,7 @@ function pipelineOptionsOf(
     domains: [...config.domains, LOCAL_DOMAIN],
     hostId: hostIdOf(config),
     requestIds: new RequestIds(random),
-    places,
+    admission,
     minimumProgress: DEFAULT_MINIMUM_PROGRESS,
     tellsLogPositions: config.tellsLogPositions,
     clock,

@@ -96,7 +96,7 @@ it('a listener does not go on in a new bucket with the same name', async () => {
   expect(await next()).toBeNull();
 });
 
-it('an account gets a quarter of the places, and a stop waits for none', async () => {
+it('an account gets a quarter of the permits, and a stop waits for none', async () => {
   await gateway.call('other', { method: 'PUT', target: '/others' });
   const listeners = await Promise.all(Array.from({ length: 64 }, () => listen('alice')));
   expect(await codeOf('owner', LISTEN)).toBe('SlowDown');

@@ -69,7 +69,6 @@ export {
   sign,
 } from './access/signatures/sigv4';
 export { ChunkSignatureChain } from './access/signatures/sigv4-streaming';
-export { Turns } from './access/turns';
 export { VersionDecision } from './access/version-decision';
 export type { DecisionCondition } from './access/version-decision';
 export { fetchProviderDocument } from './identity/adapters/fetch-provider-document';

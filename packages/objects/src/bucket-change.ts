@@ -138,12 +138,12 @@ async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioni
   bucket: BucketRecord,
   command: Name,
   args: RootCommands[Name]['args'] & { readonly document?: string | null },
-  { metadata, changePace }: ObjectContext,
+  { metadata, changeLimiter }: ObjectContext,
 ): Promise<void> {
   const { name } = bucket;
   const addedBytes = Buffer.byteLength(args.document ?? '');
   try {
-    await changePace.change(bucket, () => metadata.root(command, args), addedBytes);
+    await changeLimiter.change(bucket, () => metadata.root(command, args), addedBytes);
   } catch (error) {
     if (hasCode(error, 'BUCKET_NOT_FOUND')) {
       throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });

@@ -1,4 +1,4 @@
-import { ChangePace, Documents } from '@azimuth/cluster-client';
+import { ChangeLimiter, Documents } from '@azimuth/cluster-client';
 import type { ClusterView, DataPath, MetadataClient, ObjectKeys } from '@azimuth/cluster-client';
 import type { Clock, Random, Siblings } from '@azimuth/common';
 import type { Principal, RequestAccess, VersionDecision } from '@azimuth/iam';
@@ -23,7 +23,7 @@ export interface ObjectContext {
   readonly accountQuotas: Documents<Quota>;
   readonly accountUsage: AccountUsage;
   readonly quotaAllowances: QuotaAllowances;
-  readonly changePace: ChangePace;
+  readonly changeLimiter: ChangeLimiter;
   /** Without it, a caller sees only what has arrived of an import. */
   readonly importSource?: ImportSource;
 }
@@ -42,7 +42,10 @@ export interface Caller {
 
 /** Adds the limits that all callers of a process share. */
 export function objectContextOf(
-  parts: Omit<ObjectContext, 'accountQuotas' | 'accountUsage' | 'quotaAllowances' | 'changePace'>,
+  parts: Omit<
+    ObjectContext,
+    'accountQuotas' | 'accountUsage' | 'quotaAllowances' | 'changeLimiter'
+  >,
   siblings?: Siblings,
 ): ObjectContext {
   return {
@@ -50,6 +53,6 @@ export function objectContextOf(
     accountQuotas: new Documents(parts, ACCOUNT_QUOTAS),
     accountUsage: new AccountUsage(parts),
     quotaAllowances: new QuotaAllowances(parts),
-    changePace: new ChangePace({ ...parts, siblings }),
+    changeLimiter: new ChangeLimiter({ ...parts, siblings }),
   };
 }

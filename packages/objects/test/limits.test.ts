@@ -51,6 +51,6 @@ it('a burst of changes pays for what the bucket has grown to, not for what it wa
   for (let n = 0; n < 200; n += 1)
     void changeDocument(empty, `metrics/${n}`, document, at.context).then(() => (stored += 1));
   for (let round = 0; round < 200; round += 1) await new Promise(setImmediate);
-  // The clock stands still, so only the burst of the pace has passed.
+  // The clock stands still, so only the burst of the limiter has passed.
   expect(stored).toBeLessThan(40);
 });

@@ -1,4 +1,4 @@
-import { Pace } from '@azimuth/common';
+import { RateLimiter } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const DAY_MINUTES = 24 * 60;
@@ -50,11 +50,11 @@ export function bandwidthAt(
  *
  * @param workerCount returns how many workers share the limit.
  */
-export function bandwidthPace(
+export function bandwidthLimiter(
   limits: BandwidthLimits,
   clock: Clock,
   workerCount: () => number,
-): Pace {
+): RateLimiter {
   const rate = (): number => (bandwidthAt(limits, clock.wallMs()) ?? Infinity) / workerCount();
-  return new Pace(clock, { bytesPerSecond: 1, operationsPerSecond: 1 }, rate);
+  return new RateLimiter(clock, { bytesPerSecond: 1 }, rate);
 }

@@ -9,10 +9,10 @@ import type { ClusterView, DecryptGuard } from '@azimuth/cluster-client';
 import { FairSemaphore, parseConfig, StoreError } from '@azimuth/common';
 import type { Clock, ConfigSources, Service } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';
-import { connectCluster, createJobMetrics, runNode, WorkerGroup } from '@azimuth/runtime';
+import { connectCluster, createJobMetrics, JobOwnership, runNode } from '@azimuth/runtime';
 import type { NodeHost } from '@azimuth/runtime';
 
-import { bandwidthPace } from './bandwidth';
+import { bandwidthLimiter } from './bandwidth';
 import { replicationConfigSchema } from './replication-config';
 import { createReplicationMetrics } from './replication-metrics';
 import { ReplicationWorker } from './replication-worker';
@@ -50,14 +50,18 @@ export async function runReplication(
     const mayDecrypt = openGuard({ clusterId, region, view, clock });
     const keys = new ObjectKeys(config, clients);
     const { rootKey } = keys.kms.keyring;
-    const isFit = (): boolean => rootKey.isComplete;
-    const workers = new WorkerGroup({ ...clients, name: 'replication', nodeId, isFit });
-    const bandwidth = bandwidthPace({ bytesPerSecond, periods }, clock, () => workers.size);
+    const member = { holder: nodeId, isFit: () => rootKey.isComplete };
+    const ownership = new JobOwnership({ ...clients, name: 'replication', member });
+    const bandwidth = bandwidthLimiter(
+      { bytesPerSecond, periods },
+      clock,
+      () => ownership.workerCount,
+    );
     const stopped = new AbortController();
     const worker: ReplicationWorker = new ReplicationWorker(
       {
         ...clients,
-        workers,
+        ownership,
         jobMetrics: createJobMetrics('replication', registry),
         openDestination: (wanted) => destinationOfTarget(wanted, config, clients),
         contentOf: async (name, version) => {

@@ -3,7 +3,14 @@ import type { ClusterView } from '@azimuth/cluster-client';
 import { getOrAdd, hasCode, onAbort } from '@azimuth/common';
 import { REPLICATION_CONSUMER } from '@azimuth/records';
 import { JobRunner, memoized, RENEW_INTERVAL_MS, selectBuckets } from '@azimuth/runtime';
-import type { Job, JobHost, Partition, WorkerGroup } from '@azimuth/runtime';
+import type {
+  Job,
+  JobHost,
+  JobOwnership,
+  OwnershipTerm,
+  Partition,
+  WorkShare,
+} from '@azimuth/runtime';
 
 import type { Destination } from './destination/destination';
 import { EventLogWatch } from './event-log-watch';
@@ -20,7 +27,7 @@ const PARTITIONS_MIN = 128;
 export interface WorkerContext
   extends Omit<StreamContext, 'indexGroups' | 'logs'>, Pick<JobHost, 'jobMetrics'> {
   readonly view: ClusterView;
-  readonly workers: WorkerGroup;
+  readonly ownership: JobOwnership;
   readonly openDestination: (wanted: WantedStream) => Destination;
 }
 
@@ -66,7 +73,7 @@ export class ReplicationWorker {
 
   /** Resolves when the signal has aborted and all streams have ended. */
   async run(): Promise<void> {
-    const { workers, logger } = this.#context;
+    const { ownership, logger } = this.#context;
     const destinationOf = (consumer: string): string => consumer.slice(REPLICATION_CONSUMER.length);
     const removeAbandoned = abandonedConsumersJob(
       this.#context,
@@ -79,34 +86,34 @@ export class ReplicationWorker {
           'removed the events of a deleted rule',
         ),
     );
-    const jobs: readonly Job[] = [
-      {
-        name: 'lease',
-        intervalMs: RENEW_INTERVAL_MS,
-        run: async (signal) => {
-          // A region without replication has no leases either.
-          if (this.#wanted().size > 0 && (await workers.renew(signal))) runner.wake('replication');
-        },
-      },
-      {
+    const sweep: Job = {
+      name: 'abandoned-consumers',
+      intervalMs: SWEEP_MS,
+      retryMs: SWEEP_MS,
+      isDelayed: true,
+      run: removeAbandoned,
+    };
+    const host = { ...this.#context, beatMs: RENEW_INTERVAL_MS };
+    let runner: JobRunner | undefined;
+    const replicate = ({ share, signal }: OwnershipTerm): Promise<void> => {
+      const job: Job = {
         name: 'replication',
         intervalMs: RENEW_INTERVAL_MS,
         wakesOnChange: true,
-        // A stream runs until its rule changes. The copies of all streams have a limit of their
-        // own.
+        // A stream runs until its rule changes. The copies have a limit of their own.
         slots: Infinity,
-        partitions: (signal) => this.#streams(signal),
-      },
-      {
-        name: 'abandoned-consumers',
-        intervalMs: SWEEP_MS,
-        retryMs: SWEEP_MS,
-        isDelayed: true,
-        run: removeAbandoned,
-      },
-    ];
-    const runner = new JobRunner(jobs, { ...this.#context, beatMs: RENEW_INTERVAL_MS });
-    await runner.run(this.#signal);
+        partitions: () => this.#streams(share),
+      };
+      runner = new JobRunner([job], host);
+      return runner.run(signal);
+    };
+    // A region without replication has no leases either.
+    const isNeeded = (): boolean => this.#wanted().size > 0;
+    const onRebalance = (): void => runner?.wake('replication');
+    await Promise.all([
+      ownership.run(replicate, { ...host, isNeeded, onRebalance }, this.#signal),
+      new JobRunner([sweep], host).run(this.#signal),
+    ]);
   }
 
   /** Watches all index groups of the cluster. */
@@ -125,15 +132,10 @@ export class ReplicationWorker {
   }
 
   /** Ends the streams whose rules or index groups have changed, and lists all that should run. */
-  async #streams(signal: AbortSignal): Promise<readonly Partition[]> {
-    const { workers } = this.#context;
-    if (this.#wanted().size > 0) {
-      this.#watchLogs();
-      // The first rule does not wait for the next renewal.
-      if (!workers.isMember) await workers.renew(signal);
-    }
+  #streams(share: WorkShare): readonly Partition[] {
+    this.#watchLogs();
     const wanted = this.#wanted();
-    const groupsOf = this.#ownedGroups();
+    const groupsOf = this.#ownedGroups(share);
     for (const [id, running] of this.#running) {
       const now = wanted.get(id);
       const isChanged = now !== undefined && now.documents !== running.wanted.documents;
@@ -146,27 +148,26 @@ export class ReplicationWorker {
     return ours.map((each) => ({
       id: each.id,
       account: each.source.owner,
-      run: (ending) => this.#runStream(each, ending),
+      run: (ending) => this.#runStream(each, share, ending),
     }));
   }
 
   /** Tells the index groups in which this worker runs a stream, as the workers are now. */
-  #ownedGroups(): (stream: WantedStream) => readonly string[] {
-    const { workers } = this.#context;
+  #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
     // With one group, a worker of release 1.0.0 chooses the same owner.
-    if (all.length === 1) return ({ id }) => (workers.owns(id) ? all : []);
+    if (all.length === 1) return ({ id }) => (share.owns(id) ? all : []);
     const lanes = new Map<number, readonly string[]>();
     return ({ hash }) => {
       const lane = hash % Math.ceil(PARTITIONS_MIN / all.length);
-      return getOrAdd(lanes, lane, () => all.filter((group) => workers.owns(`${group}/${lane}`)));
+      return getOrAdd(lanes, lane, () => all.filter((group) => share.owns(`${group}/${lane}`)));
     };
   }
 
-  async #runStream(wanted: WantedStream, signal: AbortSignal): Promise<void> {
+  async #runStream(wanted: WantedStream, share: WorkShare, signal: AbortSignal): Promise<void> {
     const { id, source } = wanted;
     const { logger, openDestination } = this.#context;
-    const [logs, groups] = [this.#logs, this.#ownedGroups()(wanted)];
+    const [logs, groups] = [this.#logs, this.#ownedGroups(share)(wanted)];
     if (groups.length === 0) return;
     const stream = new ReplicationStream(source, openDestination(wanted), {
       ...this.#context,

@@ -1,7 +1,7 @@
 import { ciphertextOf } from '@azimuth/cluster-client';
 import type { DataPath, DecryptGuard, ObjectKeys } from '@azimuth/cluster-client';
 import { hasCode, required, StoreError } from '@azimuth/common';
-import type { Pace } from '@azimuth/common';
+import type { RateLimiter } from '@azimuth/common';
 import { openDataKey } from '@azimuth/objects';
 import type { BucketRecord, VersionBody, VersionEncryption, VersionHead } from '@azimuth/records';
 import { SSE_ALGORITHMS } from '@azimuth/s3-protocol';
@@ -22,7 +22,7 @@ interface ContentSources {
   readonly dataPath: DataPath;
   readonly keys: ObjectKeys;
   readonly mayDecrypt: DecryptGuard;
-  readonly bandwidth: Pick<Pace, 'take'>;
+  readonly bandwidth: Pick<RateLimiter, 'take'>;
 }
 
 /**
@@ -77,7 +77,7 @@ function readerOf(
         body,
         { from, to },
         async (chunk) => {
-          await bandwidth.take({ bytes: chunk.length, operations: 0 }, { signal });
+          await bandwidth.take({ bytes: chunk.length }, { signal });
           await sink(chunk);
         },
         signal,

@@ -1,6 +1,6 @@
 import { VirtualClock } from '@azimuth/testkit';
 
-import { bandwidthAt, bandwidthPace, parseBandwidthPeriod } from '../src/bandwidth';
+import { bandwidthAt, bandwidthLimiter, parseBandwidthPeriod } from '../src/bandwidth';
 
 const AT = Date.UTC(2026, 11, 24);
 const HOUR_MS = 3_600_000;
@@ -29,7 +29,7 @@ describe('the bandwidth of replication', () => {
 
   it('is shared by all workers of the region', async () => {
     const clock = new VirtualClock();
-    const bandwidth = bandwidthPace({ bytesPerSecond: 1_000, periods: [] }, clock, () => 2);
+    const bandwidth = bandwidthLimiter({ bytesPerSecond: 1_000, periods: [] }, clock, () => 2);
     let sent = 0;
     const send = async (): Promise<void> => {
       for (;;) {
@@ -45,7 +45,7 @@ describe('the bandwidth of replication', () => {
   });
 
   it('has no limit by default', async () => {
-    const bandwidth = bandwidthPace(
+    const bandwidth = bandwidthLimiter(
       { bytesPerSecond: null, periods: [] },
       new VirtualClock(),
       () => 1,

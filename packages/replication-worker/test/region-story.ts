@@ -11,7 +11,7 @@ import {
 import type { Clock, Random } from '@azimuth/common';
 import { indexGroupOfKey, plainAttributes } from '@azimuth/records';
 import type { BucketRecord, SentHead, VersionHead } from '@azimuth/records';
-import { WorkerGroup } from '@azimuth/runtime';
+import { JobOwnership } from '@azimuth/runtime';
 import { requestedCopies } from '@azimuth/s3-protocol';
 import type { ReplicationConfiguration } from '@azimuth/s3-protocol';
 import { MemoryMetadataClient, VirtualClock } from '@azimuth/testkit';
@@ -170,7 +170,12 @@ class MortalProcess {
       {
         ...shared,
         view: region.view,
-        workers: new WorkerGroup({ ...shared, name: 'replication', nodeId, isFit }),
+        ownership: new JobOwnership({
+          ...shared,
+          name: 'replication',
+          view: region.view,
+          member: { holder: nodeId, isFit },
+        }),
         openDestination: open,
         contentOf: () =>
           Promise.resolve({ parts: null, read: () => ({ readInto: () => Promise.resolve() }) }),

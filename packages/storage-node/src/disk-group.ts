@@ -72,7 +72,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
       sessions: new BulkSessions(secret, wiring.process.machineClock, random),
       mode: settings.bulkMode,
       port: settings.bulkPort,
-      repairPace: repair.pace,
+      repairLimiter: repair.limiter,
       clientLoad: repair.clientLoad,
       sum: (request) => repair.sum(request),
       onTraffic: metrics.onTraffic,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import {
-  Pace,
+  RateLimiter,
   seededRandom,
   silentLogger,
   StoreError,
@@ -28,7 +28,7 @@ export const MIB = 1024 * 1024;
 
 /** What a shard server needs of repair, for tests of everything else. */
 export const NO_REPAIR = {
-  repairPace: new Pace(systemClock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
+  repairLimiter: new RateLimiter(systemClock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
   clientLoad: new ClientLoad(systemClock),
   sum: () => Promise.reject(new StoreError('INVALID_ARGUMENT')),
 };

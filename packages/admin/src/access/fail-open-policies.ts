@@ -1,5 +1,6 @@
 import { Keyring } from '@azimuth/cluster-client';
-import { failOpenKeys, PolicyCache, Turns } from '@azimuth/iam';
+import { schedulerOf } from '@azimuth/common';
+import { failOpenKeys, PolicyCache } from '@azimuth/iam';
 import type { PolicyDocument } from '@azimuth/iam';
 import type { IdentityEntry } from '@azimuth/records';
 import { bucketConfiguration } from '@azimuth/s3-protocol';
@@ -15,11 +16,11 @@ type StoredPolicy = readonly [holder: string, kind: PolicyDocument['kind'], text
  * such a policy, but release 1.0 did not, and a file of identities must not stop a server.
  */
 export async function listFailOpenPolicies(call: Call) {
-  const [cache, turns] = [new PolicyCache(), new Turns(call.clock)];
+  const cache = new PolicyCache();
   const identities = await call.metadata.queryRoot('ListIdentities', {});
   const policies: { holder: string; key: string }[] = [];
   for (const [holder, kind, text] of storedPolicies(call, identities)) {
-    await turns.take();
+    await schedulerOf(call.clock).step(call);
     call.signal.throwIfAborted();
     const [key] = failOpenKeys(cache.compile(text, kind));
     if (key === undefined) continue;

@@ -1,15 +1,15 @@
 import { requireRecentView } from '@azimuth/cluster-client';
 import type { ClusterView } from '@azimuth/cluster-client';
 import {
+  FairSemaphore,
   invalidArgument,
   isBug,
   offAbort,
   onAbort,
-  SharedPlaces,
+  schedulerOf,
   StoreError,
-  TimeSlicer,
 } from '@azimuth/common';
-import type { ByteSink, Clock, Siblings, StoreErrorCode } from '@azimuth/common';
+import type { BackgroundTask, ByteSink, Clock, Siblings, StoreErrorCode } from '@azimuth/common';
 import { controlSenderOf, NO_BUCKET, readForm, toQueryError } from '@azimuth/iam';
 import type { Authenticator, Authorizer, Principal, QueryRequest } from '@azimuth/iam';
 import { parseStrictJson } from '@azimuth/s3-protocol';
@@ -64,18 +64,18 @@ interface Permitted {
 /** Serves the operations over HTTP, on the S3 port of a gateway. It answers errors too. */
 export class AdminApi {
   readonly #options: AdminApiOptions;
-  readonly #calls = new SharedPlaces({
-    limit: 'adminCalls',
-    placesMax: CALLS_MAX,
-    share: () => 1 / 2,
+  readonly #calls = new FairSemaphore({
+    name: 'adminCalls',
+    permits: CALLS_MAX,
+    share: 1 / 2,
   });
   readonly #askWorkers: AskWorkers;
-  readonly #slicer: TimeSlicer;
+  readonly #task: BackgroundTask;
   #openApi: string | undefined;
 
   constructor(options: AdminApiOptions) {
     this.#options = options;
-    this.#slicer = new TimeSlicer(options.clock, 'admin-responses');
+    this.#task = schedulerOf(options.clock).background('admin-responses');
     this.#askWorkers = shareRequestLog(options.requests, options.siblings);
   }
 
@@ -104,7 +104,7 @@ export class AdminApi {
   }
 
   #resultResponse(result: unknown): S3Response {
-    const write = (sink: ByteSink): Promise<void> => writeJson({ result }, sink, this.#slicer);
+    const write = (sink: ByteSink): Promise<void> => writeJson({ result }, sink, this.#task);
     return {
       status: 200,
       headers: { 'content-type': 'application/json' },
@@ -156,9 +156,9 @@ export class AdminApi {
       throw invalidArgument('this gateway has no admin identity', 'set its adminTlsDirectory');
     return {
       run: async (options) => {
-        const leave = this.#calls.enter(controlSenderOf(principal));
+        const release = this.#calls.acquireOrThrow(controlSenderOf(principal));
         return callOperation(cluster, name as OperationName, input as never, options).finally(
-          leave,
+          release,
         );
       },
       checkAgain: async () =>
@@ -187,7 +187,7 @@ export class AdminApi {
       (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
     );
     // The heartbeats have ended, so none can come between the chunks.
-    await writeJson(last, sink, this.#slicer);
+    await writeJson(last, sink, this.#task);
   }
 
   /** Runs a call. It may last for days, so each heartbeat checks its permission again. */

@@ -1,4 +1,4 @@
-import type { ByteSink, TimeSlicer } from '@azimuth/common';
+import type { BackgroundTask, ByteSink } from '@azimuth/common';
 
 const CHUNK_LENGTH = 64 * 1024;
 
@@ -6,10 +6,14 @@ const CHUNK_LENGTH = 64 * 1024;
  * Writes a JSON value and a line break, in time slices and with backpressure. A list of all buckets
  * can have tens of megabytes, and encoding it at once would stall the event loop.
  */
-export async function writeJson(value: unknown, sink: ByteSink, slicer: TimeSlicer): Promise<void> {
+export async function writeJson(
+  value: unknown,
+  sink: ByteSink,
+  task: BackgroundTask,
+): Promise<void> {
   const chunks = chunksOf(value);
   for (;;) {
-    const next = await slicer.run(() => chunks.next());
+    const next = await task.run(() => chunks.next());
     if (next.done === true) return;
     await sink(next.value);
   }

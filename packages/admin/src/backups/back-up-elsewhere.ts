@@ -7,7 +7,8 @@ import {
 } from '@azimuth/cluster-client';
 import type { BackupContext, BackupStore, CompleteBackup } from '@azimuth/cluster-client';
 import { invalidArgument, silentLogger, Throttle, withAnySignal } from '@azimuth/common';
-import { isDeletionHeld, Lease } from '@azimuth/runtime';
+import { isDeletionHeld, JobOwnership } from '@azimuth/runtime';
+import type { OwnershipTerm } from '@azimuth/runtime';
 import * as z from 'zod';
 
 import { requireRootKey } from '../cluster-access';
@@ -43,7 +44,7 @@ async function backUpElsewhere(
   call: Call,
   options: Fields<typeof EXPORT>,
 ): Promise<CompleteBackup> {
-  const { clock, random, metadata, callerStore } = call;
+  const { clock, random, callerStore } = call;
   const { place, keepMinutes } = options;
   if (callerStore === undefined) throw invalidArgument('the caller offers no place for the backup');
   const store: BackupStore = {
@@ -58,22 +59,15 @@ async function backUpElsewhere(
   const rootKeys = await requireRootKey(call);
   const host = { clock, logger: silentLogger };
   const holder = random.bytes(8).toString('hex');
-  const lease = new Lease({ ...host, metadata, name: 'backup', holder });
+  const ownership = new JobOwnership({ ...call, ...host, name: 'backup', leader: { holder } });
   const throttle = new Throttle(clock, BACKUP_TRANQUILITY);
-  const parts = {
-    ...call,
-    rootKeys,
-    throttle,
-    leaderNowMs: () => lease.leaderNowMs,
-    elapsedMs: () => lease.elapsedMs,
-  };
   const ended = new AbortController();
   return new Promise((resolve, reject) => {
-    const work = (signal: AbortSignal): Promise<void> =>
-      backUp({ ...parts, signal }, store, options)
+    const work = ({ signal, clocks }: OwnershipTerm): Promise<void> =>
+      backUp({ ...call, ...clocks, rootKeys, throttle, signal }, store, options)
         .then(resolve, reject)
         .finally(() => ended.abort());
-    withAnySignal([ended.signal, call.signal], (signal) => lease.keep(work, host, signal))
+    withAnySignal([ended.signal, call.signal], (signal) => ownership.run(work, host, signal))
       .then(() => call.signal.throwIfAborted())
       .catch(reject);
   });

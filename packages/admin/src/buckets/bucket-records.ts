@@ -1,6 +1,6 @@
 import { indexGroupsOf, scanVersions } from '@azimuth/cluster-client';
 import type { MetadataClient, VersionPage } from '@azimuth/cluster-client';
-import { mapLimited, StoreError, sumOf, TimeSlicer } from '@azimuth/common';
+import { mapLimited, schedulerOf, StoreError, sumOf } from '@azimuth/common';
 import type { BucketRecord, IndexQueries, IndexQueryName } from '@azimuth/records';
 import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-protocol';
 
@@ -58,11 +58,11 @@ export async function listBuckets({ metadata }: WithMetadata): Promise<readonly 
 
 /** Maps all buckets in time slices, for work that parses their configurations. */
 export function mapBuckets<Result>(
-  { clock, view }: Pick<ClusterAccess, 'clock' | 'view'>,
+  { clock, view, signal }: Pick<ClusterAccess, 'clock' | 'view'> & { signal: AbortSignal },
   map: (bucket: BucketRecord) => Result,
 ): Promise<Result[]> {
-  const slicer = new TimeSlicer(clock, 'operator');
-  return mapLimited([...view.buckets()], 1, (bucket) => slicer.run(() => map(bucket)));
+  const task = schedulerOf(clock).background('operator', signal);
+  return mapLimited([...view.buckets()], 1, (bucket) => task.run(() => map(bucket)));
 }
 
 /** Sends a query to all index groups, and returns their answers. */

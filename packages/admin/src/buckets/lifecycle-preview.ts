@@ -1,5 +1,5 @@
 import { indexGroupsOf, scanUploads } from '@azimuth/cluster-client';
-import { mapLimited, TimeSlicer } from '@azimuth/common';
+import { mapLimited, schedulerOf } from '@azimuth/common';
 import type { BucketRecord, LifecycleProgress } from '@azimuth/records';
 import {
   abortDateOf,
@@ -34,7 +34,7 @@ export interface PreviewLine {
  * changes nothing. Disabled rules count only with `withDisabled`.
  */
 export async function previewLifecycle(
-  call: ViewedCluster & Pick<Call<PreviewLine>, 'clock' | 'report'>,
+  call: ViewedCluster & Pick<Call<PreviewLine>, 'clock' | 'report' | 'signal'>,
   input: { readonly bucket: string; readonly withDisabled: boolean },
 ): Promise<LifecycleProgress> {
   const { metadata, report } = call;
@@ -43,19 +43,17 @@ export async function previewLifecycle(
   const bucket = input.withDisabled ? withAllRules(stored) : stored;
   const dayMs = dayMsOf(map.settings);
   const planner = new LifecyclePlanner(bucket, dayMs);
-  const slicer = new TimeSlicer(call.clock, bucket.owner);
+  const task = schedulerOf(call.clock).background(bucket.owner, call.signal);
   let progress = NO_PROGRESS;
   for await (const page of versionPages(call, bucket)) {
-    const planned = await slicer.collect(planner.plan(page, nowMs));
+    const planned = await task.collect(planner.plan(page, nowMs));
     progress = addToProgress(progress, planned, nowMs);
-    const lines = await mapLimited(planned, 1, (version) =>
-      slicer.collect(linesOf(version, nowMs)),
-    );
+    const lines = await mapLimited(planned, 1, (version) => task.collect(linesOf(version, nowMs)));
     await report(lines.flat());
   }
   const scan = { indexGroups: indexGroupsOf(map), bucketId: bucket.bucketId };
   for await (const { upload } of scanUploads(metadata, scan)) {
-    const abort = await slicer.run(() => abortDateOf(bucket, upload, dayMs));
+    const abort = await task.run(() => abortDateOf(bucket, upload, dayMs));
     if (abort === null) continue;
     const { key, uploadId: id } = upload;
     await report([

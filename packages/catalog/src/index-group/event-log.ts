@@ -1,4 +1,4 @@
-import { required, SharedRoom, StoreError } from '@azimuth/common';
+import { FairShareQuota, required, StoreError } from '@azimuth/common';
 import {
   decodeRecord,
   DETAILED_CONSUMER,
@@ -87,13 +87,13 @@ export class EventLog {
   /** The ids of `#logs` in order; null after a change. Consumers list the logs all the time. */
   #sortedIds: readonly string[] | null = null;
   /** The units of all buckets. */
-  readonly #room: SharedRoom;
+  readonly #quota: FairShareQuota;
 
   constructor(records: CheckedStore, counters: Counters, limits = DEFAULT_LIMITS) {
     this.#records = records;
     this.#counters = counters;
     this.#limits = limits;
-    this.#room = new SharedRoom(limits.perGroup);
+    this.#quota = new FairShareQuota(limits.perGroup);
   }
 
   /** What a consumer's position is ahead of the stored one (E4). */
@@ -105,13 +105,13 @@ export class EventLog {
   async load(): Promise<void> {
     this.#logs.clear();
     this.#sortedIds = null;
-    this.#room.clear();
+    this.#quota.clear();
     const keys = { from: Buffer.from('f', 'latin1'), to: Buffer.from('g', 'latin1') };
     await this.#records.readAll(keys, (key, content) => {
       const [first, next, consumers, owner, units] = decodeRecord(content) as StoredLog;
       const log = { owner, first, next, units, consumers: new Map(consumers) };
       this.#logs.set(key.toString('hex', 1), log);
-      this.#room.add(owner, units);
+      this.#quota.add(owner, units);
       this.#sortedIds = null;
     });
   }
@@ -145,7 +145,7 @@ export class EventLog {
     this.#records.put(eventKey(at.bucketId, log.next), content);
     const size = log.next - log.first;
     const units = Math.ceil(content.length / UNIT_BYTES);
-    const excess = this.#room.fits(log.owner, units) ? size + 1 - this.#limits.perBucket : size;
+    const excess = this.#quota.fits(log.owner, units) ? size + 1 - this.#limits.perBucket : size;
     const grown = { ...log, next: log.next + 1, units: log.units + units };
     this.#write(at.bucketId, grown, units + 1, excess);
   }
@@ -244,7 +244,7 @@ export class EventLog {
     const isAbandoned = log.consumers.size === 0;
     const before = this.#logs.get(bucketId);
     const units = kept === 0 ? 0 : Math.round((log.units * kept) / (log.next - log.first));
-    this.#room.add(log.owner, units - (before?.units ?? 0));
+    this.#quota.add(log.owner, units - (before?.units ?? 0));
     if (before === undefined || isAbandoned) this.#sortedIds = null;
     if (kept === 0 && isAbandoned) {
       this.#logs.delete(bucketId);

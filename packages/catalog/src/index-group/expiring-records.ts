@@ -1,4 +1,4 @@
-import { SharedRoom, StoreError } from '@azimuth/common';
+import { FairShareQuota, StoreError } from '@azimuth/common';
 import { decodeRecord } from '@azimuth/records';
 
 import type { CheckedStore } from '../engine/checked-store';
@@ -37,7 +37,7 @@ interface ExpiryRules {
 export class ExpiringRecords {
   readonly #records: CheckedStore;
   readonly #rules: ExpiryRules;
-  readonly #room: SharedRoom;
+  readonly #quota: FairShareQuota;
   /** By `nameOf` their holder. None is empty. */
   readonly #queues = new Map<string, Queue>();
   /** No record expires before this time. It only saves reading the queues. */
@@ -46,18 +46,18 @@ export class ExpiringRecords {
   constructor(records: CheckedStore, rules: ExpiryRules) {
     this.#records = records;
     this.#rules = rules;
-    this.#room = new SharedRoom(rules.recordsMax);
+    this.#quota = new FairShareQuota(rules.recordsMax);
   }
 
   async load(): Promise<void> {
     this.#queues.clear();
-    this.#room.clear();
+    this.#quota.clear();
     this.#quietUntilMs = 0;
     const from = this.#queueKey('');
     await this.#records.readAll({ from, to: pastPrefix(from) }, (key, content) => {
       const [name, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
       this.#queues.set(name, queue);
-      this.#room.add(queue[3]?.[0] ?? name, queue[1] - queue[0]);
+      this.#quota.add(queue[3]?.[0] ?? name, queue[1] - queue[0]);
     });
   }
 
@@ -65,7 +65,7 @@ export class ExpiringRecords {
   add(key: Buffer, holder: Holder, nowMs: number): void {
     const name = nameOf(holder);
     const account = typeof holder === 'string' ? holder : holder.account;
-    for (let count = 0; count < FORGOTTEN_PER_ADD && !this.#room.fits(account, 1); count += 1)
+    for (let count = 0; count < FORGOTTEN_PER_ADD && !this.#quota.fits(account, 1); count += 1)
       this.#forgetOldest(this.#queues.has(account) ? account : name);
     const expiresMs = nowMs + this.#rules.lifeMs;
     const [first, next, firstMs] = this.#queues.get(name) ?? [0, 0, expiresMs];
@@ -73,7 +73,7 @@ export class ExpiringRecords {
     const ends = [first, next + 1, firstMs] as const;
     if (typeof holder === 'string') this.#store(name, ends);
     else this.#store(name, [...ends, [account, this.sizeBytes(holder) + chargeOf(key)]]);
-    this.#room.add(account, 1);
+    this.#quota.add(account, 1);
   }
 
   /** The sum of the charges for the records under a size quota. */
@@ -107,7 +107,7 @@ export class ExpiringRecords {
     this.#rules.onForget?.(key);
     this.#records.delete(key);
     this.#records.delete(this.#placeKey(name, first));
-    this.#room.add(charge?.[0] ?? name, -1);
+    this.#quota.add(charge?.[0] ?? name, -1);
     if (first + 1 < next) {
       const ends = [first + 1, next, this.#placeAt(name, first + 1)[0]] as const;
       this.#store(name, charge ? [...ends, [charge[0], charge[1] - chargeOf(key)]] : ends);

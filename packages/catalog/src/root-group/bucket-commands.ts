@@ -6,7 +6,7 @@ import { windowMsOf } from '@azimuth/s3-protocol';
 import { refused } from '../command-context';
 import { withoutField } from '../without-field';
 import { changeConfiguration, checkConfigurations, claimOf } from './bucket-configurations';
-import { requireBucketRoom } from './deleted-buckets';
+import { requireBucketQuota } from './deleted-buckets';
 import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
@@ -32,7 +32,7 @@ export const BUCKET_COMMANDS = {
       deletionMark: 0,
       ...inheritedWindow(state, args),
     };
-    requireBucketRoom(state, null, bucket, 'share');
+    requireBucketQuota(state, null, bucket, 'share');
     state.put('bucket', bucket.name, bucket);
     return bucket;
   },
@@ -55,7 +55,7 @@ export const BUCKET_COMMANDS = {
     checkConfigurations(configurations);
     const changed = { ...bucket, configurations };
     const claim = claimOf(args.configuration);
-    requireBucketRoom(state, bucket, changed, claim);
+    requireBucketQuota(state, bucket, changed, claim);
     state.put('bucket', args.name, changed);
   },
 

@@ -23,7 +23,7 @@ export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =
     configuration === 'bucket-keys' || configuration.startsWith('inventory-run/');
-  return isWrittenByUs ? 'upkeep' : 'share';
+  return isWrittenByUs ? 'overhead' : 'share';
 }
 
 /** Returns the configurations after one was put or, when `document` is null, removed. */

@@ -3,13 +3,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { lookUp, StoreError } from '@azimuth/common';
 import {
   classProblem,
-  profileChangeProblem,
+  groupsOfSplit,
   INDEX_GROUPS_MAX,
+  profileChangeProblem,
   profileProblem,
   promisedNodes,
   regionStateOf,
   SHARDS_PER_BLOB_MAX,
-  groupsOfSplit,
 } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { rootIndexOf } from '@azimuth/records';
@@ -18,7 +18,7 @@ import type { RepairRecord } from '@azimuth/records';
 import { needsUpgrade, refused } from '../command-context';
 import { APPLY_VERSION } from '../group-state-machine';
 import { verifyAll } from './group-checks';
-import { documentCharge, SYSTEM } from './root-room';
+import { documentCharge, SYSTEM } from './root-quotas';
 import type { RootHandlers } from './root-state';
 
 const NO_REPAIR: RepairRecord = { reportedMs: 0, report: null, verificationRequestedMs: 0 };
@@ -128,7 +128,7 @@ export const CLUSTER_COMMANDS = {
       return;
     }
     const record = [name, document, account ?? existing?.[2] ?? SYSTEM] as const;
-    state.room.require(
+    state.quotas.require(
       existing === null ? [] : [documentCharge(existing)],
       [documentCharge(record)],
       account === undefined ? 'reserve' : 'share',

@@ -3,7 +3,7 @@ import { encodeRecord } from '@azimuth/records';
 import type { IdentityEntry, RootCommands } from '@azimuth/records';
 
 import type { CommandContext } from '../command-context';
-import { identityCharge, SYSTEM } from './root-room';
+import { identityCharge, SYSTEM } from './root-quotas';
 import type { RootState } from './root-state';
 
 type Args = RootCommands['CommitIdentities']['args'];
@@ -36,7 +36,7 @@ export function commitIdentities(state: RootState, args: Args, { index }: Comman
   if (changes.size === 0) return { revision };
   after.forEach(checkSize);
   const claim = after.every(isOfOperator) ? 'reserve' : 'share';
-  state.room.require(before.map(identityCharge), after.map(identityCharge), claim);
+  state.quotas.require(before.map(identityCharge), after.map(identityCharge), claim);
   for (const [name, { kind, name: entryName, record }] of changes) {
     if (record === null) state.delete('identity', name);
     else state.put('identity', name, { kind, name: entryName, record });

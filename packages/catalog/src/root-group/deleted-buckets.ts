@@ -9,7 +9,7 @@ import type { Claim } from '@azimuth/common';
 import { hasApplyVersion, METADATA_CHARGES_SINCE } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 
-import { bucketCharge, netCharge } from './root-room';
+import { bucketCharge, netCharge } from './root-quotas';
 import type { RootRecords, RootState } from './root-state';
 
 type Deleted = RootRecords['deleted'];
@@ -36,9 +36,9 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
  * Checks that a bucket may be created or changed. If its account is full, deleted buckets give way,
  * oldest first: the empty ones are forgotten, and then the others lose their configurations.
  *
- * @throws StoreError as `RootRoom.require`, before any change
+ * @throws StoreError as `RootQuotas.require`, before any change
  */
-export function requireBucketRoom(
+export function requireBucketQuota(
   state: RootState,
   before: BucketRecord | null,
   after: BucketRecord,
@@ -47,7 +47,7 @@ export function requireBucketRoom(
   let growth = netCharge(bucketCharge(after), before && bucketCharge(before));
   const plan: (readonly [bucketId: string, rest: Deleted | null])[] = [];
   const mayReclaim = hasApplyVersion(state.settings(), METADATA_CHARGES_SINCE);
-  const exceeded = () => state.room.exceededBy(growth, claim);
+  const exceeded = () => state.quotas.exceededBy(growth, claim);
   for (const deleted of mayReclaim && exceeded() ? candidates(state, after.owner) : []) {
     const limit = exceeded();
     if (limit === undefined || (limit === 'buckets' && !isForgettable(deleted))) break;
@@ -57,7 +57,7 @@ export function requireBucketRoom(
     growth = netCharge(growth, freed);
     plan.push([deleted.bucketId, rest]);
   }
-  state.room.require([], [growth], claim);
+  state.quotas.require([], [growth], claim);
   for (const [bucketId, rest] of plan) {
     if (rest === null) state.delete('deleted', bucketId);
     else state.put('deleted', bucketId, rest);

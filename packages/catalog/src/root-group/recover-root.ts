@@ -2,7 +2,7 @@ import { regionStateOf } from '@azimuth/placement';
 import { DELETION_HOLD, LAST_RECOVERY, withLostHistory } from '@azimuth/records';
 import type { RecoverArgs, Recovery } from '@azimuth/records';
 
-import { SYSTEM } from './root-room';
+import { SYSTEM } from './root-quotas';
 import type { RootState } from './root-state';
 import { restartScans } from './scan-commands';
 

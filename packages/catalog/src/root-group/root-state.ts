@@ -12,6 +12,7 @@ import type {
 import { decodeRecord, usageOf } from '@azimuth/records';
 import type {
   BucketRecord,
+  BucketScan,
   DeletedBucket,
   Epoch,
   GroupCheck,
@@ -19,16 +20,15 @@ import type {
   LeaseRecord,
   MetadataNodeEntry,
   RepairRecord,
-  UsageReport,
   RootCommands,
-  BucketScan,
+  UsageReport,
 } from '@azimuth/records';
 
 import type { CommandHandlers } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
-import { bucketCharge, documentCharge, identityCharge, RootRoom } from './root-room';
-import type { Charge, DocumentRecord } from './root-room';
+import { bucketCharge, documentCharge, identityCharge, RootQuotas } from './root-quotas';
+import type { Charge, DocumentRecord } from './root-quotas';
 
 /**
  * The kinds of root records and their types. A key is a letter and a name. Values are MessagePack.
@@ -113,7 +113,7 @@ const UNWATCHED: readonly RootKind[] = [
  */
 export class RootState {
   readonly counters: Counters;
-  readonly room = new RootRoom();
+  readonly quotas = new RootQuotas();
   /** The serial of the entry that is being applied. Watchers get it with each change. */
   entryIndex = 0;
   /** The index of the last `MarkHistory` that this process has applied. Not part of the state. */
@@ -240,7 +240,7 @@ export class RootState {
     for (const kind of KINDS) loaded.push([kind, await this.#readKind(kind)] as const);
     // In one step, so that nobody sees a part of the records.
     Object.assign(this.#mirror, Object.fromEntries(loaded));
-    this.room.clear();
+    this.quotas.clear();
     this.#runningScans.clear();
     this.#openChecks.clear();
     for (const kind of KINDS) {
@@ -274,7 +274,7 @@ export class RootState {
 
   #count<Kind extends RootKind>(kind: Kind, record: RootRecords[Kind] | null, sign: 1 | -1): void {
     const charge = record === null ? undefined : CHARGES[kind]?.(record);
-    if (charge !== undefined) this.room.count(charge, sign);
+    if (charge !== undefined) this.quotas.count(charge, sign);
     const scan = kind === 'scan' ? (record as BucketScan | null) : null;
     if (scan?.finishedMs === null) this.#runningScans[sign > 0 ? 'add' : 'delete'](scan);
     const check = kind === 'check' ? (record as GroupCheck | null) : null;

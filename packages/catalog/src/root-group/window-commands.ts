@@ -3,7 +3,7 @@ import { DEFAULT_WINDOW, PENDING_WINDOW, RECOVERY_WINDOW } from '@azimuth/record
 import type { PendingWindow } from '@azimuth/records';
 
 import { BUCKET_COMMANDS, windowMsIn } from './bucket-commands';
-import { documentCharge, SYSTEM } from './root-room';
+import { documentCharge, SYSTEM } from './root-quotas';
 import type { RootHandlers, RootState } from './root-state';
 
 /**
@@ -24,7 +24,7 @@ export const WINDOW_COMMANDS = {
     const pending = earlier?.days === days ? earlier : { days, requestedMs: nowMs };
     const record = [pendingName(scope), JSON.stringify(pending), SYSTEM] as const;
     // Not from the reserve: a stolen key must not use up the space that its revocation needs.
-    if (earlier === null) state.room.require([], [documentCharge(record)], 'share');
+    if (earlier === null) state.quotas.require([], [documentCharge(record)], 'share');
     state.put('document', pendingName(scope), record);
     return { dueMs: pending.requestedMs + windowMs };
   },

@@ -60,7 +60,10 @@ it('D3: a refused command reclaims nothing, and no account reclaims from another
 
 it('an empty deleted bucket gives up its place among the 10,000', async () => {
   await upgrade();
-  root.machine.commands.state.room.count({ account: 'me', amounts: [['buckets', 10_000 - 55]] }, 1);
+  root.machine.commands.state.quotas.count(
+    { account: 'me', amounts: [['buckets', 10_000 - 55]] },
+    1,
+  );
   await remove(0);
   await remove(1, true);
   expect([await create(55, {}), await create(56, {})]).toMatchObject([{ ok: true }, FULL]);

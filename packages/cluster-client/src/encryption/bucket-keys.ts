@@ -11,7 +11,7 @@ import type { BucketRecord } from '@azimuth/records';
 import { bucketKeysOf } from '@azimuth/s3-protocol';
 import type { BucketKey } from '@azimuth/s3-protocol';
 
-import { ChangePace } from '../view/change-pace';
+import { ChangeLimiter } from '../view/change-limiter';
 import type { KeyRecord, KeyringOptions } from './keyring';
 import type { Kms } from './kms';
 
@@ -28,7 +28,7 @@ type Change = (keys: readonly BucketKey[]) => Promise<readonly BucketKey[]>;
 export class BucketKeys {
   readonly #kms: Kms;
   readonly #options: KeyringOptions;
-  readonly #pace: ChangePace;
+  readonly #limiter: ChangeLimiter;
   readonly #opened = new WeakMap<
     BucketKey,
     { readonly key: Buffer; readonly untilMs: number; readonly documents: object }
@@ -38,7 +38,7 @@ export class BucketKeys {
   constructor(kms: Kms, options: KeyringOptions) {
     this.#kms = kms;
     this.#options = options;
-    this.#pace = new ChangePace(options);
+    this.#limiter = new ChangeLimiter(options);
   }
 
   /**
@@ -138,7 +138,7 @@ export class BucketKeys {
     };
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       try {
-        return await this.#pace.change(bucket, tryOnce);
+        return await this.#limiter.change(bucket, tryOnce);
       } catch (error) {
         if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
       }

@@ -11,7 +11,7 @@ import {
 import type { Clock, Siblings } from '@azimuth/common';
 import { DAY_MS } from '@azimuth/s3-protocol';
 
-import { ChangePace } from '../view/change-pace';
+import { ChangeLimiter } from '../view/change-limiter';
 import type { ClusterView } from '../view/cluster-view';
 import { Documents } from '../view/documents';
 import type { DocumentAccess } from '../view/documents';
@@ -92,13 +92,13 @@ export class Keyring {
   readonly aliases: Documents<string>;
   readonly rootKey: RootKey;
   /** For the changes that accounts ask for. */
-  readonly pace: ChangePace;
+  readonly limiter: ChangeLimiter;
   readonly #options: KeyringOptions;
 
   constructor(options: KeyringOptions) {
     this.#options = options;
     this.rootKey = new RootKey(options, options.rootKey);
-    this.pace = new ChangePace(options);
+    this.limiter = new ChangeLimiter(options);
     this.keys = new Documents(options, 'kms-key');
     this.aliases = new Documents(options, 'kms-alias');
   }
@@ -157,7 +157,7 @@ export class Keyring {
       );
     return key.isManaged === true
       ? store()
-      : this.pace.changeDocument(key.accountId, store, () => key);
+      : this.limiter.changeDocument(key.accountId, store, () => key);
   }
 
   /** @throws StoreError KMS_KEY_NOT_FOUND, OVERLOADED; the errors of `change` */
@@ -173,7 +173,7 @@ export class Keyring {
         // An account without room can still disable a key, or schedule its deletion.
         (next, before) => (next.state === before?.state ? next.accountId : undefined),
       );
-    return this.pace.changeDocument(accountId, store, () => this.keys.all().get(keyId));
+    return this.limiter.changeDocument(accountId, store, () => this.keys.all().get(keyId));
   }
 
   /** Returns the key with new material. The old material still decrypts. */

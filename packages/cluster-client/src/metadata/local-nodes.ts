@@ -1,4 +1,4 @@
-import { hasCode, Roster, StoreError } from '@azimuth/common';
+import { hasCode, LinkedList, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { Greeting } from '@azimuth/records';
 import type { Address, PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
@@ -57,7 +57,7 @@ export function localFirstSession(
   { nodes, caller }: LocalAccess,
   clock: Clock,
 ): MetadataSession {
-  const pending = new Roster<(error: Error) => void>();
+  const pending = new LinkedList<(error: Error) => void>();
   let isClosed = false;
   const stopListening = nodes.silentPeers.listen((peer, isSilent) => {
     if (isSilent && peer === nodeId) remote.abandonCalls();

@@ -7,6 +7,8 @@ import { limitReached, StoreError } from '../store-error';
 import { accountOf, levelsOf, ShareTree } from './share-tree';
 
 export interface FairSemaphoreOptions {
+  /** Names the limit in the errors of `acquireOrThrow` and `requireAny`. */
+  readonly name?: string;
   readonly permits: number;
   /** The part of the permits that others leave which one account may hold. Default: a half. */
   readonly share?: number | ((account: string) => number);
@@ -137,6 +139,31 @@ export class FairSemaphore {
     return this.#releaseOf(holder, permits);
   }
 
+  /**
+   * Like `acquire`, for a semaphore that sheds load and has no queue. Shares are rounded up,
+   * because a rejection costs the caller more than a wait.
+   *
+   * @throws StoreError OVERLOADED when the permits are not free, or exceed the holder's share
+   */
+  acquireOrThrow(holder: string, wanted = 1): () => void {
+    this.requireAny();
+    const { name = 'permits', permits } = this.#options;
+    for (const level of levelsOf(holder)) {
+      const held = this.#held.of(level);
+      const heldMax =
+        held === 0 ? permits - this.#held.total : Math.ceil(this.#held.limitOf(level));
+      if (held + wanted > heldMax) throw limitReached(`${name}OfSender`, held, heldMax);
+    }
+    this.#held.add(holder, wanted);
+    return this.#releaseOf(holder, wanted);
+  }
+
+  /** Checks that a permit is free. @throws StoreError OVERLOADED */
+  requireAny(): void {
+    const { name = 'permits', permits } = this.#options;
+    if (this.#held.total >= permits) throw limitReached(name, this.#held.total, permits);
+  }
+
   /** Holds permits while `work` runs. For `claim` and the errors, see `acquire`. */
   async run<T>(work: () => Promise<T>, ...claim: Parameters<FairSemaphore['acquire']>): Promise<T> {
     const release = await this.acquire(...claim);
@@ -152,7 +179,7 @@ export class FairSemaphore {
     return () => {
       this.#held.add(holder, -held);
       held = 0;
-      this.#beginNext();
+      if (this.#waiting.size > 0) this.#beginNext();
     };
   }
 

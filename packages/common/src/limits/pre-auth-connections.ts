@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 
 import type { Clock } from '../clock';
 import { descriptorBudget } from '../process/descriptor-budget';
-import { WaitingRoom } from './waiting-room';
+import { PreAuthQueue } from './pre-auth-queue';
 
 const CONNECTIONS = { min: 16, max: 1_024 };
 const TIMEOUT_MS = 60_000;
@@ -18,12 +18,12 @@ export function preAuthLimit(port: 'control' | 'shards', descriptors: number): n
  * address with the most connections loses its oldest, so a flood cannot lock out a peer.
  */
 export class PreAuthConnections {
-  readonly #queue: WaitingRoom;
+  readonly #queue: PreAuthQueue;
   /** By endpoints, because Node does not link a TLS socket to the TCP socket below it. */
   readonly #releases = new Map<string, () => void>();
 
   constructor(limit: number, clock: Clock) {
-    this.#queue = new WaitingRoom({ placesMax: limit, stayMsMax: TIMEOUT_MS, clock });
+    this.#queue = new PreAuthQueue({ clientsMax: limit, timeoutMs: TIMEOUT_MS, clock });
   }
 
   /** Counts a socket that was just accepted, until it closes or is released. */

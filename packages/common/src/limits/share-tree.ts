@@ -2,7 +2,7 @@
  * Hierarchical fair sharing: accounts share a capacity, and the members of an account, such as its
  * access keys, share its part. So more members never give an account more.
  */
-import { Tally } from './tally';
+import { Tally } from '../tally';
 
 const SEPARATOR = '\t';
 /** A member holds at most this part of what its siblings leave. */

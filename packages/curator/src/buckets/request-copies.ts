@@ -1,6 +1,6 @@
 import { listingGroupOf } from '@azimuth/cluster-client';
 import type { VersionPage } from '@azimuth/cluster-client';
-import { groupBy, hasCode, lookUp, mapLimited, required, TimeSlicer } from '@azimuth/common';
+import { groupBy, hasCode, lookUp, mapLimited, required, schedulerOf } from '@azimuth/common';
 import { indexGroupOfKey, REPLICATION_CONSUMER } from '@azimuth/records';
 import type {
   BucketRecord,
@@ -73,8 +73,8 @@ async function requestCopies(
   scan: BucketScan<ReplicationPurpose>,
 ): Promise<CopyRequests> {
   const bucket = await bucketOf(context, scan);
-  const slicer = new TimeSlicer(context.clock, bucket.owner, context.signal);
-  const choose = (head: VersionHead) => slicer.run(() => CHOICES[scan.purpose](bucket, head));
+  const task = schedulerOf(context.clock).background(bucket.owner, context.signal);
+  const choose = (head: VersionHead) => task.run(() => CHOICES[scan.purpose](bucket, head));
   const job = { context, bucket, choose };
   // A key with several pages gets its turn at its last page, when its oldest version is known.
   const byKey = groupBy(page.versions, ({ key }) => key);

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 
 import { scanUploads, WATCH_AGE_MAX_MS } from '@azimuth/cluster-client';
-import { groupBy, hasCode, lookUp, mapLimited, StoreError, TimeSlicer } from '@azimuth/common';
+import { groupBy, hasCode, lookUp, mapLimited, schedulerOf, StoreError } from '@azimuth/common';
+import type { BackgroundTask } from '@azimuth/common';
 import { indexGroupOfKey, isFutureDated } from '@azimuth/records';
 import type { BucketRecord, VersionHead } from '@azimuth/records';
 import type { ScanJob } from '@azimuth/runtime';
@@ -56,14 +57,14 @@ export class LifecycleTurn implements LifecycleJob {
   readonly #bucket: BucketRecord;
   readonly #dayMs: number;
   readonly #planner: LifecyclePlanner;
-  readonly #slicer: TimeSlicer;
+  readonly #task: BackgroundTask;
 
   constructor(context: CuratorContext, bucket: BucketRecord) {
     this.#context = context;
     this.#bucket = bucket;
     this.#dayMs = dayMsOf(context.view.map().settings);
     this.#planner = new LifecyclePlanner(bucket, this.#dayMs);
-    this.#slicer = new TimeSlicer(context.clock, bucket.owner, context.signal);
+    this.#task = schedulerOf(context.clock).background(bucket.owner, context.signal);
   }
 
   /** L-18: false as soon as somebody has changed the rules, or we cannot know. */
@@ -81,7 +82,7 @@ export class LifecycleTurn implements LifecycleJob {
     // The pass of a day must see that day, also when our last news of the leader's time is older.
     const trustedMs = context.trustedNowMs();
     const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
-    const planned = await this.#slicer.collect(this.#planner.plan(page, nowMs));
+    const planned = await this.#task.collect(this.#planner.plan(page, nowMs));
     const progress = addToProgress(result ?? NO_PROGRESS, planned, nowMs);
     const actions = { ...progress.actions };
     const count = (outcome: string): void => {
@@ -157,7 +158,7 @@ export class LifecycleTurn implements LifecycleJob {
     const { bucketId } = this.#bucket;
     const scan = { indexGroups: indexGroups(this.#context), bucketId };
     for await (const { group, upload } of scanUploads(metadata, scan, { signal })) {
-      const date = await this.#slicer.run(() => abortDateOf(this.#bucket, upload, this.#dayMs));
+      const date = await this.#task.run(() => abortDateOf(this.#bucket, upload, this.#dayMs));
       if ((date?.dueMs ?? Infinity) > nowMs) continue;
       const { key, uploadId } = upload;
       const abort = () =>

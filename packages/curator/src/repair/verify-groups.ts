@@ -156,7 +156,7 @@ async function verdictsOf(
   const node = readableNodeOf(context.view.map(), diskId);
   if (node === null) return [];
   const bytes = sumOf(blobs.map((blob) => attributesOf(blob).shardSizeBytes));
-  await context.repairPace.take({ bytes, operations: blobs.length }, { signal: context.signal });
+  await context.repairLimiter.take({ bytes, operations: blobs.length }, { signal: context.signal });
   const names = blobs.map(({ blobId }) => ({ blobId, shardIndex: slot }));
   return context.control.verifyShards(node, diskId, names, context.signal);
 }

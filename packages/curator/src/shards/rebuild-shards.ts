@@ -86,7 +86,7 @@ export async function rebuildShards(
 async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<void> {
   const { blob, address } = rebuild;
   const bytes = attributesOf(blob).shardSizeBytes * (blob.profile.k + 1);
-  await context.repairPace.take({ bytes, operations: 1 }, { signal: context.signal });
+  await context.repairLimiter.take({ bytes, operations: 1 }, { signal: context.signal });
   try {
     await rebuildAtNode(context, rebuild);
     return;

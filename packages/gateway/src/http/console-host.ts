@@ -7,27 +7,27 @@ import { parseRequestHead } from '@azimuth/s3-protocol';
 import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { clientFacts } from './client-facts';
-import { RequestPlace } from './limits/request-place';
+import { AdmissionTicket } from './limits/admission';
 import type { Pipeline, PipelineOptions } from './pipeline';
 
 /** What the gateway does for its console. */
 export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): ConsoleHost {
-  const { requestIds, queryApi, trustedProxies, places, clock } = options;
+  const { requestIds, queryApi, trustedProxies, admission, clock } = options;
   const clientOf = (request: IncomingMessage) =>
     clientFacts(request, headOf(request).headers, trustedProxies);
   return {
     clientOf,
     forward: (request, response, session) => pipeline.serve(request, response, false, session),
     async charge(principal) {
-      const place = new RequestPlace(places, new AbortController().signal);
+      const ticket = new AdmissionTicket(admission, new AbortController().signal);
       try {
-        place.takeControlFor(principal);
-        await places.slices.take(accountOf(place.sender));
+        ticket.admitControl(principal);
+        await admission.scheduler.yield(accountOf(ticket.sender));
       } finally {
-        place.leave();
+        ticket.release();
       }
     },
-    takeSlice: (request) => places.slices.take(clientOf(request).sourceIp),
+    takeSlice: (request) => admission.scheduler.yield(clientOf(request).sourceIp),
     async callSts(request, form, signal) {
       const head = headOf(request);
       const { headers, query } = head;

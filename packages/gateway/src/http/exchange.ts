@@ -12,7 +12,7 @@ import type { RequestBody, S3Request } from '../s3/request';
 import { tooLong } from '../s3/request-document';
 import type { ClientFacts } from './client-facts';
 import type { IncomingBody } from './incoming-body';
-import type { RequestPlace } from './limits/request-place';
+import type { AdmissionTicket } from './limits/admission';
 import { limitedSource } from './request-body';
 import type { RequestSpans } from './request-spans';
 import type { ResponseKeepAlive } from './response-keep-alive';
@@ -44,7 +44,7 @@ export interface Exchange {
   head: RequestHead | null;
   /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
   readonly positions: LogPosition[] | null;
-  readonly place: RequestPlace;
+  readonly ticket: AdmissionTicket;
   readonly notes: RequestNotes;
   client: ClientFacts | null;
   principal: Principal;
@@ -80,10 +80,10 @@ export function attributed(
 export async function prepareBody(
   operation: Operation,
   body: RequestBody,
-  { place, client }: Exchange,
+  { ticket, client }: Exchange,
 ): Promise<RequestBody> {
   if (body.sizeBytes === 0) return body;
-  const sliced = place.sliced(body.source, client?.sourceIp ?? '');
+  const sliced = ticket.sliced(body.source, client?.sourceIp ?? '');
   if (operation.isStreamed === true) return { ...body, source: sliced };
   const bytesMax = operation.documentBytesMax ?? IGNORED_BODY_BYTES_MAX;
   if ((body.sizeBytes ?? 0) > bytesMax) throw tooLong(bytesMax);

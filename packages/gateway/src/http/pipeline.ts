@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { RequestLog } from '@azimuth/admin';
 import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
 import type { LeaderWatch } from '@azimuth/cluster-client';
-import { hasCode, isBug, noQuorum, Roster, StoreError } from '@azimuth/common';
+import { hasCode, isBug, LinkedList, noQuorum, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 import { accessOf, ANONYMOUS, isQueryRequest } from '@azimuth/iam';
 import type {
@@ -50,11 +50,11 @@ import { formSender } from './form-sender';
 import { IgnoredHeaders } from './ignored-headers';
 import { IncomingBody } from './incoming-body';
 import type { MinimumProgress } from './incoming-body';
+import { AdmissionTicket } from './limits/admission';
+import type { AdmissionControl } from './limits/admission';
 import { awaitRecentView } from './limits/await-recent-view';
 import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { Listeners } from './limits/listeners';
-import { RequestPlace } from './limits/request-place';
-import type { RequestPlaces } from './limits/request-place';
 import { countRejection, logRequest } from './log-request';
 import { answerMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
@@ -89,7 +89,7 @@ export interface PipelineOptions {
   /** Value of `x-amz-id-2`. It names this gateway and reveals nothing else. */
   readonly hostId: string;
   readonly requestIds: RequestIds;
-  readonly places: RequestPlaces;
+  readonly admission: AdmissionControl;
   readonly minimumProgress: MinimumProgress;
   /** Adds `x-azimuth-log-positions` to answers, for checks of histories. */
   readonly tellsLogPositions: boolean;
@@ -107,9 +107,9 @@ export interface PipelineOptions {
 export class Pipeline {
   readonly #options: PipelineOptions;
   readonly #baseHeaders: Readonly<Record<string, string>>;
-  readonly #inFlight = new Roster<Exchange>();
+  readonly #inFlight = new LinkedList<Exchange>();
   readonly #aborts = new WeakMap<object, AbortController>();
-  readonly #places: RequestPlaces;
+  readonly #admission: AdmissionControl;
   readonly #ignoredHeaders: IgnoredHeaders;
   readonly #listeners = new Listeners();
   readonly #batches: RequestBatches;
@@ -118,7 +118,7 @@ export class Pipeline {
   constructor(options: PipelineOptions) {
     this.#options = options;
     this.#batches = new RequestBatches(options.clock);
-    this.#places = options.places;
+    this.#admission = options.admission;
     this.#ignoredHeaders = new IgnoredHeaders(options.logger, options.clock);
     this.#baseHeaders = {
       'x-amz-id-2': options.hostId,
@@ -224,7 +224,7 @@ export class Pipeline {
       operation: 'Unknown',
       head: null,
       positions: this.#options.tellsLogPositions ? [] : null,
-      place: new RequestPlace(this.#places, abort.signal),
+      ticket: new AdmissionTicket(this.#admission, abort.signal),
       notes: {},
       client: null,
       principal: ANONYMOUS,
@@ -252,7 +252,7 @@ export class Pipeline {
     } finally {
       // Reading the rest of a refused body may take long, so the request no longer counts.
       leave();
-      exchange.place.leave();
+      exchange.ticket.release();
       this.#options.metrics.inFlight.set(this.#inFlight.size);
       if (exchange.isS3) this.#countS3Requests(-1);
       this.#record(exchange, startedMs, sentBytes);
@@ -347,13 +347,13 @@ export class Pipeline {
     }
     const head = belowMinio ?? parse();
     // Check this before any work: under overload, a refusal must cost almost nothing.
-    if (!isControlPlane(head)) this.#places.shared.requireAny();
+    if (!isControlPlane(head)) this.#admission.data.requireAny();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
     exchange.client = client;
     if (method === 'OPTIONS') {
       exchange.operation = 'Preflight';
-      exchange.place.takeFor(ANONYMOUS);
+      exchange.ticket.admit(ANONYMOUS);
       return answerPreflight(head, context.view);
     }
     if (exchange.session !== undefined)
@@ -366,7 +366,7 @@ export class Pipeline {
     if (isControlPlane(head)) return this.#handleQuery(exchange, head, client, nowMs);
     exchange.isS3 = true;
     this.#countS3Requests(1);
-    const held = awaitRecentView(context, this.#places.options.congestion.load);
+    const held = awaitRecentView(context, this.#admission.options.congestion.load);
     return (held ?? this.#batches.join()).then(() => this.#handleS3(exchange, head, client, nowMs));
   }
 
@@ -377,7 +377,7 @@ export class Pipeline {
     nowMs: number,
   ): Promise<S3Response> {
     const { operations, authenticator, authorizer, domains, clock } = this.#options;
-    const { requestId, notes, place } = exchange;
+    const { requestId, notes, ticket } = exchange;
     const context = this.#contextOf(exchange);
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);
@@ -388,17 +388,17 @@ export class Pipeline {
     exchange.principal = principal;
     exchange.signature = signature;
     const isForm = operationName === 'PostObject' && principal.kind === 'anonymous';
-    if (isForm) place.awaitSender(exchange.body, client.sourceIp);
-    else place.takeFor(principal);
-    if (principal.kind !== 'anonymous') await place.takeTurn(operationName);
+    if (isForm) ticket.awaitSender(exchange.body, client.sourceIp);
+    else ticket.admit(principal);
+    if (principal.kind !== 'anonymous') await ticket.acquireCpu(operationName);
     const { method, bucket, key, query, rawQuery, headers } = head;
     const { signal } = exchange.abort;
     // Known fields come first: V8 takes 3 µs for fields after a spread, and almost nothing here.
     const facts = { nowMs, headers, query, signature, ...client };
     const attempt = { operation: operationName, head, principal, facts, signal };
     const { bucketRecord, decision } = await requireOperationAccess(attempt, authorizer, context);
-    if (!isForm) place.useBucket(bucketRecord);
-    if (!isForm && principal.kind === 'anonymous') await place.takeTurn(operationName);
+    if (!isForm) ticket.useBucket(bucketRecord);
+    if (!isForm && principal.kind === 'anonymous') await ticket.acquireCpu(operationName);
     if (operation === undefined) throw notImplemented(operationName, null);
     if (isRefused(operation)) throw notImplemented(operationName, operation.reason);
     if (operation.takesReplicas !== true && headers.has(REPLICA_HEADER))
@@ -408,8 +408,8 @@ export class Pipeline {
     const authenticateForm = (form: SignedForm): FormSender => {
       const sender = formSender(form, { ...this.#options, facts });
       exchange.principal = sender.principal;
-      place.takeFor(sender.principal);
-      place.useBucket(bucketRecord);
+      ticket.admit(sender.principal);
+      ticket.useBucket(bucketRecord);
       return sender;
     };
     const body = openRequestBody(headers, authenticated, exchange.body);
@@ -465,12 +465,12 @@ export class Pipeline {
 
   #guard(
     answer: S3Response,
-    { place, abort }: Exchange,
+    { ticket, abort }: Exchange,
     attempt: AccessAttempt,
     { bucketRecord }: S3Request,
   ): S3Response {
     const requireAccess = () => requireSameAccess(attempt, bucketRecord, this.#options);
-    return this.#listeners.guard(answer, { sender: place.sender, abort, requireAccess });
+    return this.#listeners.guard(answer, { sender: ticket.sender, abort, requireAccess });
   }
 
   #noteIgnored(name: string, { accountId }: Principal): void {
@@ -478,8 +478,8 @@ export class Pipeline {
     this.#ignoredHeaders.note(name, accountId);
   }
 
-  #contextOf({ positions, place, spans }: Exchange): OperationContext {
-    const metered = place.meter(this.#options.context);
+  #contextOf({ positions, ticket, spans }: Exchange): OperationContext {
+    const metered = ticket.meter(this.#options.context);
     const context = spans?.watch(metered) ?? metered;
     if (positions === null) return context;
     const metadata = witnessedMetadata(context.metadata, (position) => positions.push(position));
@@ -493,13 +493,13 @@ export class Pipeline {
     client: ClientFacts,
     nowMs: number,
   ): Promise<S3Response> {
-    const { requestId, body, abort, place } = exchange;
+    const { requestId, body, abort, ticket } = exchange;
     const { query, headers } = head;
-    place.awaitSender(body, client.sourceIp, 'control');
+    ticket.awaitSender(body, client.sourceIp, 'control');
     return this.#options.queryApi.serve({
       requestId,
       head,
-      body: place.sliced(body, client.sourceIp),
+      body: ticket.sliced(body, client.sourceIp),
       facts: { nowMs, headers, query, signature: null, ...client },
       notes: exchange.notes,
       signal: abort.signal,
@@ -508,8 +508,8 @@ export class Pipeline {
       },
       onCaller: (caller) => {
         exchange.principal = caller ?? ANONYMOUS;
-        place.takeControlFor(exchange.principal);
-        return place.takeTurn();
+        ticket.admitControl(exchange.principal);
+        return ticket.acquireCpu();
       },
     });
   }
@@ -527,9 +527,9 @@ export class Pipeline {
   }
 
   async #write(exchange: Exchange, answer: S3Response): Promise<number> {
-    const { request, response, body, place, keepAlive } = exchange;
+    const { request, response, body, ticket, keepAlive } = exchange;
     const { clock } = this.#options;
-    place.endTurn();
+    ticket.releaseCpu();
     exchange.answer = answer;
     exchange.answeredMs = clock.monotonicMs();
     if (keepAlive?.hasBegun === true) return keepAlive.finish(answer);
@@ -542,7 +542,7 @@ export class Pipeline {
       baseHeaders['connection'] = 'close';
     }
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, place });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, ticket });
   }
 
   /**
@@ -574,7 +574,7 @@ export class Pipeline {
   async #readRest({ request, response, body, client }: Exchange): Promise<void> {
     // Send the answer now. Only its end waits for the rest of the body.
     response.flushHeaders();
-    const endWait = this.#places.awaitBody(body, client?.sourceIp ?? '');
+    const endWait = this.#admission.awaitBody(body, client?.sourceIp ?? '');
     const isRead = await body.discard(DISCARDED_BODY_BYTES_MAX);
     endWait();
     endAnswer(response);

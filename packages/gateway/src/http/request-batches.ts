@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** In a larger batch, requests would take their places too late for a refusal. */
+/** In a larger batch, requests would take their permits too late for a refusal. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {

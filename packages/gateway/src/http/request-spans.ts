@@ -15,7 +15,7 @@ export class RequestSpans {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** Ends the time of the signature, the permissions and the wait for a turn. */
+  /** Ends the time of the signature, the permissions and the wait for a CPU permit. */
   admit(): void {
     addTo(this.durations, 'admission', this.#clock.monotonicMs() - this.#startedMs);
   }

@@ -36,7 +36,7 @@ export interface ResponseOptions {
   /** Headers of every answer: ids and server. */
   readonly baseHeaders: Readonly<Record<string, string>>;
   readonly clock: Clock;
-  readonly place: { readonly isBlockingOthers: boolean };
+  readonly ticket: { readonly isBlockingOthers: boolean };
 }
 
 /**
@@ -172,12 +172,12 @@ function socketSink(target: ServerResponse, start: () => void, options: Response
 
 /** Calls `onTimeout` for a write that stalls. Returns the function that ends the watch. */
 export function watchWrite(
-  { clock, place }: Pick<ResponseOptions, 'clock' | 'place'>,
+  { clock, ticket }: Pick<ResponseOptions, 'clock' | 'ticket'>,
   onTimeout: () => void,
 ): () => void {
   const deadlineMs = clock.monotonicMs() + WRITE_TIMEOUT_MS;
   const extensionMs = (): number =>
-    place.isBlockingOthers ? 0 : Math.min(CONTENTION_CHECK_MS, deadlineMs - clock.monotonicMs());
+    ticket.isBlockingOthers ? 0 : Math.min(CONTENTION_CHECK_MS, deadlineMs - clock.monotonicMs());
   return scheduleTimeout(clock, CONTENDED_WRITE_TIMEOUT_MS, extensionMs, onTimeout);
 }
 

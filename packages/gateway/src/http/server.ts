@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 
-import { dropHttpConnection, lookUp, WaitingRoom } from '@azimuth/common';
+import { dropHttpConnection, lookUp, PreAuthQueue } from '@azimuth/common';
 import type { Clock, Listen, Logger, Network } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/s3-protocol';
 import type { S3ErrorCode } from '@azimuth/s3-protocol';
@@ -117,9 +117,9 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
   server.on('checkContinue', serve(true));
   // Clients send unusual expectations. S3 serves such requests as if there were none.
   server.on('checkExpectation', serve(false));
-  const lingering = new WaitingRoom({
-    placesMax: LINGERING_MAX,
-    stayMsMax: LINGERING_MS_MAX,
+  const lingering = new PreAuthQueue({
+    clientsMax: LINGERING_MAX,
+    timeoutMs: LINGERING_MS_MAX,
     clock,
   });
   const wire = { network, clock, lingering, boundary, buffers: open.bodyBuffers };

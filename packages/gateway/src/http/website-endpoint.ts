@@ -22,7 +22,7 @@ import { answerWebsite, pageOf } from '../s3/website/website';
 import type { WebsiteObjects } from '../s3/website/website';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
-import { RequestPlace } from './limits/request-place';
+import { AdmissionTicket } from './limits/admission';
 import { ignore } from './pipeline';
 import type { PipelineOptions } from './pipeline';
 import { concealMissing, requireOperationAccess } from './request-access';
@@ -48,7 +48,7 @@ interface Visit {
   readonly request: IncomingMessage;
   readonly requestId: string;
   readonly signal: AbortSignal;
-  readonly place: RequestPlace;
+  readonly ticket: AdmissionTicket;
   /** Null until the request is parsed. */
   head: RequestHead | null;
   client: ClientFacts | null;
@@ -92,7 +92,7 @@ export class WebsiteEndpoint {
       request,
       requestId,
       signal: abort.signal,
-      place: new RequestPlace(this.#options.places, abort.signal),
+      ticket: new AdmissionTicket(this.#options.admission, abort.signal),
       head: null,
       client: null,
       answer: null,
@@ -115,7 +115,7 @@ export class WebsiteEndpoint {
       else logger.debug({ requestId, error }, 'website request cut off');
     } finally {
       this.#visits.delete(abort);
-      visit.place.leave();
+      visit.ticket.release();
       const status = response.writableEnded && !response.destroyed ? response.statusCode : 0;
       const durationMs = clock.monotonicMs() - startedMs;
       const operation = 'Website';
@@ -159,8 +159,8 @@ export class WebsiteEndpoint {
 
   async #handle(visit: Visit): Promise<S3Response> {
     const { context, domains, hostId } = this.#options;
-    const { request, requestId, signal, place } = visit;
-    place.takeFor(ANONYMOUS);
+    const { request, requestId, signal, ticket } = visit;
+    ticket.admit(ANONYMOUS);
     const { method = '', rawHeaders } = request;
     const { url, headers } = resolveTarget(request.url ?? '', parseHeaders(rawHeaders));
     const address = await this.#address(url, headers, domains);
@@ -177,8 +177,8 @@ export class WebsiteEndpoint {
     const website = bucketConfiguration(bucket, 'website');
     if (website === null)
       throw new S3Error('NoSuchWebsiteConfiguration', { BucketName: bucketName });
-    place.useBucket(bucket);
-    await place.takeTurn();
+    ticket.useBucket(bucket);
+    await ticket.acquireCpu();
     const scheme = visit.client.isSecure ? 'https' : 'http';
     const at = { scheme, host: headers.get('host') ?? '', basePath, key } as const;
     const objects = this.#objects(visit, address, headers);
@@ -225,7 +225,7 @@ export class WebsiteEndpoint {
   /** Runs a read operation for an anonymous caller. */
   async #run(
     operation: Operation,
-    { request, requestId, signal, place }: Visit,
+    { request, requestId, signal, ticket }: Visit,
     address: Address,
     sent: Headers,
   ): Promise<S3Response> {
@@ -256,7 +256,7 @@ export class WebsiteEndpoint {
       signal,
     };
     try {
-      return await operation.handle(s3Request, place.meter(context));
+      return await operation.handle(s3Request, ticket.meter(context));
     } catch (error) {
       throw await concealMissing(error, attempt, access, granted.bucketRecord);
     }
@@ -269,12 +269,12 @@ export class WebsiteEndpoint {
   }
 
   async #write(
-    { request, requestId, head, signal, place }: Visit,
+    { request, requestId, head, signal, ticket }: Visit,
     response: ServerResponse,
     answer: S3Response,
   ): Promise<number> {
     const { hostId, clock, context } = this.#options;
-    place.endTurn();
+    ticket.releaseCpu();
     const baseHeaders: Record<string, string> = {
       'x-amz-request-id': requestId,
       'x-amz-id-2': hostId,
@@ -284,7 +284,7 @@ export class WebsiteEndpoint {
     // Nobody reads the body, and its bytes must not be taken for the next request.
     if (!request.complete) baseHeaders['connection'] = 'close';
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, place });
+    return writeResponse(response, answer, { isHead, baseHeaders, clock, ticket });
   }
 }
 

@@ -50,18 +50,19 @@ export function attributedMetadata(
 
 /**
  * Returns a client whose queries count for `sender` where the metadata nodes are shared. Each call
- * to an index group first waits for `turn`, unless that returns undefined.
+ * to an index group first waits for `step`, unless that returns undefined.
  */
 export function meteredMetadata(
   metadata: MetadataClient,
   sender: () => string,
-  turn: () => Promise<void> | undefined,
+  step: () => Promise<void> | undefined,
 ): MetadataClient {
-  const inTurn = <T>(call: () => Promise<T>): Promise<T> => turn()?.then(call) ?? call();
+  const afterStep = <T>(call: () => Promise<T>): Promise<T> => step()?.then(call) ?? call();
   return Object.assign(delegating(metadata), {
-    index: (group, name, args, options) => inTurn(() => metadata.index(group, name, args, options)),
+    index: (group, name, args, options) =>
+      afterStep(() => metadata.index(group, name, args, options)),
     queryIndex: (group, name, args, options) =>
-      inTurn(() => metadata.queryIndex(group, name, args, { sender: sender(), ...options })),
+      afterStep(() => metadata.queryIndex(group, name, args, { sender: sender(), ...options })),
   } satisfies Partial<MetadataClient>);
 }
 

@@ -28,7 +28,7 @@ it('the requests of one round take each step together, in their order', async ()
   expect(steps).toEqual(['a0', 'a1', 'a2', 'b0', 'b1', 'b2']);
 });
 
-it('a flood takes its places as it arrives, so that the rest can be refused unread', async () => {
+it('a flood takes its permits as it arrives, so that the rest can be refused unread', async () => {
   const steps = await arrive(2 * BATCH_REQUESTS_MAX + 1);
   expect(steps).toHaveLength(2 * (2 * BATCH_REQUESTS_MAX));
   await endOfRound();

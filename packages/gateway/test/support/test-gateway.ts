@@ -26,9 +26,9 @@ import { OpenConnections } from '../../src/http/connections/open-connections';
 import { ErrorBoundary } from '../../src/http/error-boundary';
 import { DEFAULT_MINIMUM_PROGRESS } from '../../src/http/incoming-body';
 import type { MinimumProgress } from '../../src/http/incoming-body';
+import { AdmissionControl } from '../../src/http/limits/admission';
 import { Congestion } from '../../src/http/limits/congestion';
 import { RateLimits } from '../../src/http/limits/rate-limits';
-import { RequestPlaces } from '../../src/http/limits/request-place';
 import { Pipeline } from '../../src/http/pipeline';
 import { RequestIds } from '../../src/http/request-id';
 import { createRequestMetrics } from '../../src/http/request-metrics';
@@ -182,7 +182,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     domains: ['localhost', 's3.example.test'],
     hostId: 'test-host',
     requestIds,
-    places: new RequestPlaces({
+    admission: new AdmissionControl({
       requestsInFlightMax: options.requestsInFlightMax ?? 64,
       downloadsMax: 64,
       rateLimits: new RateLimits({

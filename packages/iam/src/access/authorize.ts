@@ -1,10 +1,10 @@
+import { schedulerOf } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { BucketRecord, UploadRecord, VersionHead } from '@azimuth/records';
 import { S3Error } from '@azimuth/s3-protocol';
 
 import type { PrincipalMatch } from './policy/policy-principal';
 import type { Principal } from './principals/principal';
-import { Turns } from './turns';
 
 /** The resource that an action applies to. */
 export interface AccessTarget {
@@ -103,9 +103,10 @@ export function accessOf(
   facts: RequestFacts,
   clock: Clock,
 ): RequestAccess {
-  const turns = new Turns(clock);
+  // Each request is a flow of its own, because it may ask about 1,000 keys.
+  const flow = {};
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
-    await turns.take();
+    await schedulerOf(clock).step(flow);
     return authorizer.isAllowed({ principal, action, target, facts, conditions });
   };
   return {

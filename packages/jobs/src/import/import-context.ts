@@ -1,5 +1,5 @@
 import type { CallOptions } from '@azimuth/cluster-client';
-import { FairSemaphore, openSealedText, Pace } from '@azimuth/common';
+import { FairSemaphore, openSealedText, RateLimiter } from '@azimuth/common';
 import type { ByteSource, Clock, Network } from '@azimuth/common';
 import { accessOf, clusterRootPrincipal, VersionDecision } from '@azimuth/iam';
 import type { Authorizer } from '@azimuth/iam';
@@ -41,16 +41,13 @@ export class SourceLink {
   readonly record: SourceRecord;
   readonly source: SourceStore;
   readonly #permits = new FairSemaphore({ permits: PERMITS, share: 1 });
-  readonly #pace: Pace | null;
+  readonly #limiter: RateLimiter | null;
 
   constructor(record: SourceRecord, source: SourceStore, clock: Clock) {
     const { bytesPerSecond } = record;
     this.record = record;
     this.source = source;
-    this.#pace =
-      bytesPerSecond === null
-        ? null
-        : new Pace(clock, { bytesPerSecond, operationsPerSecond: Infinity });
+    this.#limiter = bytesPerSecond === null ? null : new RateLimiter(clock, { bytesPerSecond });
   }
 
   /** Runs a transfer when it is its turn. Buckets take turns. */
@@ -66,13 +63,13 @@ export class SourceLink {
   }
 
   /** The same bytes, within the bandwidth limit. */
-  paced(body: ByteSource, signal: AbortSignal): ByteSource {
-    const pace = this.#pace;
-    if (pace === null) return body;
+  rateLimited(body: ByteSource, signal: AbortSignal): ByteSource {
+    const limiter = this.#limiter;
+    if (limiter === null) return body;
     return {
       readInto: (sink) =>
         body.readInto(async (chunk) => {
-          await pace.take({ bytes: chunk.length, operations: 0 }, { signal });
+          await limiter.take({ bytes: chunk.length }, { signal });
           await sink(chunk);
         }),
     };

@@ -1,7 +1,7 @@
 import { BEAT_MS, isBug, StoreError } from '@azimuth/common';
 import { IMPORT_LEASE } from '@azimuth/records';
-import { JobRunner, Lease } from '@azimuth/runtime';
-import type { Job, JobHost, Partition } from '@azimuth/runtime';
+import { JobOwnership, JobRunner } from '@azimuth/runtime';
+import type { Job, JobHost, OwnershipTerm, Partition } from '@azimuth/runtime';
 import { toS3Error } from '@azimuth/s3-protocol';
 
 import { isRequested, takeTurn } from './buckets/bucket-pass';
@@ -56,14 +56,19 @@ export class Importer {
       logger.warn({ ...fields, reason: this.#reasonOf(error) }, 'the import failed; will retry');
     const host = { clock, logger, view, beatMs: BEAT_MS, onFailure };
     const holder = `${nodeId}/${random.bytes(4).toString('hex')}`;
-    const lead = async (term: AbortSignal): Promise<void> => {
-      await new JobRunner(this.#jobs(), host).run(term);
+    const lead = async ({ signal }: OwnershipTerm): Promise<void> => {
+      await new JobRunner(this.#jobs(), host).run(signal);
       this.#links.close();
       for (const due of Object.values(this.#dueMs)) due.clear();
     };
     const isNeeded = (): boolean => this.#documents.sources.all().size > 0;
-    const lease = new Lease({ ...context, logger, name: IMPORT_LEASE, holder });
-    this.#running = lease.keep(lead, { ...host, isNeeded }, this.#stop.signal);
+    const ownership = new JobOwnership({
+      ...context,
+      logger,
+      name: IMPORT_LEASE,
+      leader: { holder },
+    });
+    this.#running = ownership.run(lead, { ...host, isNeeded }, this.#stop.signal);
   }
 
   async close(): Promise<void> {

@@ -5,13 +5,12 @@ import { DETAILED_CONSUMER, REPORTS_LEASE } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 import {
   createJobMetrics,
+  JobOwnership,
   JobRunner,
-  Lease,
   memoized,
-  OnCallGroup,
   selectBuckets,
 } from '@azimuth/runtime';
-import type { Job, JobHost, WorkShare } from '@azimuth/runtime';
+import type { Job, JobHost, OwnershipTerm, WorkShare } from '@azimuth/runtime';
 import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
@@ -59,7 +58,7 @@ export class Reports {
   readonly #stop = new AbortController();
   readonly #flushing: Promise<unknown>;
   readonly #leading: Promise<unknown>;
-  readonly #onCall: OnCallGroup;
+  readonly #ownership: JobOwnership;
   readonly #host: JobHost;
   readonly #subscriptions: () => readonly Subscription[];
 
@@ -68,7 +67,7 @@ export class Reports {
     { logIntervalMs, mayLead }: ReportsOptions,
     registry: Registry,
   ) {
-    const { context, logger, nodeId } = parts;
+    const { context, logger } = parts;
     const { signal } = this.#stop;
     const { reports, notifications } = registerMetrics(registry, () => this.#dispatcher.backlog);
     this.#reports = {
@@ -100,13 +99,13 @@ export class Reports {
       writeDeadLetter: (bucket, key, body) =>
         deliverToChosen(bucket, key, Buffer.from(body), context, signal),
     });
-    this.#onCall = new OnCallGroup({ ...candidateOf(this.#reports), nodeId });
+    this.#ownership = ownershipOf(this.#reports);
     this.#dispatcher = new Dispatcher({
       ...context,
       logger,
       subscriptions: this.#subscriptions,
       onBug: (error) => parts.boundary.report('background', error),
-      onBehind: () => void this.#onCall.call(),
+      onBehind: () => void this.#ownership.requestHelp(),
     });
     const flushes = [
       {
@@ -165,9 +164,8 @@ export class Reports {
 
   /** A cluster without such work pays for no lease. */
   #keepLease(signal: AbortSignal): Promise<unknown> {
-    const { context, logger, nodeId } = this.#reports;
-    const { clock, random, view } = context;
-    const holder = `${nodeId}/${random.bytes(4).toString('hex')}`;
+    const { context, logger } = this.#reports;
+    const { clock, view } = context;
     const inventoried = selectBuckets(view, (bucket) => inventoriesOf(bucket).length > 0);
     const hasWork = (): boolean =>
       this.#schedules.all().size + this.#subscriptions().length + inventoried().length > 0;
@@ -177,20 +175,14 @@ export class Reports {
       return clock.monotonicMs() < neededUntilMs;
     };
     const host = { ...this.#host, view };
-    const lease = new Lease({ ...candidateOf(this.#reports), holder });
-    const run = async (jobs: readonly Job[], term: AbortSignal): Promise<void> => {
+    const work = async ({ share, signal: term }: OwnershipTerm): Promise<void> => {
+      if (share.isLeader)
+        logger.info({}, 'this gateway now sends notifications and writes inventories');
+      const jobs = [this.#dispatchJob(share), ...(share.isLeader ? this.#leaderJobs() : [])];
       await new JobRunner(jobs, host).run(term);
       await this.#dispatcher.stop();
     };
-    const lead = (term: AbortSignal): Promise<void> => {
-      logger.info({}, 'this gateway now sends notifications and writes inventories');
-      return run(this.#leasedJobs(), term);
-    };
-    const help = (term: AbortSignal) => run([this.#dispatchJob(this.#onCall.helperShare)], term);
-    return Promise.all([
-      lease.keep(lead, { ...host, isNeeded }, signal),
-      this.#onCall.keep({ isLeader: () => lease.isHeld, run: help }, signal),
-    ]);
+    return this.#ownership.run(work, { ...host, isNeeded }, signal);
   }
 
   #dispatchJob(share: WorkShare): Job {
@@ -201,14 +193,13 @@ export class Reports {
     );
   }
 
-  #leasedJobs(): readonly Job[] {
+  #leaderJobs(): readonly Job[] {
     const { context } = this.#reports;
     const inventories = new InventorySchedule(this.#reports);
     const removeAbandoned = abandonedConsumersJob(context, ({ bucketId, name }) =>
       this.#dispatcher.isAbandoned(bucketId, name),
     );
     return [
-      this.#dispatchJob(this.#onCall.leaderShare),
       job('abandoned-consumers', SWEEP_MS, removeAbandoned),
       job('bucket-audit', BEAT_MS, (signal) =>
         writeDueAudit(this.#schedules, this.#reports, signal),
@@ -224,10 +215,12 @@ export class Reports {
   }
 }
 
-/** Without the root key, a gateway can neither open the URL of a target nor write a report. */
-function candidateOf({ context, logger }: ReportContext) {
+function ownershipOf({ context, logger, nodeId }: ReportContext): JobOwnership {
+  // Without the root key, a gateway can neither open the URL of a target nor write a report.
   const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
-  return { ...context, logger, name: REPORTS_LEASE, isFit };
+  const leader = { holder: `${nodeId}/${context.random.bytes(4).toString('hex')}`, isFit };
+  const member = { holder: nodeId, isFit };
+  return new JobOwnership({ ...context, logger, name: REPORTS_LEASE, leader, member });
 }
 
 function job(

@@ -1,4 +1,5 @@
 import { IdentityTable } from '@azimuth/cluster-client';
+import { systemClock } from '@azimuth/common';
 import type { BucketRecord, IdentityEntry } from '@azimuth/records';
 
 import { OWNER, signal, STRANGER } from '../../../objects/test/object-fixture';
@@ -34,10 +35,14 @@ async function audit(users: number, changes: readonly Partial<BucketRecord>[], l
   const { store, bucket } = await openReports();
   let [nowMs, pauses] = [0, 0];
   const clock = {
-    ...store.context.clock,
+    ...systemClock,
     wallMs: () => 0,
     monotonicMs: () => (nowMs += 0.01),
-    sleep: () => Promise.resolve(void (pauses += 1)),
+    schedule(_delayMs: number, resume: () => void) {
+      pauses += 1;
+      setImmediate(resume);
+      return () => undefined;
+    },
   };
   const access = {
     ...store.context,

@@ -88,14 +88,14 @@ export function isCiphertext({ encryption }: UploadRecord): boolean {
 export async function abortUpload(
   { bucket, group, address }: ObjectLocation,
   uploadId: string,
-  { metadata, changePace }: ObjectContext,
+  { metadata, changeLimiter }: ObjectContext,
   options: { readonly signal?: AbortSignal } = {},
 ): Promise<boolean> {
   const upload = { ...address, uploadId };
   const noParts = { ...upload, afterPartNumber: 0, limit: 0 };
   const found = await metadata.queryIndex(group, 'ListParts', noParts, options);
   if (found === null) return false;
-  await changePace.takeParts(bucket, found.partsCount);
+  await changeLimiter.takeParts(bucket, found.partsCount);
   try {
     await metadata.index(group, 'AbortUpload', upload, options);
     return true;

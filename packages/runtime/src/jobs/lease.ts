@@ -1,38 +1,34 @@
 import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
 import type { Clock, Logger } from '@azimuth/common';
 
-import { JobRunner } from './job-runner';
-import type { JobHost } from './job-runner';
-import { Terms } from './terms';
-
 export const LEASE_TTL_MS = 5_000;
 export const RENEW_INTERVAL_MS = 2_000;
-/** Shorter than the interval, so that a failure leaves time for another attempt. */
+/** The timeout of a renewal. It is below the interval, to leave time for another attempt. */
 export const RENEW_TIMEOUT_MS = 1_500;
 /** If the holder does not renew the lease for this time, other processes try to acquire it. */
 const SILENCE_MS = 1.5 * RENEW_INTERVAL_MS;
 
-/** What every process needs that asks for a lease. */
-export interface Candidate {
+interface LeaseOptions {
   readonly metadata: MetadataClient;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly name: string;
+  readonly holder: string;
   /** False while this process would fail at the work. It then leaves the lease to others. */
   readonly isFit?: () => boolean;
 }
 
 /**
- * Keeps a lease in the root group, so that only one of several processes works. This process
+ * The client of one lease record in the root group, for `JobOwnership`. This process
  * measures the lease time with its monotonic clock, starting before the request. So it stops before
  * the lease expires at the leader. The lease only avoids duplicate work. Correctness does not
  * depend on it, because jobs check their conditions again.
  */
 export class Lease {
+  readonly name: string;
   readonly #metadata: MetadataClient;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  readonly #name: string;
   readonly #holder: string;
   readonly #isFit: () => boolean;
   #validUntilMs = Number.NEGATIVE_INFINITY;
@@ -42,11 +38,11 @@ export class Lease {
   /** The current lease of another holder, and the time when we first saw it. */
   #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
 
-  constructor(options: Candidate & { readonly holder: string }) {
+  constructor(options: LeaseOptions) {
     this.#metadata = options.metadata;
     this.#clock = options.clock;
     this.#logger = options.logger;
-    this.#name = options.name;
+    this.name = options.name;
     this.#holder = options.holder;
     this.#isFit = options.isFit ?? (() => true);
   }
@@ -71,38 +67,6 @@ export class Lease {
   }
 
   /**
-   * Renews the lease until `signal` aborts, and runs `work` for each term in which it is held. The
-   * work of a term begins only when that of the last one has ended.
-   *
-   * @param isNeeded while it returns false, the lease is left to expire
-   */
-  async keep(
-    work: (term: AbortSignal) => Promise<void>,
-    { isNeeded = () => true, ...host }: JobHost & { readonly isNeeded?: () => boolean },
-    signal: AbortSignal,
-  ): Promise<void> {
-    const terms = new Terms(work);
-    const follow = (isHeld: boolean): void => {
-      if (terms.follow(isHeld))
-        this.#logger.info({ lease: this.#name, isHeld }, 'the lease changed');
-    };
-    const run = async (running: AbortSignal): Promise<void> => {
-      const beforeMs = this.#leaderNowMs;
-      try {
-        if (isNeeded()) await this.renew(running);
-        // A new term discards the schedules that the work has computed from the wrong time.
-        if (this.#leaderNowMs < beforeMs) terms.follow(false);
-      } finally {
-        follow(this.isHeld);
-      }
-    };
-    const job = { name: 'lease', intervalMs: RENEW_INTERVAL_MS, run };
-    await new JobRunner([job], { ...host, beatMs: RENEW_INTERVAL_MS }).run(signal);
-    follow(false);
-    await terms.end();
-  }
-
-  /**
    * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
    */
   async renew(signal: AbortSignal): Promise<void> {
@@ -114,7 +78,7 @@ export class Lease {
     try {
       if (await this.#isKeptByAnother(options)) return;
       const sentMs = this.#clock.monotonicMs();
-      const args = { name: this.#name, holder: this.#holder, ttlMs: LEASE_TTL_MS };
+      const args = { name: this.name, holder: this.#holder, ttlMs: LEASE_TTL_MS };
       const lease = await this.#metadata.root('AcquireLease', args, options);
       const { holder, expiresMs } = lease;
       if (holder !== this.#holder) {
@@ -128,7 +92,7 @@ export class Lease {
       this.#trustedNowMs = lease.trustedMs ?? this.#leaderNowMs;
       this.#elapsedMs = lease.elapsedMs ?? this.#leaderNowMs;
     } catch (error) {
-      this.#logger.debug({ lease: this.#name, error }, 'cannot renew the lease');
+      this.#logger.debug({ lease: this.name, error }, 'cannot renew the lease');
     }
   }
 
@@ -138,7 +102,7 @@ export class Lease {
    */
   async #isKeptByAnother(options: CallOptions): Promise<boolean> {
     if (this.#others === null) return false;
-    const lease = await this.#metadata.queryRoot('GetLease', { name: this.#name }, options);
+    const lease = await this.#metadata.queryRoot('GetLease', { name: this.name }, options);
     if (lease === null || lease.holder === this.#holder) return false;
     this.#noteOthers(lease.expiresMs);
     return this.#clock.monotonicMs() - this.#others.sinceMs < SILENCE_MS;

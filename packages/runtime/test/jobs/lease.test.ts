@@ -2,6 +2,8 @@ import type { MetadataClient } from '@azimuth/cluster-client';
 import { silentLogger, StoreError } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
+import { JobOwnership } from '../../src/jobs/job-ownership';
+import type { OwnershipTerm } from '../../src/jobs/job-ownership';
 import { Lease, LEASE_TTL_MS } from '../../src/jobs/lease';
 
 interface Answer {
@@ -12,6 +14,11 @@ interface Answer {
 function leaseOver(clock: VirtualClock, answer: () => Promise<Answer>): Lease {
   const metadata = { root: answer } as unknown as MetadataClient;
   return new Lease({ metadata, clock, logger: silentLogger, name: 'x', holder: 'me' });
+}
+
+function ownershipOver(clock: VirtualClock, root: () => Promise<Answer>): JobOwnership {
+  const cluster = { metadata: { root } as never, view: {} as never, clock, logger: silentLogger };
+  return new JobOwnership({ ...cluster, name: 'x', leader: { holder: 'me' } });
 }
 
 const { signal } = new AbortController();
@@ -101,19 +108,19 @@ describe('Lease', () => {
 it('works only while the lease is held, and the terms never overlap', async () => {
   const clock = new VirtualClock();
   let isUp = true;
-  const lease = leaseOver(clock, () =>
+  const ownership = ownershipOver(clock, () =>
     isUp
       ? Promise.resolve({ holder: 'me', expiresMs: 0 })
       : Promise.reject(new StoreError('TIMEOUT')),
   );
   const events: string[] = [];
-  const work = async (term: AbortSignal): Promise<void> => {
+  const work = async (term: OwnershipTerm): Promise<void> => {
     events.push('begin');
-    await clock.sleep(Infinity, term).catch(() => clock.sleep(20_000));
+    await clock.sleep(Infinity, term.signal).catch(() => clock.sleep(20_000));
     events.push('end');
   };
   const stop = new AbortController();
-  const keeping = lease.keep(work, { clock, logger: silentLogger }, stop.signal);
+  const keeping = ownership.run(work, { clock, logger: silentLogger }, stop.signal);
   await clock.runUntil(3_000);
   isUp = false;
   await clock.runUntil(10_000);
@@ -134,10 +141,11 @@ it("begins a new term when the leader's clock steps back", async () => {
     expiresMs: 905_000,
     trustedMs: 100_000,
   };
-  const lease = leaseOver(clock, () => Promise.resolve(response));
+  const ownership = ownershipOver(clock, () => Promise.resolve(response));
   const terms: number[][] = [];
-  const work = () => Promise.resolve(void terms.push([lease.leaderNowMs, lease.trustedNowMs]));
-  void lease.keep(work, { clock, logger: silentLogger }, signal);
+  const work = ({ clocks }: OwnershipTerm) =>
+    Promise.resolve(void terms.push([clocks.leaderNowMs(), clocks.trustedNowMs()]));
+  void ownership.run(work, { clock, logger: silentLogger }, signal);
   await clock.runUntil(5_000);
   response = { holder: 'me', expiresMs: 110_000 };
   await clock.runUntil(10_000);

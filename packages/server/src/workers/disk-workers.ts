@@ -4,10 +4,10 @@ import {
   offAbort,
   onAbort,
   preAuthLimit,
+  PreAuthQueue,
   StoreError,
   systemNetwork,
   systemProcess,
-  WaitingRoom,
 } from '@azimuth/common';
 import type { DiskGroup, DiskMethod } from '@azimuth/storage-node';
 
@@ -26,9 +26,9 @@ export async function openDisksInWorkers(
   bulkPort: number,
 ): Promise<DiskGroup> {
   const { joinDiskCalls, readDiskId } = await import('@azimuth/storage-node');
-  const unnamed = new WaitingRoom({
-    placesMax: preAuthLimit('shards', systemProcess.descriptorLimit()),
-    stayMsMax: UNNAMED_TIMEOUT_MS,
+  const unnamed = new PreAuthQueue({
+    clientsMax: preAuthLimit('shards', systemProcess.descriptorLimit()),
+    timeoutMs: UNNAMED_TIMEOUT_MS,
     clock: options.clock,
   });
   const route = async (accepted: Socket): Promise<void> => {

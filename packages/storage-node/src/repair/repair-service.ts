@@ -1,6 +1,6 @@
 import { createStorageClient } from '@azimuth/cluster-client';
 import type { ShardSumRequest, StorageClientOptions } from '@azimuth/cluster-client';
-import { Demand, Pace, StoreError, withAnySignal } from '@azimuth/common';
+import { Demand, RateLimiter, StoreError, withAnySignal } from '@azimuth/common';
 import type { Random, Siblings } from '@azimuth/common';
 import { createCodec } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
@@ -26,7 +26,7 @@ export interface RepairServiceOptions
  * own disks.
  */
 export class RepairService {
-  readonly pace: Pace;
+  readonly limiter: RateLimiter;
   readonly clientLoad: ClientLoad;
   readonly #storage: TermReaderOptions['storage'];
   readonly #reader: TermReader;
@@ -43,7 +43,7 @@ export class RepairService {
     this.#codec = createCodec({ arenaBytes: options.repairArenaBytes });
     this.clientLoad = new ClientLoad(clock);
     const demand = new Demand('repair', options);
-    this.pace = new Pace(
+    this.limiter = new RateLimiter(
       clock,
       { bytesPerSecond: repairBytesPerSecond, operationsPerSecond: repairOperationsPerSecond },
       () => demand.claim('') * repairShare(this.clientLoad.reading),
@@ -52,7 +52,7 @@ export class RepairService {
       ...options,
       codec: this.#codec,
       reader: this.#reader,
-      pace: this.pace,
+      limiter: this.limiter,
       crossCheckEveryBytes: options.repairCrossCheckEveryBytes,
     });
   }

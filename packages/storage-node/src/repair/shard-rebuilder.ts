@@ -1,7 +1,7 @@
 import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/cluster-client';
 import type { ShardAttributes } from '@azimuth/cluster-client';
 import { assert, FairSemaphore, hasCode, invalidArgument, StoreError } from '@azimuth/common';
-import type { Clock, Logger, Pace, Random } from '@azimuth/common';
+import type { Clock, Logger, Random, RateLimiter } from '@azimuth/common';
 import { coefficientsOf } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
 
@@ -28,7 +28,7 @@ export interface FailedSource {
 export interface ShardRebuilderOptions {
   readonly codec: Codec;
   readonly reader: TermReader;
-  readonly pace: Pace;
+  readonly limiter: RateLimiter;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -157,10 +157,10 @@ export class ShardRebuilder {
    * Computes one range of the shard. The result lies in the arena and is valid until the next call.
    */
   async #window(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<Uint8Array> {
-    const { codec, pace } = this.#options;
+    const { codec, limiter } = this.#options;
     const { base, windowBytes, signal } = rebuild;
     const bytes = lengthBytes * (rebuild.streams.length + 1);
-    await pace.take({ bytes, operations: 1 }, { signal });
+    await limiter.take({ bytes, operations: 1 }, { signal });
     await this.#readStreams(rebuild, offsetBytes, lengthBytes);
     const { streams } = rebuild;
     const offsets = streams.map((_, index) => base + (index + 1) * windowBytes);

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import type { Network, WaitingRoom } from '@azimuth/common';
+import type { Network, PreAuthQueue } from '@azimuth/common';
 
 import { readInPlace } from './in-place-socket';
 
@@ -20,14 +20,14 @@ export interface NamedConnection {
 /**
  * Reads a new shard connection until it has named its disk: after a slash in the first request, or
  * after the length of the TLS server name (RFC 6066, section 3). Null when it ends first, or loses
- * its place in `room`.
+ * its entry in `queue`.
  *
  * @param accepted from a server with `pauseOnConnect`
  */
 export function readDiskId(
   network: Network,
   accepted: Socket,
-  room: WaitingRoom,
+  queue: PreAuthQueue,
 ): Promise<NamedConnection | null> {
   return new Promise((resolve) => {
     const address = accepted.remoteAddress ?? '';
@@ -49,7 +49,7 @@ export function readDiskId(
         return false;
       },
     });
-    const leave = room.enter(() => socket.destroy(), address);
+    const leave = queue.enter(() => socket.destroy(), address);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       leave();

@@ -4,8 +4,8 @@ import {
   BEAT_MS,
   PreAuthConnections,
   preAuthLimit,
+  PreAuthQueue,
   untilBeatMs,
-  WaitingRoom,
 } from '@azimuth/common';
 import type { BulkMode, Clock, InPlaceReader, Listen, Network, Process } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
@@ -47,15 +47,15 @@ export class ShardListener {
   readonly #connections = new Set<RequestConnection>();
   /** All accepted sockets, including those in a TLS handshake. */
   readonly #accepted = new Set<Socket>();
-  readonly #strangers: WaitingRoom;
+  readonly #strangers: PreAuthQueue;
   #cancelSweep: () => void = () => undefined;
   #sweepDueMs = 0;
 
   private constructor(options: ShardListenerOptions) {
     this.#options = options;
-    this.#strangers = new WaitingRoom({
-      placesMax: preAuthLimit('shards', options.process.descriptorLimit()),
-      stayMsMax: STRANGER_TIMEOUT_MS,
+    this.#strangers = new PreAuthQueue({
+      clientsMax: preAuthLimit('shards', options.process.descriptorLimit()),
+      timeoutMs: STRANGER_TIMEOUT_MS,
       clock: options.clock,
     });
     this.#server = options.mode === 'secure' ? this.#secureServer() : this.#plainServer();

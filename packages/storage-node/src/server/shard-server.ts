@@ -6,7 +6,7 @@ import type {
   ShardSumRequest,
 } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import type { Logger, Pace } from '@azimuth/common';
+import type { Logger, RateLimiter } from '@azimuth/common';
 import type { Role } from '@azimuth/rpc';
 
 import type { ClientLoad } from '../repair/client-load';
@@ -19,7 +19,7 @@ import { BufferBudget } from './buffer-budget';
 import type { BulkSessions } from './bulk-sessions';
 import { localShards } from './local-shards';
 import { OpenUploads } from './open-uploads';
-import { PACED_PIECE_BYTES, PacedBody } from './paced-body';
+import { RateLimitedBody, REPAIR_PIECE_BYTES } from './rate-limited-body';
 import type { Exchange, ShardExchange } from './request-connection';
 import { sendShard } from './send-shard';
 import { statusOf } from './shard-error';
@@ -51,7 +51,7 @@ export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchan
   readonly inFlightBytesMax: number;
   readonly logger: Logger;
   /** Limits the work that repair causes on this node. */
-  readonly repairPace: Pace;
+  readonly repairLimiter: RateLimiter;
   readonly clientLoad: ClientLoad;
   sum(request: ShardSumRequest): Promise<ShardSum>;
   onTraffic(traffic: ShardTraffic): void;
@@ -190,12 +190,12 @@ class ShardRequestHandler {
     });
   }
 
-  /** Waits for the repair pace, so that repair does not slow down clients. */
+  /** Waits for the repair rate limit, so that repair does not slow down clients. */
   async #serveRepair(parsed: ShardRequest, exchange: Exchange): Promise<Outcome> {
     const bytes = repairBytesOf(parsed, exchange.head.contentLength);
     if (bytes > 0) {
       const cost = { bytes, operations: 1 };
-      await this.#options.repairPace.take(cost, { waitMaxMs: REPAIR_WAIT_MAX_MS });
+      await this.#options.repairLimiter.take(cost, { waitMaxMs: REPAIR_WAIT_MAX_MS });
     }
     return this.#serve(parsed, exchange, true);
   }
@@ -267,14 +267,14 @@ class ShardRequestHandler {
       (isOneBlock ? await this.#buffers.acquire(diskId, heldBytes) : null);
     try {
       const upload = await store.beginPut(id, attributes, release ? undefined : 'flushable');
-      const { clock, repairPace } = this.#options;
+      const { clock, repairLimiter } = this.#options;
       const writeThrough = release
         ? null
         : new WriteThroughUpload({ upload, attributes, acquire, clock });
       const body = writeThrough ?? upload;
       const remove = this.uploads.add({ diskId, id }, { attributes, upload, exchange });
       try {
-        await exchange.receive(isRepair ? new PacedBody(body, repairPace) : body);
+        await exchange.receive(isRepair ? new RateLimitedBody(body, repairLimiter) : body);
         await body.finish();
       } catch (error) {
         await upload.abort();
@@ -359,10 +359,10 @@ function checkRole(role: Role | null, kind: ShardRequest['kind']): void {
 
 /**
  * Bytes that a repair request reads, writes or transfers on this node. For an upload, only its
- * first piece counts here; `PacedBody` pays for the rest.
+ * first piece counts here; `RateLimitedBody` pays for the rest.
  */
 function repairBytesOf(parsed: ShardRequest, contentLength: number): number {
   if (parsed.kind === 'sum') return parsed.sum.lengthBytes * (parsed.sum.terms.length + 1);
   if (parsed.kind === 'get') return parsed.lengthBytes ?? READ_PIECE_BYTES;
-  return Math.min(contentLength, PACED_PIECE_BYTES);
+  return Math.min(contentLength, REPAIR_PIECE_BYTES);
 }

@@ -1,6 +1,6 @@
 import { PageChecksums } from '@azimuth/cluster-client';
 import {
-  Pace,
+  RateLimiter,
   seededRandom,
   silentLogger,
   systemClock,
@@ -160,7 +160,10 @@ export class RebuildCluster {
       host: '127.0.0.1',
       port: 0,
       inFlightBytesMax: 64 * MIB,
-      repairPace: new Pace(systemClock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
+      repairLimiter: new RateLimiter(systemClock, {
+        bytesPerSecond: 1e12,
+        operationsPerSecond: 1e9,
+      }),
       clientLoad: repair.clientLoad,
       sum: async (request) => {
         full.sums += 1;

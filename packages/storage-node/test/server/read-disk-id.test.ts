@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
-import { systemNetwork, WaitingRoom } from '@azimuth/common';
+import { PreAuthQueue, systemNetwork } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import { readDiskId } from '../../src/server/read-disk-id';
@@ -32,7 +32,7 @@ it.each<[string, (port: number) => Socket, string | undefined | null]>([
   const named = await readDiskId(
     systemNetwork,
     accepted,
-    new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() }),
+    new PreAuthQueue({ clientsMax: 1, timeoutMs: 1, clock: new VirtualClock() }),
   );
   expect(named && named.diskId).toBe(diskId);
   // What it has not read stays in the kernel, for the worker.
@@ -44,12 +44,12 @@ it.each<[string, (port: number) => Socket, string | undefined | null]>([
 it('lets a new connection displace one that names no disk', async () => {
   const server = createServer({ pauseOnConnect: true });
   const port = await systemNetwork.listen(server, { host, port: 0 });
-  const room = new WaitingRoom({ placesMax: 1, stayMsMax: 1, clock: new VirtualClock() });
+  const queue = new PreAuthQueue({ clientsMax: 1, timeoutMs: 1, clock: new VirtualClock() });
   const open = async (text: string) => {
     const client = connect(port, host).on('error', () => undefined);
     client.write(text);
     const [accepted] = (await once(server, 'connection')) as [Socket];
-    return { client, named: readDiskId(systemNetwork, accepted, room) };
+    return { client, named: readDiskId(systemNetwork, accepted, queue) };
   };
   const [slow, quick] = [await open('G'), await open(`GET /shards/${DISK}`)];
   expect([await slow.named, (await quick.named)?.diskId]).toEqual([null, DISK]);

@@ -5,7 +5,7 @@ import { request as httpRequest } from 'node:http';
 import { createStorageClient, PAGE_BYTES } from '@azimuth/cluster-client';
 import type { BulkSessionKey, ShardAddress, StorageClient } from '@azimuth/cluster-client';
 import {
-  Pace,
+  RateLimiter,
   seededRandom,
   silentLogger,
   StoreError,
@@ -82,7 +82,7 @@ afterEach(async () => {
 
 function startServer(
   inFlightBytesMax: number,
-  repairPace = NO_REPAIR.repairPace,
+  repairLimiter = NO_REPAIR.repairLimiter,
   others: readonly SegmentStore[] = [],
 ): Promise<ShardServer> {
   return startShardServer({
@@ -100,7 +100,7 @@ function startServer(
     clock: systemClock,
     logger: silentLogger,
     ...NO_REPAIR,
-    repairPace,
+    repairLimiter,
     onTraffic: (one) => traffic.emit(one.code),
   });
 }
@@ -408,8 +408,8 @@ describe('bodies that are not what they say', () => {
       },
     };
     // As a node of 128 MiB/s at its floor, and a shard of 100 s, made small.
-    const pace = new Pace(clock, { bytesPerSecond: MIB, operationsPerSecond: 1_000 });
-    const slow = await startServer(8 * MIB, pace);
+    const limiter = new RateLimiter(clock, { bytesPerSecond: MIB, operationsPerSecond: 1_000 });
+    const slow = await startServer(8 * MIB, limiter);
     const first = [server, session, node] as const;
     server = slow;
     session = sessions.issue({ ...PEER, role: 'curator' });
@@ -534,7 +534,7 @@ it('leaves memory to the other disks when one hangs', async () => {
   const hung = { diskId: 'f'.repeat(32), openRead } as unknown as SegmentStore;
   const shard = makeShard(random, { sizeBytes: 100 });
   await putShard(store, shard);
-  const shared = await startServer(8 * (100 + PAGE_BYTES), NO_REPAIR.repairPace, [hung]);
+  const shared = await startServer(8 * (100 + PAGE_BYTES), NO_REPAIR.repairLimiter, [hung]);
   const read = ({ diskId }: SegmentStore) =>
     shared
       .local('gateway')

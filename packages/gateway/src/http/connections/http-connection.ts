@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 
 import { assert } from '@azimuth/common';
-import type { Clock, Network, WaitingRoom } from '@azimuth/common';
+import type { Clock, Network, PreAuthQueue } from '@azimuth/common';
 
 import { isTlsSocket } from '../../adapters/https-server';
 import type { ErrorBoundary } from '../error-boundary';
@@ -64,7 +64,7 @@ export interface WireOptions {
   readonly clock: Clock;
   readonly boundary: ErrorBoundary;
   /** Holds connections that we have ended while the client may still be sending. */
-  readonly lingering: WaitingRoom;
+  readonly lingering: PreAuthQueue;
   /** Starts HTTP: at once, and again after a body that the parser has not seen. */
   readonly serve: (http: HttpConnection) => void;
 }

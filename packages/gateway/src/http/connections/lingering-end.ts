@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 
-import type { WaitingRoom } from '@azimuth/common';
+import type { PreAuthQueue } from '@azimuth/common';
 
 /**
  * Ends a connection in two steps. We end our side once everything is written, and close the
  * connection when the client has ended its side too. Until then, we read and drop what the client
  * sends. `WireConnection.linger` does the same for connections that Node does not read itself.
  */
-export function lingeringEnd(socket: Socket, lingering: WaitingRoom): void {
+export function lingeringEnd(socket: Socket, lingering: PreAuthQueue): void {
   const linger = (): void => {
     if (socket.readableEnded || socket.destroyed) {
       socket.destroy();

@@ -6,7 +6,7 @@ const SAMPLE_MS = 200;
 const ACTIVE_MS = 60_000;
 
 /**
- * Tells when senders compete for this thread. Only then do they take turns: one sender alone, or
+ * Tells when senders compete for this thread. Only then are they queued: one sender alone, or
  * senders that wait for disks and the network, need all their requests under way at once.
  */
 export class Congestion {
@@ -21,7 +21,7 @@ export class Congestion {
     this.#clock = clock;
   }
 
-  /** Notes a request. True when it must wait for its turn. */
+  /** Notes a request. True when it must wait for a CPU permit. */
   meets(sender: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (sender !== (this.#lastSender ?? sender)) this.#changedMs = nowMs;

@@ -1,14 +1,14 @@
-import { accountOf, offAbort, onAbort, SharedPlaces, StoreError } from '@azimuth/common';
+import { accountOf, FairSemaphore, offAbort, onAbort, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import type { S3Response } from '@azimuth/s3-protocol';
 
-/** Each also holds one of the places of all requests. */
+/** Each also holds one of the permits of all requests. */
 const LISTENERS_MAX = 256;
 const LISTENERS_SHARE_MAX = 1 / 4;
 
 export interface Listener {
-  /** Its account has a share of the places. */
+  /** Its account has a share of the permits. */
   readonly sender: string;
   /** Of its request. */
   readonly abort: AbortController;
@@ -19,10 +19,10 @@ export interface Listener {
 /** The answers that never end by themselves. Their number is limited, and so is their right. */
 export class Listeners {
   readonly #stop = new AbortController();
-  readonly #places = new SharedPlaces({
-    limit: 'listeners',
-    placesMax: LISTENERS_MAX,
-    share: () => LISTENERS_SHARE_MAX,
+  readonly #permits = new FairSemaphore({
+    name: 'listeners',
+    permits: LISTENERS_MAX,
+    share: LISTENERS_SHARE_MAX,
   });
 
   /** Ends all of them at once, and refuses new ones. */
@@ -49,7 +49,7 @@ export class Listeners {
   ): Promise<void> {
     const { signal } = this.#stop;
     signal.throwIfAborted();
-    const leave = this.#places.enter(accountOf(sender));
+    const release = this.#permits.acquireOrThrow(accountOf(sender));
     const client = { hasAll: false };
     const checked: ByteSink = async (chunk) => {
       await requireAccess();
@@ -74,7 +74,7 @@ export class Listeners {
       if (!isRegular || !client.hasAll) throw error;
     } finally {
       offAbort(signal, stop);
-      leave();
+      release();
     }
   }
 }

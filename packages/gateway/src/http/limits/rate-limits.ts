@@ -12,7 +12,7 @@
  *    third of the burst to the others.
  */
 import type { Documents } from '@azimuth/cluster-client';
-import { accountOf, Demand, PaceCore, StoreError } from '@azimuth/common';
+import { accountOf, Demand, StoreError, TokenBucket } from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
 import { controlSenderOf, entityIdOf } from '@azimuth/iam';
 import type { AccountDirectory, Principal } from '@azimuth/iam';
@@ -37,8 +37,8 @@ interface Budget {
   readonly scope: 'account' | 'bucket';
   readonly name: string;
   readonly limit: Required<{ [Name in keyof RateLimit]: number }>;
-  readonly requests: PaceCore;
-  readonly bytes: PaceCore;
+  readonly requests: TokenBucket;
+  readonly bytes: TokenBucket;
 }
 
 /** The budgets that one request counts for, each with the reserve that the request must leave. */
@@ -112,11 +112,11 @@ export class RateLimits {
     // Refused requests are demand too.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
-      if (waitMs(budget.requests, nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');
-      if (waitMs(budget.bytes, nowMs - reserveMs) > 0) this.#refuse(budget, 'bytesPerSecond');
+      if (budget.requests.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');
+      if (budget.bytes.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'bytesPerSecond');
     }
     for (const [at, budget] of budgets.entries()) {
-      budget.requests.reserve({ operations: 1, bytes: 0 }, shares[at] ?? 1, nowMs);
+      budget.requests.take(1, shares[at] ?? 1, nowMs);
     }
   }
 
@@ -127,8 +127,7 @@ export class RateLimits {
       for (let leftBytes = sizeBytes; leftBytes > 0;) {
         const [nowMs, share] = [clock.monotonicMs(), this.#claim(budget, reserveMs)];
         const stepBytes = Math.ceil((share * budget.limit.bytesPerSecond * STEP_MS) / 1_000);
-        const pauseMs = waitMs(
-          budget.bytes,
+        const pauseMs = budget.bytes.waitMs(
           reserveMs > 0 ? nowMs - reserveMs : nowMs + DEBT_MS_MAX,
         );
         if (pauseMs > 0) {
@@ -136,7 +135,7 @@ export class RateLimits {
           continue;
         }
         const bytes = Math.min(leftBytes, stepBytes);
-        budget.bytes.reserve({ operations: 0, bytes }, share, nowMs);
+        budget.bytes.take(bytes, share, nowMs);
         leftBytes -= bytes;
       }
     }
@@ -171,14 +170,13 @@ export class RateLimits {
       known?.limit.requestsPerSecond === requestsPerSecond &&
       known.limit.bytesPerSecond === bytesPerSecond;
     if (isSame) return known;
-    const rates = { operationsPerSecond: requestsPerSecond, bytesPerSecond };
     const nowMs = this.#options.clock.monotonicMs();
     const budget = {
       ...labels,
       id,
       limit: { requestsPerSecond, bytesPerSecond },
-      requests: new PaceCore(rates, nowMs),
-      bytes: new PaceCore(rates, nowMs),
+      requests: new TokenBucket(requestsPerSecond, nowMs),
+      bytes: new TokenBucket(bytesPerSecond, nowMs),
     };
     this.#budgets.set(id, budget);
     return budget;
@@ -188,9 +186,4 @@ export class RateLimits {
     this.#refused.inc({ scope, name, limit });
     throw new StoreError('OVERLOADED', { limit, [scope]: name, max: rates[limit] });
   }
-}
-
-/** How long after `atMs` the tokens that were taken are earned again. */
-function waitMs(pace: PaceCore, atMs: number): number {
-  return pace.startMs(atMs) - atMs;
 }

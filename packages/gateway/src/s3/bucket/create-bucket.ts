@@ -40,7 +40,7 @@ export const createBucket: Operation = {
     const bucket = newBucketOf({ name, owner: canonicalId }, all, context.random);
     const create = () => context.metadata.root('CreateBucket', bucket, { signal: request.signal });
     try {
-      await context.changePace.change(bucket, create, document.byteLength);
+      await context.changeLimiter.change(bucket, create, document.byteLength);
     } catch (error) {
       if (isLimitExceeded(error)) throw new S3Error('TooManyBuckets', {}, { cause: error });
       if (!hasCode(error, 'BUCKET_EXISTS')) throw error;

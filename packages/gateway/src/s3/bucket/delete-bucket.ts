@@ -31,7 +31,7 @@ export const deleteBucket: Operation = {
     // Check first without fences, so that writers of a bucket in use do not notice this attempt.
     if (await hasObjects(bucket, request, context)) throw notEmpty(bucket, true);
 
-    const { mark } = await context.changePace.change(bucket, () =>
+    const { mark } = await context.changeLimiter.change(bucket, () =>
       markDeleting(bucket, { isDeleting: true }, context),
     );
     const isEmpty = await fence(bucket, mark, context);

@@ -85,7 +85,7 @@ export const completeMultipartUpload: Operation = {
     const draft =
       stored === null ? repeatedDraft(location) : await completedDraft(stored, named, expected);
     if (stored !== null) await requireOnlyRepeats(stored.upload, { location, request, context });
-    await context.changePace.takeParts(location.bucket, stored?.partsCount ?? 0);
+    await context.changeLimiter.takeParts(location.bucket, stored?.partsCount ?? 0);
     // The upload and its parts count for the quotas already.
     const result = await complete({ location, draft, precondition }, named, request, context);
     if (stored === null) {

@@ -6,11 +6,11 @@ import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
 import {
+  PreAuthQueue,
   seededRandom,
   silentLogger,
   systemClock,
   systemNetwork,
-  WaitingRoom,
 } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import fc from 'fast-check';
@@ -51,7 +51,7 @@ async function open(pauseEvery = 0): Promise<Subject> {
       for (const connection of connections) connection.closeIfIdle();
     },
   };
-  const lingering = new WaitingRoom({ placesMax: 10, stayMsMax: 10_000, clock: systemClock });
+  const lingering = new PreAuthQueue({ clientsMax: 10, timeoutMs: 10_000, clock: systemClock });
   const boundary = new ErrorBoundary(silentLogger, new Registry());
   const connections = readIntoOwnBuffers(server, {
     network: systemNetwork,

@@ -17,10 +17,10 @@ import type { RateLimit } from '@azimuth/s3-protocol';
 import { makeSiblings } from '@azimuth/testkit';
 import { Registry } from 'prom-client';
 
+import { AdmissionControl, AdmissionTicket } from '../../../src/http/limits/admission';
 import { Congestion } from '../../../src/http/limits/congestion';
 import { RateLimits } from '../../../src/http/limits/rate-limits';
 import type { Charges } from '../../../src/http/limits/rate-limits';
-import { RequestPlace, RequestPlaces } from '../../../src/http/limits/request-place';
 import { OWNER, STRANGER } from '../../s3/harness';
 import { ClusterGateway, refusalOf, ROOT } from '../../support/cluster-gateway';
 import { ManualClock } from '../../support/manual-clock';
@@ -158,7 +158,7 @@ describe('a gateway with rate limits', () => {
   });
 });
 
-describe('turns at a gateway', () => {
+describe('CPU permits at a gateway', () => {
   it.each([
     ['a busy one with two accounts', true, true, 4],
     ['a busy one with one account', true, false, 100],
@@ -168,7 +168,7 @@ describe('turns at a gateway', () => {
     async (_what, isBusy, hasOther, count) => {
       const { clock, limits } = open('none');
       const congestion = new Congestion(clock, () => (isBusy ? 0 : clock.monotonicMs()));
-      const places = new RequestPlaces({
+      const admission = new AdmissionControl({
         requestsInFlightMax: 1024,
         downloadsMax: 1024,
         rateLimits: limits,
@@ -176,19 +176,19 @@ describe('turns at a gateway', () => {
         clock,
       });
       const started: Principal[] = [];
-      const begin = async (principal: Principal): Promise<RequestPlace> => {
-        const place = new RequestPlace(places, signal);
-        place.takeFor(principal);
-        await place.takeTurn();
+      const begin = async (principal: Principal): Promise<AdmissionTicket> => {
+        const ticket = new AdmissionTicket(admission, signal);
+        ticket.admit(principal);
+        await ticket.acquireCpu();
         started.push(principal);
-        return place;
+        return ticket;
       };
       if (hasOther) await begin(OWNER);
       clock.advance(1_000);
       for (let sent = 0; sent < 100; sent += 1) void begin(STRANGER);
       await setImmediate();
       expect(started.filter((each) => each === STRANGER)).toHaveLength(count);
-      (await begin(OWNER)).leave();
+      (await begin(OWNER)).release();
     },
   );
 });

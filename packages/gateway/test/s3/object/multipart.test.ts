@@ -96,7 +96,7 @@ describe('multipart uploads', () => {
 
   it('end at the pace of their account, by the number of all their parts', async () => {
     const harness = await ready();
-    const paced = jest.spyOn(harness.context.changePace, 'takeParts');
+    const paced = jest.spyOn(harness.context.changeLimiter, 'takeParts');
     const begin = async (partsCount: number) => {
       const upload = await Upload.create(harness);
       for (let number = 2; number <= partsCount; number += 1) await upload.part(number, SECOND);

@@ -84,6 +84,6 @@ async function setAlias(
       },
       () => call.principal.accountId,
     );
-  await keyring.pace.changeDocument(call.principal.accountId, store, () => name);
+  await keyring.limiter.changeDocument(call.principal.accountId, store, () => name);
   return {};
 }

@@ -85,7 +85,7 @@ function copyWhole(work: BucketWork, location: ObjectLocation, addition: Additio
     const checksum = checksumIn(headers);
     const algorithm = checksum?.type === 'FULL_OBJECT' ? checksum.algorithm : null;
     const source = {
-      ...contentOf(link.paced(body, caller.signal), entry.sizeBytes),
+      ...contentOf(link.rateLimited(body, caller.signal), entry.sizeBytes),
       check(digests: ReadonlyMap<string, Buffer>) {
         if (/^[0-9a-f]{32}$/.test(entry.etag))
           requireEtag(work, entry, headers, digests.get('MD5')?.toString('hex'));
@@ -183,7 +183,7 @@ async function storeParts(
   const copyPart = (range: ByteRange, partNumber: number) =>
     readVersion(there, entry, range, async (body) => {
       const sizeBytes = range.to - range.from;
-      const source = contentOf(link.paced(body, caller.signal), sizeBytes);
+      const source = contentOf(link.rateLimited(body, caller.signal), sizeBytes);
       const part = { upload, partNumber, source, algorithm: upload.checksumAlgorithm };
       const digests = await storePart(location, { ...part, customerKey: null }, caller, context);
       return { ...digests, partNumber, sizeBytes };

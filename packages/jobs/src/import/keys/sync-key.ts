@@ -361,7 +361,7 @@ async function compareBytes(work: BucketWork, location: ObjectLocation, { entry,
   const query = { ...location.address, versionId: head.versionId, withBody: true };
   await link.transfer(there, entry.sizeBytes, async () => {
     const theirs = await readVersion(there, entry, null, (body) =>
-      digestOf(link.paced(body, caller.signal)),
+      digestOf(link.rateLimited(body, caller.signal)),
     );
     const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
     if (found?.head.sequence !== head.sequence) return;

@@ -8,7 +8,7 @@ import {
   readUsage,
 } from '@azimuth/cluster-client';
 import type { DocumentAccess, IdentitySnapshot } from '@azimuth/cluster-client';
-import { countEach, hasCode, required, TimeSlicer } from '@azimuth/common';
+import { countEach, hasCode, required, schedulerOf } from '@azimuth/common';
 import { accountDirectory, clusterRootPrincipal } from '@azimuth/iam';
 import type { AccountDirectory } from '@azimuth/iam';
 import { describeLosses, survivalClasses, weakestLosses } from '@azimuth/placement';
@@ -102,8 +102,8 @@ export async function* auditBuckets(
   const { accounts } = await readAccounts(access);
   const identities =
     access.identities?.() ?? IdentityTable.of(0, await metadata.queryRoot('ListIdentities', {}));
-  const slicer = new TimeSlicer(clock, 'operator', signal);
-  const reach = new BucketReach(identities, accounts, slicer);
+  const task = schedulerOf(clock).background('operator', signal);
+  const reach = new BucketReach(identities, accounts, task);
   const keyring = new Keyring(access);
   const targets = new TargetRegistry(access);
   const durability = await durabilityOf(access);
@@ -123,7 +123,7 @@ export async function* auditBuckets(
       );
       const { grants, ...listed } = await reach.of(bucket, share);
       const kmsKey = await kmsKeyOf(bucket, accountId, keyring);
-      const facts = await slicer.run((): BucketFacts => ({
+      const facts = await task.run((): BucketFacts => ({
         name: bucket.name,
         accountId,
         settings: {
@@ -148,7 +148,7 @@ export async function* auditBuckets(
         ),
       }));
       // The checks see all grants, so that a tenant cannot hide one behind the end of the list.
-      const findings = await slicer.run(() => findingsOf({ ...facts, reach: grants }, baseline));
+      const findings = await task.run(() => findingsOf({ ...facts, reach: grants }, baseline));
       yield { ...facts, findings };
     }
   }

@@ -1,6 +1,6 @@
 /** Finds who may reach a bucket, and by which rule. It may name too many, never too few. */
 import type { IdentitySnapshot } from '@azimuth/cluster-client';
-import type { TimeSlicer } from '@azimuth/common';
+import type { BackgroundTask } from '@azimuth/common';
 import { isPublicPolicy, PolicyCache, roleArn, rootArn, userArn } from '@azimuth/iam';
 import type { AccountDirectory, PolicyDocument, PolicyPrincipal } from '@azimuth/iam';
 import type { BucketRecord, RoleRecord, UserRecord } from '@azimuth/records';
@@ -30,7 +30,7 @@ type Grantee = Pick<Reach, 'who' | 'accountId'>;
 export class BucketReach {
   readonly #identities: IdentitySnapshot;
   readonly #accounts: AccountDirectory;
-  readonly #slicer: TimeSlicer;
+  readonly #task: BackgroundTask;
   /** It retains only the policy of the current bucket. */
   readonly #cache = new PolicyCache(0);
   /** Only for the owners of the audited buckets, so that other accounts cost nothing. */
@@ -38,10 +38,10 @@ export class BucketReach {
   /** Users and roles by their unique ids, which stored policies have instead of ARNs. */
   #byId: ReadonlyMap<string, UserRecord | RoleRecord> | undefined;
 
-  constructor(identities: IdentitySnapshot, accounts: AccountDirectory, slicer: TimeSlicer) {
+  constructor(identities: IdentitySnapshot, accounts: AccountDirectory, task: BackgroundTask) {
     this.#identities = identities;
     this.#accounts = accounts;
-    this.#slicer = slicer;
+    this.#task = task;
   }
 
   /**
@@ -52,7 +52,7 @@ export class BucketReach {
    * @param lengthMax the size of `reach`, in characters of JSON
    */
   async of(bucket: BucketRecord, lengthMax: number) {
-    const grants = await this.#slicer.run(() => this.#grantsOf(bucket));
+    const grants = await this.#task.run(() => this.#grantsOf(bucket));
     const hasDeny = this.#policyOf(bucket)?.statements.some(({ effect }) => effect === 'Deny');
     const denials = hasDeny === true ? ['a Deny in the bucket policy'] : [];
     const identities = await this.#identitiesOf(this.#ofAccount(bucket.owner).accountId ?? '');
@@ -66,7 +66,7 @@ export class BucketReach {
           yield entry;
         }
     }
-    const reach = await this.#slicer.collect(listed());
+    const reach = await this.#task.collect(listed());
     return { grants, reach, isReachTruncated: left < 0 };
   }
 
@@ -84,7 +84,7 @@ export class BucketReach {
     let index = this.#byAccount.get(accountId);
     if (index === undefined) {
       index = new IdentityReach(this.#identities);
-      await this.#slicer.collect(index.load(accountId));
+      await this.#task.collect(index.load(accountId));
       this.#byAccount.set(accountId, index);
     }
     return index;

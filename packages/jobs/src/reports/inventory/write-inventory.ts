@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { scanSnapshot } from '@azimuth/cluster-client';
-import { formatUuid, required, TimeSlicer } from '@azimuth/common';
+import { formatUuid, required, schedulerOf } from '@azimuth/common';
 import { dayMsOf } from '@azimuth/s3-protocol';
 
 import { authorizeDelivery, deliver } from '../delivery';
@@ -91,12 +91,12 @@ async function* batchesOf(
   const batch: Row[] = [];
   let characters = 0;
   // The date of an expiration may take a thousand rules.
-  const slicer = new TimeSlicer(context.clock, owner, signal);
+  const task = schedulerOf(context.clock).background(owner, signal);
   for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
     for (const { head, isLatest, isDeleteMarker } of versions) {
       if (!hasAllVersions && (!isLatest || isDeleteMarker)) continue;
       const version = required(head, 'head');
-      const row = await slicer.run(() => columns.map(({ read }) => read(version, isLatest)));
+      const row = await task.run(() => columns.map(({ read }) => read(version, isLatest)));
       for (const cell of row) if (typeof cell === 'string') characters += cell.length;
       if (batch.push(row) < BATCH_MAX.rows && characters < BATCH_MAX.characters) continue;
       characters = 0;

@@ -1,4 +1,4 @@
-import { FairSemaphore, SharedRoom } from '@azimuth/common';
+import { FairSemaphore, FairShareQuota } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import type { Partition } from '@azimuth/runtime';
 import { bucketConfiguration, DAY_MS, lifecycleOf, toS3Error } from '@azimuth/s3-protocol';
@@ -43,7 +43,7 @@ export class AccessLogs {
   readonly #intervalMs: number;
   /** By the id of the source bucket, oldest first. */
   readonly #files = new Map<string, LogFile[]>();
-  readonly #room = new SharedRoom(ALL_BYTES_MAX);
+  readonly #quota = new FairShareQuota(ALL_BYTES_MAX);
   #lastId = 0;
 
   constructor(reports: ReportContext, intervalMs: number) {
@@ -108,7 +108,7 @@ export class AccessLogs {
     const files = this.#files.get(source.bucketId) ?? [];
     const line = formatLogLine(source, timeMs, entry);
     if (
-      !this.#room.fits(source.owner, line.length) ||
+      !this.#quota.fits(source.owner, line.length) ||
       files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) > BUCKET_BYTES_MAX
     ) {
       this.#reports.count('access-log', 'dropped');
@@ -130,7 +130,7 @@ export class AccessLogs {
     }
     file.lines.push(line);
     file.sizeBytes += line.length;
-    this.#room.add(source.owner, line.length);
+    this.#quota.add(source.owner, line.length);
     if (file.sizeBytes >= FILE_BYTES) file.dueMs = 0;
   }
 
@@ -158,7 +158,7 @@ export class AccessLogs {
     const others = this.#files.get(source.bucketId)?.filter((each) => each !== file) ?? [];
     if (others.length === 0) this.#files.delete(source.bucketId);
     else this.#files.set(source.bucketId, others);
-    this.#room.add(source.owner, -file.sizeBytes);
+    this.#quota.add(source.owner, -file.sizeBytes);
   }
 }
 

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
 import {
+  FairShareQuota,
   formatUuid,
   gzip,
   invalidArgument,
-  SharedRoom,
   StoreError,
   writeDurably,
 } from '@azimuth/common';
@@ -63,7 +63,7 @@ export class AuditTrail {
   readonly #documents: ReturnType<typeof trailDocuments>;
   readonly #intervalMs: number;
   readonly #waiting: { readonly accountId: string; readonly text: string }[] = [];
-  readonly #room = new SharedRoom(WAITING_LENGTH_MAX);
+  readonly #quota = new FairShareQuota(WAITING_LENGTH_MAX);
   #droppedEvents = 0;
   /** By the monotonic clock. */
   #dueMs = Infinity;
@@ -105,15 +105,15 @@ export class AuditTrail {
   #enqueue(accountId: string, text: string, isChange: boolean): void {
     const { clock } = this.#reports.context;
     // A flood must hide neither the events of other accounts nor a change of permissions.
-    if (!this.#room.fits(accountId, text.length, isChange ? 'upkeep' : 'share')) {
+    if (!this.#quota.fits(accountId, text.length, isChange ? 'overhead' : 'share')) {
       this.#droppedEvents += 1;
       this.#reports.count('audit-trail', 'dropped');
       return;
     }
     this.#waiting.push({ accountId, text });
-    this.#room.add(accountId, text.length);
+    this.#quota.add(accountId, text.length);
     this.#dueMs =
-      isChange || this.#room.used > FILE_LENGTH
+      isChange || this.#quota.used > FILE_LENGTH
         ? 0
         : Math.min(this.#dueMs, clock.monotonicMs() + this.#intervalMs);
   }
@@ -177,7 +177,7 @@ export class AuditTrail {
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');
       for (const { accountId, text } of this.#waiting.splice(0, records)) {
-        this.#room.add(accountId, -text.length);
+        this.#quota.add(accountId, -text.length);
       }
       this.#droppedEvents -= droppedEvents;
       [chain.end, chain.unsent, chain.probe, left] = [end, null, this.#probe(), left - records];

@@ -61,7 +61,7 @@ export class LifecyclePlanner {
 
   /**
    * Takes the next page of a scan: keys ascending, the versions of a key newest first. It plans a
-   * version only when it is asked for it, because that may take milliseconds; see `TimeSlicer`.
+   * version only when it is asked for it, because that may take milliseconds; see `BackgroundTask`.
    */
   *plan(
     {

@@ -48,7 +48,7 @@ type Entry = ReturnType<typeof parseEntry>;
 
 /**
  * Limits the deletions that all DeleteObjects of a gateway have under way. A write of another
- * account waits behind them in the log. The places of the requests bound the queue.
+ * account waits behind them in the log. The permits of the requests bound the queue.
  */
 export function bulkDeleteSlots(): FairSemaphore {
   return new FairSemaphore({ permits: 8 * BATCH_KEYS });

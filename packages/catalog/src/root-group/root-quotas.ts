@@ -1,4 +1,4 @@
-import { getOrAdd, SharedRoom, StoreError } from '@azimuth/common';
+import { FairShareQuota, getOrAdd, StoreError } from '@azimuth/common';
 import type { Claim } from '@azimuth/common';
 import { encodeRecord } from '@azimuth/records';
 import type { BucketRecord, IdentityEntry } from '@azimuth/records';
@@ -23,7 +23,7 @@ type Limit = keyof typeof CAPACITIES;
 /** The holder of the records that belong to no account. */
 export const SYSTEM = '';
 
-/** The room that a record takes. Buckets name their account by its canonical id. */
+/** The quota that a record takes. Buckets name their account by its canonical id. */
 export interface Charge {
   readonly account: string;
   readonly amounts: readonly (readonly [Limit, number])[];
@@ -70,8 +70,8 @@ export function documentCharge([name, text, account]: DocumentRecord): Charge {
  * What each account holds of the root state. It follows from the records alone, so a replica that
  * has loaded them decides as one that has applied them.
  */
-export class RootRoom {
-  readonly #rooms = new Map<Limit, SharedRoom>();
+export class RootQuotas {
+  readonly #quotas = new Map<Limit, FairShareQuota>();
 
   /**
    * Checks that the records `before` may be replaced by the records `after`. Changes nothing.
@@ -81,9 +81,9 @@ export class RootRoom {
   require(before: readonly Charge[], after: readonly Charge[], claim: Claim): void {
     for (const account of new Set(after.map((charge) => charge.account))) {
       for (const limit of Object.keys(CAPACITIES) as Limit[]) {
-        // A record that passes to the account takes no new room, so `before` counts whoever has it.
+        // A record that passes to the account is no growth, so `before` counts whoever has it.
         const growth = sumOf(after, limit) - sumOf(before, limit);
-        if (!this.#room(limit).fits(account, growth, claim))
+        if (!this.#quota(limit).fits(account, growth, claim))
           throw new StoreError('INVALID_ARGUMENT', { limit, isShared: true });
       }
     }
@@ -91,19 +91,19 @@ export class RootRoom {
 
   /** Returns the first limit that a further charge would exceed; undefined when it fits. */
   exceededBy({ account, amounts }: Charge, claim: Claim): Limit | undefined {
-    return amounts.find(([limit, amount]) => !this.#room(limit).fits(account, amount, claim))?.[0];
+    return amounts.find(([limit, amount]) => !this.#quota(limit).fits(account, amount, claim))?.[0];
   }
 
   count({ account, amounts }: Charge, sign: 1 | -1): void {
-    for (const [limit, amount] of amounts) this.#room(limit).add(account, sign * amount);
+    for (const [limit, amount] of amounts) this.#quota(limit).add(account, sign * amount);
   }
 
   clear(): void {
-    this.#rooms.clear();
+    this.#quotas.clear();
   }
 
-  #room(limit: Limit): SharedRoom {
-    return getOrAdd(this.#rooms, limit, () => new SharedRoom(CAPACITIES[limit]));
+  #quota(limit: Limit): FairShareQuota {
+    return getOrAdd(this.#quotas, limit, () => new FairShareQuota(CAPACITIES[limit]));
   }
 }
 

@@ -1,28 +1,25 @@
 import { hasCode } from '@azimuth/common';
-import type { Pace } from '@azimuth/common';
+import type { RateLimiter } from '@azimuth/common';
 
 import type { BodySink } from '../store/shard-store';
 
-/**
- * A repair upload waits for the pace after each piece of this size, so that other uploads get their
- * turn.
- */
-export const PACED_PIECE_BYTES = 256 * 1024;
+/** The bytes for which a repair upload takes tokens at a time, so that uploads interleave. */
+export const REPAIR_PIECE_BYTES = 256 * 1024;
 
 /**
- * Receives a body piece by piece at a limited pace. If a whole shard were charged at once, the debt
+ * Receives a body piece by piece at a limited rate. If a whole shard were charged at once, the debt
  * could last minutes at the lowest rate, and all other repairs would be refused meanwhile. The
  * caller has already paid for the first piece.
  */
-export class PacedBody implements BodySink {
+export class RateLimitedBody implements BodySink {
   readonly #sink: BodySink;
-  readonly #pace: Pace;
+  readonly #limiter: RateLimiter;
   /** Received but unpaid bytes. Negative while bytes are paid in advance. */
-  #owedBytes = -PACED_PIECE_BYTES;
+  #owedBytes = -REPAIR_PIECE_BYTES;
 
-  constructor(sink: BodySink, pace: Pace) {
+  constructor(sink: BodySink, limiter: RateLimiter) {
     this.#sink = sink;
-    this.#pace = pace;
+    this.#limiter = limiter;
   }
 
   room(): Uint8Array {
@@ -32,7 +29,7 @@ export class PacedBody implements BodySink {
   fill(count: number): Promise<void> | undefined {
     const isRoomAgain = this.#sink.fill(count);
     this.#owedBytes += count;
-    if (this.#owedBytes < PACED_PIECE_BYTES) return isRoomAgain;
+    if (this.#owedBytes < REPAIR_PIECE_BYTES) return isRoomAgain;
     return this.#settle(isRoomAgain);
   }
 
@@ -42,9 +39,9 @@ export class PacedBody implements BodySink {
     const bytes = this.#owedBytes;
     this.#owedBytes = 0;
     try {
-      await this.#pace.take({ bytes, operations: 0 });
+      await this.#limiter.take({ bytes });
     } catch (error) {
-      // Too many callers wait for the pace. Continue now and pay for these bytes with the next
+      // Too many callers wait for the limiter. Continue now and pay for these bytes with the next
       // piece.
       if (hasCode(error, 'OVERLOADED')) this.#owedBytes += bytes;
     }

@@ -1,10 +1,10 @@
-import { Roster } from '../src/limits/roster';
+import { LinkedList } from '../src/linked-list';
 
 it('keeps the order of arrival, whoever leaves and however often', () => {
-  const roster = new Roster<{ readonly name: string }>();
-  const [a, b, c] = ['a', 'b', 'c'].map((name) => roster.add({ name }));
+  const list = new LinkedList<{ readonly name: string }>();
+  const [a, b, c] = ['a', 'b', 'c'].map((name) => list.add({ name }));
   const names = (): string =>
-    `${roster.size}${roster
+    `${list.size}${list
       .items()
       .map(({ name }) => name)
       .join('')}`;
@@ -12,7 +12,7 @@ it('keeps the order of arrival, whoever leaves and however often', () => {
   b!();
   expect(names()).toBe('2ac');
   c!();
-  roster.add({ name: 'd' });
+  list.add({ name: 'd' });
   a!();
   expect(names()).toBe('1d');
 });

@@ -1,8 +1,9 @@
 import { silentLogger } from '@azimuth/common';
 
 import type { Job } from '../../src/jobs/job';
+import { JobOwnership } from '../../src/jobs/job-ownership';
 import { JobRunner } from '../../src/jobs/job-runner';
-import { OnCallGroup } from '../../src/jobs/on-call-group';
+import type { OwnershipTerm, WorkShare } from '../../src/jobs/job-ownership';
 import { openCluster } from './cluster';
 
 const PARTITIONS = Array.from({ length: 60 }, (_, n) => `p${n}`);
@@ -12,17 +13,21 @@ async function begin(workMs: number, partitionCount = 0, unfit = '') {
   const { clock, metadata, view } = await openCluster();
   const host = { clock, metadata, view, logger: silentLogger };
   const helping = new Set<string>();
-  const members = ['leader', 'b', 'c'].map((nodeId) => {
-    const group = new OnCallGroup({ ...host, name: 'work', nodeId, isFit: () => nodeId !== unfit });
+  const shares = new Map<string, WorkShare>();
+  const members = ['leader', 'b', 'c'].map((holder) => {
+    const member = { holder, isFit: () => holder !== unfit };
+    const ownership = new JobOwnership({ ...host, name: 'work', leader: { holder }, member });
     const stop = new AbortController();
-    const run = async (term: AbortSignal): Promise<void> => {
-      helping.add(nodeId);
-      await new JobRunner([], host).run(term);
-      helping.delete(nodeId);
+    const work = async ({ share, signal }: OwnershipTerm): Promise<void> => {
+      shares.set(holder, share);
+      if (!share.isLeader) helping.add(holder);
+      await new JobRunner([], host).run(signal);
+      await clock.sleep(100);
+      helping.delete(holder);
+      shares.delete(holder);
     };
-    const isLeader = nodeId === 'leader';
-    void group.keep({ isLeader: () => isLeader, run, onNewShare: () => undefined }, stop.signal);
-    return { group, stop, share: isLeader ? group.leaderShare : group.helperShare };
+    void ownership.run(work, host, stop.signal);
+    return { ownership, stop };
   });
   const run = (signal: AbortSignal) => clock.sleep(workMs, signal);
   const schedule = { name: 'job', intervalMs: 1e9 };
@@ -32,19 +37,19 @@ async function begin(workMs: number, partitionCount = 0, unfit = '') {
     partitionCount > 0
       ? { ...schedule, slots: 2, tranquility: 5, partitions }
       : { ...schedule, run };
-  new JobRunner([members[0]!.group.watch(job)], host).start();
+  new JobRunner([members[0]!.ownership.watch(job)], host).start();
   /** Checks that each partition has one owner then, and returns how many processes own some. */
   const ownersAt = async (timeMs: number): Promise<number> => {
     await clock.runUntil(timeMs);
-    const owned = members.map(({ share }) => PARTITIONS.filter((id) => share.owns(id)));
+    const owned = [...shares.values()].map((share) => PARTITIONS.filter((id) => share.owns(id)));
     expect(owned.flat().sort()).toEqual(PARTITIONS.toSorted());
     return owned.filter(({ length }) => length > 0).length;
   };
-  const leases = () => metadata.queryRoot('ListLeases', { prefix: '' });
-  return { members, helping, ownersAt, leases };
+  const leases = () => metadata.queryRoot('ListLeases', { prefix: 'work/' });
+  return { members, helping, ownersAt, leases, shares, metadata };
 }
 
-describe('OnCallGroup', () => {
+describe('JobOwnership', () => {
   it('leaves short work to the leader, and nobody else takes a lease', async () => {
     const { ownersAt, leases } = await begin(19_000);
     expect(await ownersAt(60_000)).toBe(1);
@@ -72,6 +77,28 @@ describe('OnCallGroup', () => {
   it('C1: gives no part to a process that would fail at it', async () => {
     const { ownersAt, helping } = await begin(100_000, 0, 'b');
     expect([await ownersAt(25_000), [...helping]]).toEqual([2, ['c']]);
+  });
+
+  it('C1: keeps a leader among the members, even if it is unfit to be only a member', async () => {
+    const { ownersAt } = await begin(100_000, 0, 'leader');
+    expect(await ownersAt(25_000)).toBe(3);
+  });
+
+  it('C3: promotes a member when the leader is gone, after its work has ended', async () => {
+    const { members, ownersAt, helping } = await begin(100_000);
+    await ownersAt(25_000);
+    members[0]!.stop.abort();
+    expect([await ownersAt(40_000), helping.size]).toEqual([2, 1]);
+  });
+
+  it('uses the lease names and the hash of release 1.0', async () => {
+    const { ownersAt, shares, metadata } = await begin(100_000);
+    await ownersAt(25_000);
+    const leaseOf = (name: string) => metadata.queryRoot('GetLease', { name });
+    expect(await leaseOf('work')).toMatchObject({ holder: 'leader' });
+    expect(await leaseOf('work/b')).toMatchObject({ holder: 'b' });
+    const owned = PARTITIONS.slice(0, 20).filter((id) => shares.get('b')!.owns(id));
+    expect(owned).toEqual(['p0', 'p3', 'p4', 'p12', 'p17']);
   });
 
   it('C1: spreads the part of a helper that is gone over the others', async () => {

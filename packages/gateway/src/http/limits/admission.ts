@@ -1,21 +1,19 @@
-/** How senders share a gateway. See docs/operations/rate-limits.md. */
+/** Admission control: how senders share a gateway. See docs/operations/rate-limits.md. */
 import type { DataPath } from '@azimuth/cluster-client';
 import {
   accountOf,
   admissionTimeout,
   FairSemaphore,
-  getOrAdd,
-  SharedPlaces,
-  WaitingRoom,
+  PreAuthQueue,
+  schedulerOf,
 } from '@azimuth/common';
-import type { ByteSink, ByteSource, Clock, QueueTimeout } from '@azimuth/common';
+import type { ByteSink, ByteSource, Clock, QueueTimeout, ThreadScheduler } from '@azimuth/common';
 import {
   ANONYMOUS,
   ANONYMOUS_SENDER,
   controlSenderOf,
   senderAccountOf,
   senderOf,
-  Turns,
 } from '@azimuth/iam';
 import type { Authorizer, Principal } from '@azimuth/iam';
 import type { BucketRecord } from '@azimuth/records';
@@ -26,38 +24,37 @@ import type { IncomingBody } from '../incoming-body';
 import { meteredMetadata } from '../witnessed-metadata';
 import type { Congestion } from './congestion';
 import type { Charges, RateLimits } from './rate-limits';
-import { TimeSlices } from './time-slices';
 
-/** Largest shares of the places that others leave: without credentials, and of one account. */
+/** Largest shares of the permits that others leave: without credentials, and of one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
 /** The capacity of the control plane, in addition to `requestsInFlightMax` and relative to it. */
 const CONTROL_PART = 1 / 4;
 const CONTROL_REQUESTS_MIN = 16;
-/** Each of these bodies may hold 1 MiB of a form. */
+/** How many unauthenticated bodies are read at a time. Each may hold 1 MiB of a form. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
 /** Requests at work in a congested gateway, and the share of one sender. */
-const TURNS_MAX = 16;
-const TURNS_SHARE_MAX = 1 / 4;
-/** A page of a listing costs a congested thread as much as many other requests. */
-const TURNS_OF_LISTING = TURNS_MAX * TURNS_SHARE_MAX;
-/** A request that takes longer waits for something else than this thread. */
-const TURN_MS_MAX = 5_000;
-/** A larger write goes at the pace of its client, so only its chunks take turns. */
-const WRITE_IN_TURN_BYTES_MAX = 128 * 1024;
-/** A smaller read holds no more memory than its connection, and needs no admission. */
+const CPU_PERMITS = 16;
+const CPU_SHARE_MAX = 1 / 4;
+/** The CPU permits of a listing under congestion. A page costs as much as many other requests. */
+const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
+/** How long a CPU permit is held at most. A slower request is not waiting for this thread. */
+const CPU_PERMIT_MS_MAX = 5_000;
+/** The largest write that keeps its CPU permit. A larger one mostly waits for its client. */
+const SHORT_WRITE_BYTES_MAX = 128 * 1024;
+/** The smallest read that needs a download permit. Below it, the connection holds more memory. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
-/** A transfer takes a turn after this many bytes. TLS delivers them in chunks of 16 KiB. */
-const BYTES_PER_TURN = 48 * 1024;
-/** A larger body may take long to parse. */
+/** The bytes of a transfer that count as one scheduler step. TLS delivers chunks of 16 KiB. */
+const BYTES_PER_STEP = 48 * 1024;
+/** The size above which a body is parsed in a time slice of its own. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
-/** A body costs time for each piece, however small. */
+/** How many pieces of a body are read in one time slice. Each costs time, however small. */
 const PIECES_PER_SLICE = 1_024;
 
 type Plane = 'data' | 'control';
 
-export interface RequestPlacesOptions {
+export interface AdmissionOptions {
   readonly requestsInFlightMax: number;
   /** How many downloads run at a time. Further ones wait. */
   readonly downloadsMax: number;
@@ -71,63 +68,58 @@ function shareOf(sender: string): number {
 }
 
 /** Limits what all requests together may occupy in a gateway, by what is known of their senders. */
-export class RequestPlaces {
-  readonly options: RequestPlacesOptions;
-  /** For S3 and websites. */
-  readonly shared: SharedPlaces;
-  /** For IAM, STS, KMS, the admin API and sign-in. */
-  readonly control: SharedPlaces;
-  readonly slices: TimeSlices;
+export class AdmissionControl {
+  readonly options: AdmissionOptions;
+  /** Requests in flight for S3 and websites. */
+  readonly data: FairSemaphore;
+  /** Requests in flight for IAM, STS, KMS, the admin API and sign-in. */
+  readonly control: FairSemaphore;
+  readonly scheduler: ThreadScheduler;
   readonly downloads: FairSemaphore;
-  /** Each waiting request holds a place, which bounds the queue. */
-  readonly turns = new FairSemaphore({ permits: TURNS_MAX, share: TURNS_SHARE_MAX });
+  /** Requests at work on a congested thread. The limits on requests in flight bound its queue. */
+  readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
    * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
    * The rest of a refused body counts too.
    */
-  readonly #awaitedBodies: Record<Plane, WaitingRoom>;
-  /** At most four entries for each account. */
-  readonly #steps = new Map<string, Turns>();
+  readonly #awaitedBodies: Record<Plane, PreAuthQueue>;
 
-  constructor(options: RequestPlacesOptions) {
+  constructor(options: AdmissionOptions) {
     this.options = options;
-    this.slices = new TimeSlices(options.clock);
+    this.scheduler = schedulerOf(options.clock);
     this.downloads = new FairSemaphore({ permits: options.downloadsMax, share: shareOf });
-    this.shared = new SharedPlaces({
-      limit: 'requestsInFlightMax',
-      placesMax: options.requestsInFlightMax,
+    this.data = new FairSemaphore({
+      name: 'requestsInFlightMax',
+      permits: options.requestsInFlightMax,
       share: shareOf,
     });
-    this.control = new SharedPlaces({
-      limit: 'controlRequests',
-      placesMax: Math.max(
+    this.control = new FairSemaphore({
+      name: 'controlRequests',
+      permits: Math.max(
         CONTROL_REQUESTS_MIN,
         Math.ceil(CONTROL_PART * options.requestsInFlightMax),
       ),
       share: shareOf,
     });
     const limits = {
-      placesMax: AWAITED_BODIES_MAX,
-      stayMsMax: AWAITED_BODY_MS_MAX,
+      clientsMax: AWAITED_BODIES_MAX,
+      timeoutMs: AWAITED_BODY_MS_MAX,
       clock: options.clock,
     };
-    this.#awaitedBodies = { data: new WaitingRoom(limits), control: new WaitingRoom(limits) };
+    this.#awaitedBodies = { data: new PreAuthQueue(limits), control: new PreAuthQueue(limits) };
   }
 
   /** Lets other accounts run between the chunks, or the metadata calls, of all requests of one. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
-    return getOrAdd(
-      this.#steps,
-      `${kind} ${accountOf(sender)}`,
-      () => new Turns(this.options.clock),
-    ).pass();
+    return this.scheduler.step(`${kind} ${accountOf(sender)}`);
   }
 
   /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
-        const slice = this.slices.pass(senderAccountOf(request.principal, request.target.bucket));
+        const account = senderAccountOf(request.principal, request.target.bucket);
+        const slice = this.scheduler.maybeYield(account);
         return slice?.then(() => authorizer.isAllowed(request)) ?? authorizer.isAllowed(request);
       },
     };
@@ -142,94 +134,94 @@ export class RequestPlaces {
   }
 }
 
-/** What one request holds until its answer is sent, and the rate limits that it counts for. */
-export class RequestPlace {
-  readonly #places: RequestPlaces;
+/** The permits that one request holds until its response is sent, and its rate limits. */
+export class AdmissionTicket {
+  readonly #admission: AdmissionControl;
   readonly #signal: AbortSignal;
   readonly #charges: Charges = new Map();
   #principal = ANONYMOUS;
   #sender: string | null = null;
   #isCopy = false;
   #hasTransferred = false;
-  #endDownload: (() => void) | null = null;
-  #leave: (() => void) | null = null;
+  #releaseDownload: (() => void) | null = null;
+  #releaseRequest: (() => void) | null = null;
   #endWait: (() => void) | null = null;
-  #endTurn: (() => void) | null = null;
+  #releaseCpu: (() => void) | null = null;
 
-  constructor(places: RequestPlaces, signal: AbortSignal) {
-    this.#places = places;
+  constructor(admission: AdmissionControl, signal: AbortSignal) {
+    this.#admission = admission;
     this.#signal = signal;
   }
 
-  /** The name under which the request shares places, turns and memory. */
+  /** The name under which the request shares permits, CPU time and memory. */
   get sender(): string {
     return this.#sender ?? ANONYMOUS_SENDER;
   }
 
   /** True for an admitted download while others of its account wait for admission. */
   get isBlockingOthers(): boolean {
-    return this.#endDownload !== null && this.#places.downloads.hasWaiting(this.sender);
+    return this.#releaseDownload !== null && this.#admission.downloads.hasWaiting(this.sender);
   }
 
   /** Waits for a body that tells who the sender is. */
   awaitSender(body: IncomingBody, address: string, plane: Plane = 'data'): void {
-    this.#endWait = this.#places.awaitBody(body, address, plane);
+    this.#endWait = this.#admission.awaitBody(body, address, plane);
   }
 
-  /** Call it when the signature is verified. @throws StoreError OVERLOADED */
-  takeFor(principal: Principal): void {
+  /** Admits a request whose signature is verified. @throws StoreError OVERLOADED */
+  admit(principal: Principal): void {
     this.#endWait?.();
     this.#principal = principal;
-    this.#enter(senderOf(principal));
-    this.#places.options.rateLimits.admit(principal, null, this.#charges);
+    this.#acquirePlane(senderOf(principal));
+    this.#admission.options.rateLimits.admit(principal, null, this.#charges);
   }
 
-  /** Like `takeFor`, for a request to the control plane. @throws StoreError OVERLOADED */
-  takeControlFor(principal: Principal): void {
+  /** Like `admit`, for a request to the control plane. @throws StoreError OVERLOADED */
+  admitControl(principal: Principal): void {
     this.#endWait?.();
     this.#principal = principal;
-    this.#enter(controlSenderOf(principal), this.#places.control);
-    this.#places.options.rateLimits.admitControl(principal);
+    this.#acquirePlane(controlSenderOf(principal), this.#admission.control);
+    this.#admission.options.rateLimits.admitControl(principal);
   }
 
   /**
-   * Call it when the request is authorized. The anonymous clients of each account are one sender,
-   * so that a flood of one public bucket leaves room for those of other accounts.
+   * Charges an authorized request to its bucket. The anonymous clients of each account are one
+   * sender, so that a flood of one public bucket leaves permits for those of other accounts.
    *
    * @throws StoreError OVERLOADED
    */
   useBucket(bucket: BucketRecord | null): void {
     if (bucket === null) return;
-    if (this.#sender === ANONYMOUS_SENDER) this.#enter(senderOf(this.#principal, bucket));
-    this.#places.options.rateLimits.admit(this.#principal, bucket, this.#charges);
+    if (this.#sender === ANONYMOUS_SENDER) this.#acquirePlane(senderOf(this.#principal, bucket));
+    this.#admission.options.rateLimits.admit(this.#principal, bucket, this.#charges);
   }
 
   /**
-   * Waits for a turn while the gateway is congested. A listing always does: it would otherwise
-   * wait at a metadata node, where it times out, is sent again and makes the queue longer.
+   * Waits for a CPU permit while the gateway is congested. A listing always does: it would
+   * otherwise wait at a metadata node, time out, be sent again and make the queue longer.
    *
    * @throws StoreError CANCELLED
    */
-  takeTurn(operation = ''): Promise<void> | undefined {
+  acquireCpu(operation = ''): Promise<void> | undefined {
     // An account alone is not throttled, however many keys it uses, and while its console polls.
     const { kind, canonicalId } = this.#principal;
     const account = kind === 'anonymous' ? this.sender : canonicalId;
-    const isCongested = this.#places.options.congestion.meets(account);
-    if (operation.startsWith('List')) return this.#awaitTurn(isCongested ? TURNS_OF_LISTING : 1);
-    return isCongested ? this.#awaitTurn(1) : undefined;
+    const isCongested = this.#admission.options.congestion.meets(account);
+    if (operation.startsWith('List')) return this.#awaitCpu(isCongested ? LISTING_PERMITS : 1);
+    return isCongested ? this.#awaitCpu(1) : undefined;
   }
 
-  /** Call it when the request no longer works, but waits for its client. */
-  endTurn(): void {
-    this.#endTurn?.();
-    this.#endTurn = null;
+  /** Releases the CPU permit, once the request only waits for its client. */
+  releaseCpu(): void {
+    this.#releaseCpu?.();
+    this.#releaseCpu = null;
   }
 
-  leave(): void {
+  release(): void {
     this.#endWait?.();
-    this.endTurn();
-    this.#endDownload?.();
-    this.#leaveShared();
+    this.releaseCpu();
+    this.#releaseDownload?.();
+    this.#releasePlane();
   }
 
   /**
@@ -239,7 +231,7 @@ export class RequestPlace {
    */
   sliced(body: ByteSource, address: string): ByteSource {
     const takeSlice = (): Promise<void> =>
-      this.#places.slices.take(accountOf(this.#sender ?? address));
+      this.#admission.scheduler.yield(accountOf(this.#sender ?? address));
     return {
       async readInto(sink) {
         let [sizeBytes, pieces] = [0, 0];
@@ -260,10 +252,10 @@ export class RequestPlace {
     const { dataPath } = context;
     const metered: DataPath = {
       write: (source, options) => {
-        if (options.sizeBytes > WRITE_IN_TURN_BYTES_MAX) this.endTurn();
+        if (options.sizeBytes > SHORT_WRITE_BYTES_MAX) this.releaseCpu();
         const isAnonymous = this.#principal.kind === 'anonymous';
         return dataPath.write(
-          { readInto: (sink) => source.readInto(this.#paced(sink)) },
+          { readInto: (sink) => source.readInto(this.#rateLimited(sink)) },
           Object.assign(
             { sender: this.sender, isAnonymous, admission: this.#beginTransfer() },
             options,
@@ -275,10 +267,10 @@ export class RequestPlace {
         if (this.#isCopy) return dataPath.read(body, range, sink, signal, this.sender);
         const timeout = this.#beginTransfer();
         if (range.to - range.from >= ADMITTED_READ_BYTES_MIN) {
-          const { downloads } = this.#places;
-          this.#endDownload ??= await downloads.acquire(this.sender, 1, this.#signal, timeout);
+          const { downloads } = this.#admission;
+          this.#releaseDownload ??= await downloads.acquire(this.sender, 1, this.#signal, timeout);
         }
-        return dataPath.read(body, range, this.#paced(sink), signal, this.sender);
+        return dataPath.read(body, range, this.#rateLimited(sink), signal, this.sender);
       },
       discard: (blobs) => dataPath.discard(blobs),
     };
@@ -287,12 +279,12 @@ export class RequestPlace {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    // One request may make a thousand calls, and so outlast its turn.
-    const turn = (): Promise<void> | undefined =>
-      this.#places.options.congestion.isContended()
-        ? this.#places.takeStep('call', this.sender)
+    // One request may make a thousand calls, and so outlast its CPU permit.
+    const step = (): Promise<void> | undefined =>
+      this.#admission.options.congestion.isContended()
+        ? this.#admission.takeStep('call', this.sender)
         : undefined;
-    const metadata = meteredMetadata(context.metadata, () => this.sender, turn);
+    const metadata = meteredMetadata(context.metadata, () => this.sender, step);
     return { ...context, dataPath: metered, metadata, onCopySource };
   }
 
@@ -300,20 +292,20 @@ export class RequestPlace {
   #beginTransfer(): QueueTimeout | undefined {
     if (this.#hasTransferred) return undefined;
     this.#hasTransferred = true;
-    return admissionTimeout('bodyMemoryBytes', this.#places.options.clock);
+    return admissionTimeout('bodyMemoryBytes', this.#admission.options.clock);
   }
 
-  #paced(sink: ByteSink): ByteSink {
-    const { rateLimits, congestion } = this.#places.options;
+  #rateLimited(sink: ByteSink): ByteSink {
+    const { rateLimits, congestion } = this.#admission.options;
     let passedBytes = 0;
     const pass: ByteSink = (chunk, hasMore) => {
       passedBytes += chunk.length;
-      if (passedBytes < BYTES_PER_TURN) return sink(chunk, hasMore);
+      if (passedBytes < BYTES_PER_STEP) return sink(chunk, hasMore);
       passedBytes = 0;
       // Also for one sender alone: Node accepts only one connection in each round of its event
       // loop, so long rounds would keep a second sender out. Each disk operation takes a round too.
       const isCongested = congestion.load.isBusy();
-      const step = isCongested ? this.#places.takeStep('chunk', this.sender) : undefined;
+      const step = isCongested ? this.#admission.takeStep('chunk', this.sender) : undefined;
       return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);
     };
     const charge = async (chunk: Uint8Array, hasMore?: boolean): Promise<void> => {
@@ -323,24 +315,24 @@ export class RequestPlace {
     return (chunk, hasMore) => (this.#charges.size > 0 ? charge : pass)(chunk, hasMore);
   }
 
-  async #awaitTurn(count: number): Promise<void> {
-    const { turns, options } = this.#places;
-    const release = await turns.acquire(this.sender, count, this.#signal);
-    const cancelTimer = options.clock.schedule(TURN_MS_MAX, () => this.endTurn());
-    this.#endTurn = () => {
+  async #awaitCpu(count: number): Promise<void> {
+    const { cpu, options } = this.#admission;
+    const release = await cpu.acquire(this.sender, count, this.#signal);
+    const cancelTimer = options.clock.schedule(CPU_PERMIT_MS_MAX, () => this.releaseCpu());
+    this.#releaseCpu = () => {
       cancelTimer();
       release();
     };
   }
 
-  #enter(sender: string, places = this.#places.shared): void {
-    this.#leaveShared();
-    this.#leave = places.enter(sender);
+  #acquirePlane(sender: string, plane = this.#admission.data): void {
+    this.#releasePlane();
+    this.#releaseRequest = plane.acquireOrThrow(sender);
     this.#sender = sender;
   }
 
-  #leaveShared(): void {
-    this.#leave?.();
+  #releasePlane(): void {
+    this.#releaseRequest?.();
     this.#sender = null;
   }
 }

@@ -1,33 +1,33 @@
-import { Tally } from './tally';
+import { Tally } from '../tally';
 
 /**
- * The title under which something takes room:
+ * The priority with which something is charged to a quota:
  * - `share`: an account asks for it.
- * - `upkeep`: Azimuth needs it to serve what the account has already. It may exceed the share.
+ * - `overhead`: Azimuth needs it to serve what the account has. It may exceed the share.
  * - `reserve`: the operator or the system needs it. Only for amounts that no tenant can inflate.
  */
-export type Claim = 'share' | 'upkeep' | 'reserve';
+export type Claim = 'share' | 'overhead' | 'reserve';
 
 /** Parts of the capacity. */
 const SHARE_MAX = 1 / 4;
 const SHARE_MIN = 1 / 1024;
 const SHARED = 3 / 4;
 const RESERVED = 1 / 8;
-const UPKEEP_FACTOR = 3 / 2;
+const OVERHEAD_FACTOR = 3 / 2;
 
 /**
- * A capacity that all accounts share, in any unit. Pure. See docs/operations/shared-limits.md.
+ * A quota that all accounts share, in any unit. Pure. See docs/operations/shared-limits.md.
  *
  * R1 An account holds at most a quarter.
  * R2 An account holds no more than is still free of the first three quarters. So the shares shrink
- *    as the room fills, and each greedy account leaves as much as it takes.
- * R3 In spite of R2, an account may hold 1/1024, so that a new account can begin in a full room.
+ *    as the quota fills, and each greedy account leaves as much as it takes.
+ * R3 In spite of R2, an account may hold 1/1024, so that a new account can begin in a full quota.
  * R4 The last eighth is the reserve of the system.
  *
  * @see Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches",
  *   1998, for R2
  */
-export class SharedRoom {
+export class FairShareQuota {
   readonly #capacity: number;
   readonly #held = new Tally();
 
@@ -51,10 +51,10 @@ export class SharedRoom {
       capacity * SHARE_MAX,
       Math.max(capacity * SHARE_MIN, capacity * SHARED - used),
     );
-    return this.#held.of(account) + growth <= share * (claim === 'upkeep' ? UPKEEP_FACTOR : 1);
+    return this.#held.of(account) + growth <= share * (claim === 'overhead' ? OVERHEAD_FACTOR : 1);
   }
 
-  /** Counts a change, whether it fits or not. A negative amount gives room back. */
+  /** Counts a change, whether it fits or not. A negative amount releases capacity. */
   add(account: string, amount: number): void {
     this.#held.add(account, amount);
   }

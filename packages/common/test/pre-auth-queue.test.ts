@@ -1,13 +1,13 @@
 import { VirtualClock } from '@azimuth/testkit';
 
-import { WaitingRoom } from '../src/limits/waiting-room';
+import { PreAuthQueue } from '../src/limits/pre-auth-queue';
 
-describe('a waiting room', () => {
-  function open(): { clock: VirtualClock; room: WaitingRoom; left: string[]; enter: Enter } {
+describe('a pre-authentication queue', () => {
+  function open(): { clock: VirtualClock; queue: PreAuthQueue; left: string[]; enter: Enter } {
     const clock = new VirtualClock();
     const left: string[] = [];
-    const room = new WaitingRoom({ placesMax: 2, stayMsMax: 1_000, clock });
-    return { clock, room, left, enter: (name) => room.enter(() => left.push(name)) };
+    const queue = new PreAuthQueue({ clientsMax: 2, timeoutMs: 1_000, clock });
+    return { clock, queue, left, enter: (name) => queue.enter(() => left.push(name)) };
   }
   type Enter = (name: string) => () => void;
 
@@ -23,20 +23,20 @@ describe('a waiting room', () => {
   });
 
   it('lets a flood from one address displace only itself', () => {
-    const { left, room } = open();
-    for (const name of ['a1', 'b1', 'b2', 'b3']) room.enter(() => left.push(name), name[0]);
+    const { left, queue } = open();
+    for (const name of ['a1', 'b1', 'b2', 'b3']) queue.enter(() => left.push(name), name[0]);
     expect(left).toEqual(['b1', 'b2']);
   });
 
   it('sends away whoever stays too long', async () => {
-    const { left, enter, clock, room } = open();
+    const { left, enter, clock, queue } = open();
     enter('a');
     await clock.runUntil(600);
     enter('b');
     await clock.runUntil(1_200);
-    expect([left, room.size]).toEqual([['a'], 1]);
-    room.clear();
+    expect([left, queue.size]).toEqual([['a'], 1]);
+    queue.clear();
     await clock.runUntil(5_000);
-    expect([left, room.size]).toEqual([['a', 'b'], 0]);
+    expect([left, queue.size]).toEqual([['a', 'b'], 0]);
   });
 });

@@ -5,11 +5,11 @@ interface Link<Item> {
 }
 
 /**
- * The things that are under way, oldest first. Use it where each request would enter and leave a
+ * A doubly linked list, oldest item first. Use it where each request would enter and leave a
  * long-lived `Set`. V8 chains the outgrown tables of a `Set`, with their entries, until a full
  * collection. So most requests would survive into the old generation (docs/decisions/0034).
  */
-export class Roster<Item extends object> {
+export class LinkedList<Item extends object> {
   readonly #head = { item: null } as Link<Item>;
   #size = 0;
 

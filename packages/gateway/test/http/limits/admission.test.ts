@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 
-import { RequestPlace, RequestPlaces } from '../../../src/http/limits/request-place';
+import { AdmissionControl, AdmissionTicket } from '../../../src/http/limits/admission';
 import { watchWrite } from '../../../src/http/response-writer';
 import { ManualClock } from '../../support/manual-clock';
 import { codeOf, operation, send, sendSigned, startTestGateway } from '../../support/test-gateway';
@@ -15,7 +15,7 @@ const takeForm = operation('PostObject', 'stream', async ({ body, authenticateFo
   return { status: 204 };
 });
 
-describe('places of requests in flight', () => {
+describe('admission of requests in flight', () => {
   let gateway: TestGateway;
   let sockets: Socket[];
 
@@ -66,7 +66,7 @@ describe('places of requests in flight', () => {
     const form = { method: 'POST', target: '/bucket', headers, body: Buffer.from('--b--\r\n') };
     expect((await send(gateway, form)).status).toBe(204);
     expect((await sendSigned(gateway, 'GET')).status).toBe(404);
-    // The request that had waited longest lost its place.
+    // The request that had waited longest lost its ticket.
     const [answer] = await ended;
     expect(codeOf(answer.toString())).toBe('RequestTimeout');
   });
@@ -79,7 +79,7 @@ it.each([
   ['a congested', 'ListParts', 1],
 ])('%s gateway works on %s of one sender %d at a time', async (state, operation, expected) => {
   const clock = new ManualClock();
-  const places = new RequestPlaces({
+  const admission = new AdmissionControl({
     requestsInFlightMax: 100,
     downloadsMax: 100,
     rateLimits: {} as never,
@@ -88,8 +88,8 @@ it.each([
   });
   let working = 0;
   for (let count = 0; count < 8; count += 1) {
-    const place = new RequestPlace(places, new AbortController().signal);
-    void Promise.resolve(place.takeTurn(operation)).then(() => (working += 1));
+    const ticket = new AdmissionTicket(admission, new AbortController().signal);
+    void Promise.resolve(ticket.acquireCpu(operation)).then(() => (working += 1));
   }
   await new Promise(setImmediate);
   expect(working).toBe(expected);
@@ -99,7 +99,7 @@ it.each([
   ['a contended', 8],
   ['an idle', 20],
 ])('%s gateway begins %d metadata calls of one sender in a round', async (state, expected) => {
-  const places = new RequestPlaces({
+  const admission = new AdmissionControl({
     requestsInFlightMax: 100,
     downloadsMax: 100,
     rateLimits: {} as never,
@@ -108,8 +108,8 @@ it.each([
   });
   let calls = 0;
   const index = () => Promise.resolve((calls += 1));
-  const place = new RequestPlace(places, new AbortController().signal);
-  const { metadata } = place.meter({ metadata: { index } } as never);
+  const ticket = new AdmissionTicket(admission, new AbortController().signal);
+  const { metadata } = ticket.meter({ metadata: { index } } as never);
   const firstRound = new Promise((resolve) => setImmediate(() => resolve(calls)));
   const sent = Array.from({ length: 20 }, () => metadata.index('g', 'DeleteVersion', {} as never));
   expect(await firstRound).toBe(expected);
@@ -119,16 +119,16 @@ it.each([
 
 it('admits a download once for all its parts, and lets the next one wait for its end', async () => {
   const clock = new ManualClock();
-  const places = new RequestPlaces({
+  const admission = new AdmissionControl({
     requestsInFlightMax: 100,
     downloadsMax: 1,
     rateLimits: {} as never,
     congestion: {} as never,
     clock,
   });
-  const begin = () => new RequestPlace(places, new AbortController().signal);
-  const read = (place: RequestPlace, to = 1_000_000) =>
-    place
+  const begin = () => new AdmissionTicket(admission, new AbortController().signal);
+  const read = (ticket: AdmissionTicket, to = 1_000_000) =>
+    ticket
       .meter({ metadata: {}, dataPath: { read: () => Promise.resolve() } } as never)
       .dataPath.read({} as never, { from: 0, to }, () => undefined);
   const first = begin();
@@ -139,7 +139,7 @@ it('admits a download once for all its parts, and lets the next one wait for its
   await read(begin(), 1_000);
   expect(first.isBlockingOthers).toBe(true);
   clock.advance(49_000);
-  first.leave();
+  first.release();
   await second;
   clock.advance(50_000);
   await expect(third).rejects.toMatchObject({ code: 'OVERLOADED' });
@@ -150,7 +150,7 @@ it.each([
   [600, 'nobody waits', false],
 ])('disconnects a stalled download after %i s while %s', (seconds, _when, isBlockingOthers) => {
   const [clock, disconnect] = [new ManualClock(), jest.fn()];
-  watchWrite({ clock, place: { isBlockingOthers } }, disconnect);
+  watchWrite({ clock, ticket: { isBlockingOthers } }, disconnect);
   for (let second = 1; second < seconds; second += 1) clock.advance(1_000);
   expect(disconnect).not.toHaveBeenCalled();
   clock.advance(1_000);

@@ -1,8 +1,8 @@
+import { RateLimiter, TokenBucket } from '@azimuth/common';
+import type { Clock } from '@azimuth/common';
 import fc from 'fast-check';
 
 import { systemClock } from '../src/adapters/system-clock';
-import { Pace, PaceCore } from '../src/index';
-import type { Clock } from '../src/index';
 
 const LIMITS = { bytesPerSecond: 1_000_000, operationsPerSecond: 100 };
 const BURST_MS = 1_000;
@@ -27,16 +27,19 @@ interface Start {
 function run(
   pieces: readonly { afterMs: number; bytes: number; operations: number; share: number }[],
 ) {
-  const core = new PaceCore(LIMITS, 0);
+  const bytes = new TokenBucket(LIMITS.bytesPerSecond, 0);
+  const operations = new TokenBucket(LIMITS.operationsPerSecond, 0);
   let nowMs = 0;
   return pieces.map(({ afterMs, share, ...cost }) => {
     nowMs += afterMs;
-    const atMs = core.reserve(cost, share, nowMs);
+    const atMs = nowMs + Math.max(bytes.waitMs(nowMs), operations.waitMs(nowMs));
+    bytes.take(cost.bytes, share, nowMs);
+    operations.take(cost.operations, share, nowMs);
     return { ...cost, atMs, waitedMs: atMs - nowMs, share };
   });
 }
 
-describe('pace', () => {
+describe('token buckets', () => {
   it('lets no more start in any time than its rates, its burst and one piece (B1)', () => {
     fc.assert(
       fc.property(arrivals, (pieces) => {
@@ -86,12 +89,15 @@ describe('pace', () => {
         return Promise.resolve();
       },
     };
-    const pace = new Pace(clock, LIMITS);
-    await pace.take({ bytes: 3_000_000, operations: 1 });
+    const limiter = new RateLimiter(clock, LIMITS);
+    await limiter.take({ bytes: 3_000_000, operations: 1 });
     expect(nowMs).toBe(0);
-    const impatient = pace.take({ bytes: 1, operations: 1 }, { waitMaxMs: 1_999 });
+    const impatient = limiter.take({ bytes: 1, operations: 1 }, { waitMaxMs: 1_999 });
     await expect(impatient).rejects.toThrow('OVERLOADED');
-    await pace.take({ bytes: 1, operations: 1 }, { waitMaxMs: 2_000 });
+    await limiter.take({ bytes: 1, operations: 1 }, { waitMaxMs: 2_000 });
     expect(nowMs).toBe(2_000);
+    await limiter.take({ bytes: 0, operations: 500 });
+    await limiter.take({ bytes: 0 });
+    expect(nowMs).toBeCloseTo(6_000);
   });
 });

@@ -4,7 +4,7 @@ import {
   FairSemaphore,
   getOrAdd,
   limitReached,
-  Pace,
+  RateLimiter,
   sumOf,
 } from '@azimuth/common';
 import type { Clock, Siblings } from '@azimuth/common';
@@ -12,34 +12,34 @@ import type { BucketRecord } from '@azimuth/records';
 
 import type { ClusterView } from './cluster-view';
 
-const LIMITS = { bytesPerSecond: 2 * 1024 * 1024, operationsPerSecond: 1 };
-/** Nearly all buckets are smaller, and their changes never wait. */
+const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
+/** The bytes of a change that cost no tokens. Nearly all bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
 /** The entry that ends an upload takes about as long for a part as a change for so many bytes. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
 /** Large uploads that began together also end together, and each may take over two seconds. */
 const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
-/** Changes that are under way. */
+/** How many changes are in flight at a time. */
 const CHANGES_MAX = 128;
 const CHANGES_OF_ACCOUNT_MAX = 8;
 
 /**
- * Paces the small requests of each account that cost the metadata much, because all accounts would
- * wait for them. A change to a bucket or a key stores its whole record and sends it to all nodes.
- * The end of an upload removes all its parts in one entry.
+ * Rate-limits the small requests of each account that are expensive for the metadata, because all
+ * accounts would wait for them. A change to a bucket or a key stores its whole record and sends it
+ * to all nodes. The end of an upload removes all its parts in one entry.
  */
-export class ChangePace {
+export class ChangeLimiter {
   readonly #clock: Clock;
   readonly #view: Pick<ClusterView, 'knownBucket'>;
-  readonly #slots = new FairSemaphore({
+  readonly #semaphore = new FairSemaphore({
     permits: CHANGES_MAX,
     share: CHANGES_OF_ACCOUNT_MAX / CHANGES_MAX,
   });
   readonly #demand: Demand;
-  /** By owner. */
-  readonly #paces = new Map<string, Pace>();
-  /** A refused change must cost next to nothing. */
+  /** The rate limiter of each owner. */
+  readonly #limiters = new Map<string, RateLimiter>();
+  /** Cached sizes of records in bytes: a rejected change must cost next to nothing. */
   readonly #sizes = new WeakMap<BucketRecord, number>();
 
   constructor(parts: {
@@ -53,7 +53,7 @@ export class ChangePace {
   }
 
   /**
-   * Runs a command that stores the record of a bucket, when its turn has come. It pays for the size
+   * Runs a command that stores the record of a bucket, once it is admitted. It pays for the size
    * that the record has then: many requests may have begun while the bucket was still empty.
    *
    * @param addedBytes by how much the command can make the record grow
@@ -64,7 +64,7 @@ export class ChangePace {
     command: () => Promise<Result>,
     addedBytes = 0,
   ): Promise<Result> {
-    return this.#inTurn(owner, 1, command, () => this.#sizeBytesOf(name) + addedBytes);
+    return this.#run(owner, 1, command, () => this.#sizeBytesOf(name) + addedBytes);
   }
 
   /**
@@ -81,7 +81,7 @@ export class ChangePace {
   ): Promise<Result> {
     // The command has the old text and the new one.
     const costBytes = (): number => 2 * JSON.stringify(documentOf() ?? null).length;
-    return this.#inTurn(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
+    return this.#run(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
   }
 
   /** Resolves when an upload may be completed or aborted. @throws StoreError OVERLOADED */
@@ -89,9 +89,9 @@ export class ChangePace {
     return this.#take(bucket.owner, partsCount * BYTES_PER_PART, UPLOAD_END_WAIT_MS_MAX);
   }
 
-  #inTurn<Result>(
+  #run<Result>(
     owner: string,
-    slots: number,
+    permits: number,
     command: () => Promise<Result>,
     costBytes: () => number,
   ): Promise<Result> {
@@ -102,15 +102,19 @@ export class ChangePace {
       await this.#take(owner, costBytes(), WAIT_MS_MAX - waitedMs);
       return command();
     };
-    return this.#slots.run(run, owner, slots);
+    return this.#semaphore.run(run, owner, permits);
   }
 
   async #take(owner: string, costBytes: number, waitMaxMs: number): Promise<void> {
     const bytes = costBytes - FREE_BYTES;
     if (bytes <= 0) return;
     const share = (): number => this.#demand.claim(owner);
-    const pace = getOrAdd(this.#paces, owner, () => new Pace(this.#clock, LIMITS, share));
-    await pace.take({ bytes, operations: 0 }, { waitMaxMs });
+    const limiter = getOrAdd(
+      this.#limiters,
+      owner,
+      () => new RateLimiter(this.#clock, LIMITS, share),
+    );
+    await limiter.take({ bytes }, { waitMaxMs });
   }
 
   #sizeBytesOf(bucketName: string): number {

@@ -1,0 +1,197 @@
+import type { Clock } from '../clock';
+import { addTo, getOrAdd } from '../collections';
+
+/** The duration from which a round of the event loop starts no further slice (T1). */
+const ROUND_MS_MAX = 20;
+/** Most slices in a round, so that a round costs the same however many callers wait. */
+const SLICES_PER_ROUND_MAX = 256;
+/** The shortest slice that pauses its flow (T2). A garbage collection seldom takes this long. */
+const LONG_SLICE_MS_MIN = 5;
+/** The longest pause of a flow, however long it has run. */
+const PAUSE_MS_MAX = 1_000;
+/** The CPU time after which background work pauses (T4). */
+const BACKGROUND_SLICE_MS = 4;
+/** The pause of background work, as a multiple of its CPU time (T4). */
+const BACKGROUND_PAUSE_FACTOR = 2;
+/** The yield budget of a flow (T5). A step takes at most one or two milliseconds. */
+const STEPS_PER_ROUND_MAX = 8;
+
+/** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
+type Flow = string | object;
+
+/** A long computation that runs in short, synchronous pieces. Rejects when its signal aborts. */
+export interface BackgroundTask {
+  /** Runs one piece, as soon as the account has CPU time. */
+  run<T>(piece: () => T): Promise<T>;
+  /** Drains a lazy iterator, with one piece for each item. */
+  collect<T>(items: Iterator<T>): Promise<T[]>;
+}
+
+const schedulers = new WeakMap<Clock, ThreadScheduler>();
+
+/** Returns the scheduler that all users of `clock` share. */
+export function schedulerOf(clock: Clock): ThreadScheduler {
+  return getOrAdd(schedulers, clock, () => new ThreadScheduler(clock));
+}
+
+/**
+ * A cooperative scheduler for work whose cost a tenant chooses: large documents, slow policies,
+ * 1,000 rules for 1,000 versions. It keeps the rounds (iterations) of the event loop short, because
+ * a write needs a dozen of them, and Raft shares the thread. See docs/decisions/0053-limiters.md.
+ *
+ * A slice is what a caller runs after `yield`, until it waits for I/O.
+ *
+ * T1 No slice begins in a round that is long already.
+ * T2 After a long slice, its flow pauses for as long. So it gets half of the thread at most, and
+ *    the rounds in between are short.
+ * T3 Flows get their slices round-robin, whatever the length of their queues.
+ * T4 All background tasks of an account are one flow, which gets a third of the thread at most.
+ * T5 A flow runs a fixed number of steps in each round, also in a long one.
+ */
+export class ThreadScheduler {
+  readonly #clock: Clock;
+  /** The callers that wait for a slice. The flow that ran least recently is first. */
+  readonly #runQueue = new Map<Flow, Set<() => void>>();
+  /** The callers that wait for a step in a later round. */
+  readonly #stepQueue = new Map<Flow, (() => void)[]>();
+  readonly #paused = new Set<Flow>();
+  /** The CPU time of each background flow since its last pause. Only an operator adds accounts. */
+  readonly #backgroundMs = new Map<Flow, number>();
+  /** The callers in the run queue whose flow is not paused. */
+  #runnableCount = 0;
+  #scheduledCount = 0;
+  /** What the current round has used. Its time counts from its first slice. */
+  #round: { startMs: number | null; readonly steps: Map<Flow, number> } | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves when the next slice of the flow begins. */
+  yield(flow: Flow): Promise<void> {
+    return new Promise((resolve) => {
+      getOrAdd(this.#runQueue, flow, () => new Set()).add(resolve);
+      if (!this.#paused.has(flow)) this.#runnableCount += 1;
+      this.#schedule();
+    });
+  }
+
+  /** Like `yield`, for work that is mostly short. Returns undefined when it may run at once. */
+  maybeYield(flow: Flow): Promise<void> | undefined {
+    return this.#paused.has(flow) || this.#isRoundLong() ? this.yield(flow) : undefined;
+  }
+
+  /**
+   * Admits a step: work of bounded cost, such as a chunk of a body, that is counted and not timed.
+   * Returns undefined when it may run at once.
+   */
+  step(flow: Flow): Promise<void> | undefined {
+    const { steps } = this.#currentRound();
+    if ((steps.get(flow) ?? 0) >= STEPS_PER_ROUND_MAX)
+      return new Promise((resolve) => void getOrAdd(this.#stepQueue, flow, () => []).push(resolve));
+    addTo(steps, flow);
+    return undefined;
+  }
+
+  /** Returns a task in the background flow of an account. Its requests are another flow. */
+  background(account: string, signal?: AbortSignal): BackgroundTask {
+    const flow = `background ${account}`;
+    const run = async <T>(piece: () => T): Promise<T> => {
+      while (this.#pauseIfSpent(flow)) {
+        await this.yield(flow);
+        signal?.throwIfAborted();
+      }
+      const startMs = this.#clock.monotonicMs();
+      const result = piece();
+      addTo(this.#backgroundMs, flow, this.#clock.monotonicMs() - startMs);
+      return result;
+    };
+    const collect = async <T>(items: Iterator<T>): Promise<T[]> => {
+      const all: T[] = [];
+      for (;;) {
+        const next = await run(() => items.next());
+        if (next.done === true) return all;
+        all.push(next.value);
+      }
+    };
+    return { run, collect };
+  }
+
+  #schedule(): void {
+    while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
+      this.#scheduledCount += 1;
+      let [flow, startMs]: [Flow | null, number] = [null, 0];
+      // Node runs all continuations of a promise between two immediates, and nothing else.
+      this.#clock.defer(() => {
+        this.#scheduledCount -= 1;
+        [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];
+      });
+      this.#clock.defer(() => {
+        const sliceMs = this.#clock.monotonicMs() - startMs;
+        if (flow !== null && sliceMs >= LONG_SLICE_MS_MIN) this.#pause(flow, sliceMs);
+      });
+    }
+  }
+
+  /** Returns the flow whose slice begins. After null, the end of a round or a pause tries again. */
+  #beginSlice(): Flow | null {
+    for (const [flow, queue] of this.#runQueue) {
+      const [resume] = queue;
+      if (resume === undefined || this.#paused.has(flow)) continue;
+      if (this.#isRoundLong()) return null;
+      queue.delete(resume);
+      this.#runnableCount -= 1;
+      this.#runQueue.delete(flow);
+      if (queue.size > 0) this.#runQueue.set(flow, queue);
+      resume();
+      return flow;
+    }
+    return null;
+  }
+
+  /** Pauses a background flow that has used up its slice (T4). Returns whether it is paused. */
+  #pauseIfSpent(flow: Flow): boolean {
+    if (this.#paused.has(flow)) return true;
+    const spentMs = this.#backgroundMs.get(flow) ?? 0;
+    if (spentMs < BACKGROUND_SLICE_MS) return false;
+    this.#backgroundMs.delete(flow);
+    this.#pause(flow, BACKGROUND_PAUSE_FACTOR * spentMs);
+    return true;
+  }
+
+  #pause(flow: Flow, pauseMs: number): void {
+    if (this.#paused.has(flow)) return;
+    this.#paused.add(flow);
+    this.#runnableCount -= this.#runQueue.get(flow)?.size ?? 0;
+    this.#clock.schedule(Math.min(pauseMs, PAUSE_MS_MAX), () => {
+      this.#paused.delete(flow);
+      this.#runnableCount += this.#runQueue.get(flow)?.size ?? 0;
+      this.#schedule();
+    });
+  }
+
+  #isRoundLong(): boolean {
+    const [round, nowMs] = [this.#currentRound(), this.#clock.monotonicMs()];
+    round.startMs ??= nowMs;
+    return nowMs - round.startMs >= ROUND_MS_MAX;
+  }
+
+  #currentRound() {
+    if (this.#round === null) {
+      this.#round = { startMs: null, steps: new Map() };
+      this.#clock.defer(() => this.#endRound());
+    }
+    return this.#round;
+  }
+
+  #endRound(): void {
+    this.#round = null;
+    this.#schedule();
+    for (const [flow, queue] of this.#stepQueue) {
+      const admitted = queue.splice(0, STEPS_PER_ROUND_MAX);
+      if (queue.length === 0) this.#stepQueue.delete(flow);
+      this.#currentRound().steps.set(flow, admitted.length);
+      for (const resume of admitted) resume();
+    }
+  }
+}

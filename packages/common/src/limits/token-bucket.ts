@@ -1,0 +1,98 @@
+import type { Clock } from '../clock';
+import { StoreError } from '../store-error';
+
+/** The capacity of a bucket, as the time in which it fills. */
+const BURST_MS = 1_000;
+/** How many callers may wait at one `RateLimiter`. */
+const WAITING_MAX = 1_024;
+
+/**
+ * A token bucket that can go into debt, so that work of any size can start. Pure: the caller passes
+ * the monotonic time.
+ *
+ * B1 The work that starts within any t ms costs at most (t + BURST_MS) · rate, plus one piece that
+ *    started on the last token.
+ * B2 First come, first served: a piece never starts before an earlier one.
+ * B3 At a share of s, a piece delays the pieces behind it by its cost / (s · rate), and no more. So
+ *    every waiting piece starts at some time, as long as the share has a lower limit above 0.
+ *
+ * @see ITU-T I.371, the generic cell rate algorithm
+ */
+export class TokenBucket {
+  readonly #tokensPerSecond: number;
+  /** The time when all tokens taken so far will have been earned. */
+  #earnedMs: number;
+
+  constructor(tokensPerSecond: number, nowMs: number) {
+    this.#tokensPerSecond = tokensPerSecond;
+    this.#earnedMs = nowMs - BURST_MS;
+  }
+
+  /** How long after `atMs` the bucket is out of debt. */
+  waitMs(atMs: number): number {
+    return Math.max(0, this.#earnedMs - atMs);
+  }
+
+  /** Takes tokens, which are earned back at `share` (above 0) times the rate. */
+  take(tokens: number, share: number, nowMs: number): void {
+    const refillMs = (1_000 * tokens) / (share * this.#tokensPerSecond);
+    this.#earnedMs = Math.max(this.#earnedMs, nowMs - BURST_MS) + refillMs;
+  }
+}
+
+/** What a piece of work takes from a {@link RateLimiter}. */
+interface IoCost {
+  readonly bytes: number;
+  readonly operations?: number;
+}
+
+/** Makes callers wait for two token buckets: one of bytes, and one of operations. */
+export class RateLimiter {
+  readonly #clock: Clock;
+  readonly #bytes: TokenBucket;
+  readonly #operations: TokenBucket;
+  readonly #share: () => number;
+  #waiting = 0;
+
+  /** @param share returns the current factor for both rates */
+  constructor(
+    clock: Clock,
+    rates: { readonly bytesPerSecond: number; readonly operationsPerSecond?: number },
+    share: () => number = () => 1,
+  ) {
+    this.#clock = clock;
+    this.#bytes = new TokenBucket(rates.bytesPerSecond, clock.monotonicMs());
+    this.#operations = new TokenBucket(rates.operationsPerSecond ?? Infinity, clock.monotonicMs());
+    this.#share = share;
+  }
+
+  /**
+   * Resolves when a piece of work may start.
+   *
+   * @throws StoreError OVERLOADED at once, without taking a token, when the wait would be longer
+   *   than `waitMaxMs` or too many callers wait; CANCELLED when `signal` aborts.
+   */
+  async take(
+    { bytes, operations = 0 }: IoCost,
+    options: { readonly signal?: AbortSignal; readonly waitMaxMs?: number } = {},
+  ): Promise<void> {
+    const { signal, waitMaxMs = Number.POSITIVE_INFINITY } = options;
+    const nowMs = this.#clock.monotonicMs();
+    const waitMs = Math.max(this.#bytes.waitMs(nowMs), this.#operations.waitMs(nowMs));
+    if (waitMs > waitMaxMs || this.#waiting >= WAITING_MAX) {
+      throw new StoreError('OVERLOADED', { waitMs: Math.round(waitMs), waiting: this.#waiting });
+    }
+    const share = this.#share();
+    this.#bytes.take(bytes, share, nowMs);
+    this.#operations.take(operations, share, nowMs);
+    if (waitMs <= 0) return;
+    this.#waiting += 1;
+    try {
+      await this.#clock.sleep(waitMs, signal);
+    } catch (error) {
+      throw new StoreError('CANCELLED', {}, error);
+    } finally {
+      this.#waiting -= 1;
+    }
+  }
+}

@@ -1,0 +1,272 @@
+import { Documents } from '@azimuth/cluster-client';
+import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
+import { StoreError, untilBeatMs } from '@azimuth/common';
+import type { Clock, Logger } from '@azimuth/common';
+import { CALL_FOR_HELP } from '@azimuth/records';
+
+import type { Job } from './job';
+import { JobRunner } from './job-runner';
+import type { JobHost } from './job-runner';
+import { Lease, RENEW_INTERVAL_MS, RENEW_TIMEOUT_MS } from './lease';
+import { Membership } from './membership';
+
+/** How long a job works without a break before it requests help. */
+const BUSY_MS = 20_000;
+/** The lifetime of a help request. It goes to every watcher of `root`, so it is renewed rarely. */
+const HELP_TTL_MS = 5 * 60_000;
+
+/** The part of the shared jobs that one process does. It can change at any time. */
+export interface WorkShare {
+  /** True for the leader, which also counts the work of the others. */
+  readonly isLeader: boolean;
+  /** The number of processes that share the work. */
+  workers(): number;
+  owns(partitionId: string): boolean;
+}
+
+/** A period in which this process owns work, either as the leader or as a member. */
+export interface OwnershipTerm {
+  /** Aborts when the term ends. */
+  readonly signal: AbortSignal;
+  readonly share: WorkShare;
+  /** The clocks of `root` at the last renewal; see {@link Lease}. */
+  readonly clocks: Readonly<Record<'leaderNowMs' | 'trustedNowMs' | 'elapsedMs', () => number>>;
+}
+
+interface OwnershipOptions {
+  readonly metadata: MetadataClient;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The name of the leader's lease. That of a member is `name/holder`. */
+  readonly name: string;
+  /** Present when the work has a leader. */
+  readonly leader?: Candidate;
+  /** Present when members share the work: on request if it has a leader, and otherwise always. */
+  readonly member?: Candidate;
+}
+
+/** How this process applies for a lease. */
+interface Candidate {
+  /** Identifies this process among all candidates. */
+  readonly holder: string;
+  /** False while this process would fail at the work. It then leaves the lease to others. */
+  readonly isFit?: () => boolean;
+}
+
+interface OwnershipHost extends JobHost {
+  /** False while there is no work. The lease is then left to expire. */
+  readonly isNeeded?: () => boolean;
+  /** Called when this process may own other partitions than before. */
+  readonly onRebalance?: () => void;
+}
+
+type Work = (term: OwnershipTerm) => Promise<void>;
+
+/**
+ * Decides which process runs a set of jobs: an elected leader, members that divide the partitions,
+ * or both. Two processes can briefly own the same work, so jobs must be idempotent. See
+ * docs/decisions/0054-job-ownership.md.
+ *
+ * C1 Each partition has an owner while there is a leader. A leader that is no member owns them all.
+ * C2 A help request expires unless a busy process renews it. Until the next, members hold no lease.
+ * C3 The work of a term begins only when that of the last term has ended.
+ */
+export class JobOwnership {
+  readonly #options: OwnershipOptions;
+  readonly #leaderLease: Lease | undefined;
+  readonly #memberLease: Lease | undefined;
+  readonly #membership: Membership;
+  /** The wall time at which a help request expires, by the name of its work. */
+  readonly #helpRequests: Documents<number>;
+  #isJoined = false;
+  #term: { readonly lease: Lease; readonly abort: AbortController } | null = null;
+  #workEnded = Promise.resolve();
+
+  constructor(options: OwnershipOptions) {
+    const { name, leader, member } = options;
+    // The leader must be a member too, or it would repeat the work of all members (C1).
+    const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
+    this.#options = options;
+    this.#leaderLease = leader && new Lease({ ...options, ...leader });
+    this.#memberLease =
+      member && new Lease({ ...options, ...member, name: `${name}/${member.holder}`, isFit });
+    this.#membership = new Membership(member?.holder ?? '');
+    this.#helpRequests = new Documents(options, CALL_FOR_HELP);
+  }
+
+  /** The number of processes that share the work, at least 1. */
+  get workerCount(): number {
+    return this.#isMember ? Math.max(1, this.#membership.members.length) : 1;
+  }
+
+  /** The metadata leader's clock at the last renewal, for code that outlives a term. */
+  get leaderNowMs(): number {
+    return (this.#isLeader ? this.#leaderLease : this.#memberLease)?.leaderNowMs ?? 0;
+  }
+
+  /** Runs `work` once for each term. Resolves when `signal` has aborted and the work has ended. */
+  async run(work: Work, host: OwnershipHost, signal: AbortSignal): Promise<void> {
+    const [leader, member] = [this.#leaderLease, this.#memberLease];
+    const schedule = { name: 'lease', intervalMs: RENEW_INTERVAL_MS };
+    const onBeat = { ...host, beatMs: RENEW_INTERVAL_MS };
+    // Two loops, so that a slow listing of the members cannot cost the leader its lease.
+    const loops: JobRunner[] = [];
+    if (leader !== undefined) {
+      const run = () => this.#campaign(leader, work, host, signal);
+      loops.push(new JobRunner([{ ...schedule, run }], onBeat));
+    }
+    if (member !== undefined) {
+      const run = () => this.#participate(member, work, host, signal);
+      const { view } = this.#options;
+      loops.push(new JobRunner([{ ...schedule, wakesOnChange: true, run }], { ...onBeat, view }));
+    }
+    await Promise.all(loops.map((loop) => loop.run(signal)));
+    this.#endTerm();
+    await this.#workEnded;
+  }
+
+  /** Wraps a job so that it requests help while it is busy. */
+  watch(job: Job): Job {
+    let cancel: () => void = () => undefined;
+    const onBusy = (isBusy: boolean): void => {
+      cancel();
+      if (!isBusy) return;
+      cancel = this.#options.clock.schedule(BUSY_MS, () => {
+        onBusy(true);
+        void this.requestHelp();
+      });
+    };
+    if ('partitions' in job) return { ...job, onBusy };
+    const run = async (signal: AbortSignal): Promise<void> => {
+      onBusy(true);
+      try {
+        await job.run(signal);
+      } finally {
+        onBusy(false);
+      }
+    };
+    return { ...job, run };
+  }
+
+  /** Asks the members to join the leader. Never rejects: without help, work only takes longer. */
+  async requestHelp(): Promise<void> {
+    const { clock, logger, name } = this.#options;
+    const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
+    if (isRecent()) return;
+    // Many may ask before their views show the first request.
+    await this.#helpRequests
+      .update(name, (last) =>
+        isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + HELP_TTL_MS,
+      )
+      .catch((error: unknown) => logger.info({ error }, 'cannot call for help; will retry'));
+  }
+
+  get #isLeader(): boolean {
+    return this.#leaderLease?.isHeld === true;
+  }
+
+  get #isMember(): boolean {
+    return this.#isJoined && this.#memberLease?.isHeld === true;
+  }
+
+  /** Tries once to become or remain the leader. */
+  async #campaign(
+    lease: Lease,
+    work: Work,
+    host: OwnershipHost,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const beforeMs = lease.leaderNowMs;
+    try {
+      if (host.isNeeded?.() ?? true) await lease.renew(signal);
+      // A new term discards the schedules that the work has computed from the wrong time.
+      if (lease.leaderNowMs < beforeMs) this.#endTerm();
+    } finally {
+      if (!signal.aborted) this.#updateTerm(work);
+    }
+  }
+
+  /** Remains a member for as long as members are wanted. */
+  async #participate(
+    lease: Lease,
+    work: Work,
+    host: OwnershipHost,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, leader } = this.#options;
+    const { isNeeded = () => true, onRebalance } = host;
+    const isWanted = leader === undefined ? isNeeded : () => this.#helpLeftMs() > 0;
+    try {
+      while (isWanted()) {
+        await lease.renew(signal);
+        if (await this.#refreshMembers(signal)) onRebalance?.();
+        signal.throwIfAborted();
+        this.#isJoined = true;
+        this.#updateTerm(work);
+        await clock.sleep(untilBeatMs(clock, RENEW_INTERVAL_MS), signal);
+      }
+    } finally {
+      this.#isJoined = false;
+      if (this.#term?.lease === lease) this.#endTerm();
+    }
+  }
+
+  /** Lists the member leases. Returns true when the live members have changed. */
+  async #refreshMembers(signal: AbortSignal): Promise<boolean> {
+    const { metadata, clock, logger, name } = this.#options;
+    try {
+      const options = { signal, timeoutMs: RENEW_TIMEOUT_MS };
+      const leases = await metadata.queryRoot('ListLeases', { prefix: `${name}/` }, options);
+      this.#membership.observe(leases, clock.monotonicMs());
+    } catch (error) {
+      logger.debug({ error }, 'cannot list the workers');
+    }
+    const isChanged = this.#membership.refresh(clock.monotonicMs());
+    if (isChanged) logger.info({ workers: this.#membership.members }, 'the workers have changed');
+    return isChanged;
+  }
+
+  /** The lease under which this process should work now, if any. */
+  #activeLease(): Lease | undefined {
+    if (this.#isLeader) return this.#leaderLease;
+    const isFit = this.#options.member?.isFit?.() ?? true;
+    return this.#isMember && isFit ? this.#memberLease : undefined;
+  }
+
+  /** Ends and begins terms, so that the current one is that of the active lease. */
+  #updateTerm(work: Work): void {
+    const lease = this.#activeLease();
+    if (lease === this.#term?.lease) return;
+    this.#endTerm();
+    if (lease === undefined) return;
+    const [abort, isLeader] = [new AbortController(), lease === this.#leaderLease];
+    const share: WorkShare = {
+      isLeader,
+      workers: () => this.workerCount,
+      owns: (id) => (this.#isMember ? this.#membership.owns(id) : isLeader),
+    };
+    const clocks = {
+      leaderNowMs: () => lease.leaderNowMs,
+      trustedNowMs: () => lease.trustedNowMs,
+      elapsedMs: () => lease.elapsedMs,
+    };
+    this.#term = { lease, abort };
+    this.#workEnded = this.#workEnded.then(() => work({ signal: abort.signal, share, clocks }));
+    this.#options.logger.info({ lease: lease.name, isHeld: true }, 'the lease changed');
+  }
+
+  #endTerm(): void {
+    if (this.#term === null) return;
+    const { lease, abort } = this.#term;
+    this.#term = null;
+    abort.abort(new StoreError('CANCELLED'));
+    this.#options.logger.info({ lease: lease.name, isHeld: false }, 'the lease changed');
+  }
+
+  /** The remaining lifetime of a help request. One from a clock that is far ahead is ignored. */
+  #helpLeftMs(untilMs = this.#helpRequests.all().get(this.#options.name) ?? 0): number {
+    const leftMs = untilMs - this.#options.clock.wallMs();
+    return leftMs <= 2 * HELP_TTL_MS ? leftMs : 0;
+  }
+}

@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+
+import { RENEW_INTERVAL_MS } from './lease';
+
+/** A member whose lease was not renewed for this time is dead. Less than the time of a lease. */
+const SILENCE_MS = 2.25 * RENEW_INTERVAL_MS;
+
+/** The size of the cache of owners. Computing one costs a hash for each member. */
+const KNOWN_PARTITIONS_MAX = 20_000;
+
+interface Sighting {
+  readonly expiresMs: number;
+  /** When we first saw this time, on our monotonic clock. */
+  readonly sinceMs: number;
+}
+
+/**
+ * The live members that share a job, and the partitions of this one. Pure. All members compute the
+ * same owner for a partition (rendezvous hashing), so the partitions of a dead member spread over
+ * the others, and no other one moves.
+ *
+ * @see Thaler and Ravishankar, "Using name-based mappings to increase hit rates", 1998
+ */
+export class Membership {
+  readonly #self: string;
+  #sightings: ReadonlyMap<string, Sighting> = new Map();
+  #members: readonly string[] = [];
+  readonly #isOurs = new Map<string, boolean>();
+
+  constructor(self: string) {
+    this.#self = self;
+  }
+
+  /** The node ids of the live members, sorted. */
+  get members(): readonly string[] {
+    return this.#members;
+  }
+
+  owns(partitionId: string): boolean {
+    if (this.#isOurs.size >= KNOWN_PARTITIONS_MAX) this.#isOurs.clear();
+    const isOurs =
+      this.#isOurs.get(partitionId) ?? ownerOf(partitionId, this.#members) === this.#self;
+    this.#isOurs.set(partitionId, isOurs);
+    return isOurs;
+  }
+
+  /** Records a listing of all member leases. A new expiry time is a heartbeat. */
+  observe(leases: readonly { holder: string; expiresMs: number }[], nowMs: number): void {
+    const seen = leases.map(({ holder, expiresMs }): [string, Sighting] => {
+      const before = this.#sightings.get(holder);
+      return [holder, before?.expiresMs === expiresMs ? before : { expiresMs, sinceMs: nowMs }];
+    });
+    this.#sightings = new Map(seen);
+  }
+
+  /** Recomputes the live members from their heartbeats. Returns true when they have changed. */
+  refresh(nowMs: number): boolean {
+    const members = [...this.#sightings]
+      .filter(([holder, { sinceMs }]) => holder === this.#self || nowMs - sinceMs < SILENCE_MS)
+      .map(([holder]) => holder)
+      .sort();
+    if (members.join() === this.#members.join()) return false;
+    this.#members = members;
+    this.#isOurs.clear();
+    return true;
+  }
+}
+
+/** The member with the greatest hash for the partition; null without members. */
+function ownerOf(partitionId: string, members: readonly string[]): string | null {
+  let owner: string | null = null;
+  let greatest = '';
+  for (const member of members) {
+    const hash = createHash('sha256').update(`${member}\n${partitionId}`).digest('hex');
+    if (hash > greatest) [owner, greatest] = [member, hash];
+  }
+  return owner;
+}
