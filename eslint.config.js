@@ -207,7 +207,7 @@ module.exports = defineConfig(
   onlyImports(
     'raft',
     'records',
-    '^(Snapshot|snapshot|Volume|VOLUME_|FailedEntry$|Greeting$|MetadataFinding$|TERMS_PER_RECOVERY$)',
+    '^(Snapshot|snapshot|Volume|SpaceLevel$|SPACE_LEVELS$|FailedEntry$|Handshake$|MetadataFinding$|TERMS_PER_RECOVERY$)',
     'Raft knows nothing of S3.',
   ),
   onlyImports(

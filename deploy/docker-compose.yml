@@ -13,14 +13,14 @@ x-server: &server
     AZIMUTH_CLUSTER_SECRET: ${AZIMUTH_CLUSTER_SECRET:?see the top of docker-compose.yml}
     AZIMUTH_JOIN: zone-a,zone-b,zone-c
     AZIMUTH_LISTEN_HOST: '::'
-    # By default, each of the three would start workers for all cores of this one machine.
+    # By default, each server would start workers for all cores of this one machine.
     AZIMUTH_WORKERS: ${AZIMUTH_WORKERS:-1}
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped
   stop_grace_period: 60s
   healthcheck:
-    # Without spaces, because Podman 4 splits the arguments at them.
+    # The command has no spaces, because Podman 4 splits the arguments at them.
     test: [CMD, node, -e, "fetch('http://127.0.0.1:9004/readyz').then(r=>process.exit(r.ok?0:1))"]
     interval: 10s
     start_period: 10m

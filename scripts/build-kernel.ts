@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** CRC-64 is a module of its own: a processor without SIMD rejects any module that contains some. */
+/** Kernel sources. CRC-64 is separate, because a CPU without SIMD rejects any module with it. */
 const SOURCES = [
   'packages/erasure/kernel/kernel.ts',
   'packages/cluster-client/kernel/md5.ts',

@@ -1,8 +1,8 @@
 import type { BuildOptions } from 'esbuild';
 
-/** These modules find their binaries by their own path. */
+/** Native modules. They stay out of the bundle, because they locate binaries by their own path. */
 const NATIVE = ['@node-rs/crc32', 'level', 'koffi', 'msgpackr-extract', 'reed-solomon-erasure'];
-/** Most servers never load these, so they should not parse them either. */
+/** Libraries that stay out of the bundle, so that only servers that use them parse them. */
 const RARELY_USED = [
   '@aws-sdk/*',
   '@smithy/*',

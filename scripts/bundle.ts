@@ -15,7 +15,7 @@ import { NODE_BUNDLE } from './bundle-options';
 
 const PACKAGES = join(__dirname, '..', 'packages');
 
-// V8 would take the old bytecode for a new bundle of the same length.
+// V8 would accept the stale bytecode cache for a new bundle of the same length.
 rmSync(join(PACKAGES, 'cli/dist/main.bundle.js.bytecode'), { force: true });
 const program = buildSync({
   absWorkingDir: PACKAGES,
@@ -27,8 +27,8 @@ const program = buildSync({
   },
   outdir: '.',
   ...NODE_BUNDLE,
-  // Names stay, for stack traces and profiles. Without comments the text is ASCII, which V8 keeps in
-  // half the memory.
+  // Names stay, for stack traces and profiles. Without comments the text is ASCII, which V8 keeps
+  // in half the memory.
   minifyWhitespace: true,
   legalComments: 'linked',
   lineLimit: 200,
@@ -37,7 +37,7 @@ const program = buildSync({
   metafile: true,
 });
 
-// The page of the console, with all that it needs. A gateway sends these files as they are.
+// Bundles the console's web app, which gateways serve as static files.
 const page = buildSync({
   absWorkingDir: join(PACKAGES, 'console'),
   entryPoints: { app: './app/main.tsx', icon: './app/icon.svg' },
@@ -53,7 +53,7 @@ for (const { path, contents } of page.outputFiles) {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(`${path}.gz`, gzipSync(contents));
 }
-// The release takes from this list what its npm packages contain, and what they must install.
+// The release script derives the contents and dependencies of its npm packages from this output.
 mkdirSync(join(PACKAGES, '../dist'), { recursive: true });
 writeFileSync(
   join(PACKAGES, '../dist/bundles.json'),
@@ -70,6 +70,6 @@ const server = spawn(process.execPath, [RECORDER, 'server', '--data', data, ...f
   stdio: ['pipe', 'ignore', 'pipe'],
   timeout: 30_000,
 });
-// It prints its endpoint when all roles run.
+// The server prints its endpoint once all roles are running.
 server.stderr.once('data', () => server.stdin.destroy());
 server.once('exit', () => rmSync(data, { recursive: true }));

@@ -21,7 +21,7 @@ const ZONE = closedObject({
   storageClassName: { type: 'string' },
 });
 
-/** The rules that the type of a default does not show. */
+/** JSON Schema constraints on chart values that cannot be inferred from their defaults. */
 const RULES: Readonly<Record<string, object>> = {
   zones: { minItems: 1, items: { ...ZONE, required: ['name', 'replicas'] } },
   region: { pattern: '^[a-z0-9-]{1,32}$' },

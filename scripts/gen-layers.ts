@@ -1,6 +1,7 @@
 /**
- * Draws the layers in packages/README.md, and says in the README of each package what it may import.
- * The sources are `layers.json` and the manifests, from which dependency-cruiser gets its rules too.
+ * Draws the layers in packages/README.md, and says in the README of each package what it may
+ * import. The sources are `layers.json` and the manifests, from which dependency-cruiser gets its
+ * rules too.
  *
  * Usage: npm run generate layers -- [--check]
  */
@@ -27,7 +28,7 @@ function reaches(from: string, to: string): boolean {
   return importsOf(from).some((next) => next === to || reaches(next, to));
 }
 
-/** Leaves out each arrow that other arrows imply. */
+/** The packages that `name` imports, without those that it also imports transitively. */
 function arrowsOf(name: string): readonly string[] {
   const imports = importsOf(name);
   const direct = imports.filter((to) => !imports.some((other) => reaches(other, to)));

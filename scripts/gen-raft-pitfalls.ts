@@ -16,12 +16,12 @@ const PITFALLS: readonly string[] = [
   'An entry of an older term is committed by counting replicas (paper, figure 8; logcabin #44)',
   'A read is served before the new leader has committed in its term (adjoint #54)',
   'Lease reads with a paused or slow clock (tikv #964, sofa-jraft #34, consul #54, etcd #20418)',
-  'A read is answered from acknowledgements that are older than the request',
+  'A read is confirmed by acknowledgements that are older than the request',
   'Vote or term is not durable before the reply: two votes in one term',
-  'An acknowledgement leaves before the log is durable (etcd #14370, #10508)',
+  'An acknowledgement is sent before the log is durable (etcd #14370, #10508)',
   'The directory is not synced after a creation or a rename (etcd #6368)',
   'A torn tail of the log keeps the node from starting (etcd #6378, #6379, #14098)',
-  'Damage in the middle is taken for the end: acknowledged entries are dropped (FAST ’18, PAR)',
+  'Mid-log corruption is taken for the end: acknowledged entries are dropped (FAST ’18, PAR)',
   'A failed fsync is tried again and “succeeds” (fsyncgate)',
   'Committed entries are truncated by a reordered AppendEntries',
   'Append ABA: a finished write is taken for entries that replaced what it wrote (etcd)',
@@ -40,12 +40,12 @@ const PITFALLS: readonly string[] = [
   'Compaction races a slow follower: a gap in the log (hashicorp raft-wal)',
   'A command that is sent again is executed twice (FoundationDB, commit_unknown_result)',
   'Apply depends on clock, randomness or the order of a map',
-  'What is on the way, or not committed yet, grows without bound',
+  'In-flight or uncommitted entries grow without bound',
   'A dead connection without a reset hides a dead peer',
   'A jump of the wall clock fires every timer',
 ];
 
-/** The name of a test follows its function, or the end of its table. */
+/** Matches a test name, which follows `it(`, `describe(`, `test(` or an `each` table. */
 const TEST = /(?:\b(?:it|describe|test)|[)`])\(\s*(['"`])(.*?)\1/gs;
 
 interface Found {

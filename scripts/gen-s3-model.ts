@@ -1,7 +1,7 @@
 /**
- * Extracts the requests and answers of all operations from the service model of S3, for
- * `packages/gateway/test/http/service-model.ts`, which describes the result. botocore has the
- * model in `botocore/data/s3/2006-03-01/service-2.json.gz`.
+ * Extracts the requests and responses of all operations from the service model of S3, for
+ * `packages/gateway/test/http/service-model.ts`, which describes the result. botocore has the model
+ * in `botocore/data/s3/2006-03-01/service-2.json.gz`.
  *
  * Usage: npm run generate s3-model service-2.json "botocore VERSION"
  */
@@ -20,7 +20,7 @@ interface Shape {
   readonly required?: readonly string[];
   /** The member that is the whole body. */
   readonly payload?: string;
-  /** Of a list. */
+  /** The item type of a list shape. */
   readonly member?: Member;
   readonly flattened?: boolean;
   readonly enum?: readonly string[];
@@ -70,7 +70,7 @@ function contentOf(parent: Member): object | string {
   );
 }
 
-/** The member that is the body of a request or an answer. */
+/** The member that is the body of a request or a response. */
 function bodyOf(message: Member): Member {
   const { members, payload } = model.shapes[message.shape]!;
   return payload === undefined ? message : members![payload]!;
@@ -94,7 +94,7 @@ const lines = Object.entries(model.operations).map(([name, { http, input, output
     choices: choices.map((each) => [each.locationName, enumOf(each)]),
     root: bodyOf(input).locationName,
     request: contentOf(bodyOf(input)),
-    answer: output === undefined ? {} : contentOf(bodyOf(output)),
+    response: output === undefined ? {} : contentOf(bodyOf(output)),
   });
 });
 const enumLines = [...enums].map((each) => JSON.stringify(each));

@@ -1,4 +1,4 @@
-/** Bundles the simulator with the current sources, and runs it. See `npm run simulate -- --help`. */
+/** Bundles the simulator from the current sources, and runs it. `--help` lists the options. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -37,7 +37,7 @@ async function main(): Promise<void> {
     plugins: [deterministicAdapters],
     write: false,
   });
-  // Atomically, because another run may be loading the bundle.
+  // The bundle is replaced atomically, because another run may be loading it.
   mkdirSync(dirname(BUNDLE), { recursive: true });
   writeFileSync(`${BUNDLE}.${process.pid}`, outputFiles[0]!.contents);
   renameSync(`${BUNDLE}.${process.pid}`, BUNDLE);

@@ -20,8 +20,8 @@ tests:
           - exp_labels: { severity: critical, region: r, zone: a }
             exp_annotations:
               runbook_url: docs/operations/failures.md
-              summary: nothing in zone a of r answers
-              action: New writes go to reduced groups over the zones left. Do not stop another node.
+              summary: nothing in zone a of r responds
+              action: New writes go to reduced placement groups in the remaining zones. Do not stop another node.
 
   - name: a group keeps its leader as long as one replica knows one
     interval: 5s
@@ -59,12 +59,12 @@ tests:
             exp_annotations:
               runbook_url: docs/operations/repair.md
               summary: 7 shards are missing in r and wait for repair
-              action: Normal for a while after a node or zone was out. It must fall; see the curator.
+              action: Normal for a while after a node or zone was out. If the count does not fall, check the curator.
       - eval_time: 40m
         alertname: AzimuthRepairStalled
         exp_alerts: []
 
-  - name: a metadata volume that is short of room
+  - name: a metadata volume that is short of space
     interval: 15s
     input_series:
       - series: 'azimuth_metadata_volume_shortage{region="r", node="a-metadata-1"}'
@@ -79,8 +79,8 @@ tests:
           - exp_labels: { severity: critical, region: r, node: a-metadata-1 }
             exp_annotations:
               runbook_url: docs/operations/failures.md#full-metadata-volumes
-              summary: the metadata volume of a-metadata-1 is short of room
-              action: With a majority of them short, writes are refused. Delete objects or enlarge the volumes.
+              summary: the metadata volume of a-metadata-1 is short of space
+              action: Writes are refused when most metadata volumes are short of space. Delete objects or enlarge the volumes.
 
   - name: client errors are not ours
     interval: 15s
@@ -109,7 +109,7 @@ tests:
             exp_annotations:
               runbook_url: docs/operations/failures.md
               summary: 5% of S3 requests in r fail with 5xx
-              action: By operation and gateway on the dashboard; the gateway logs have the causes.
+              action: The dashboard shows errors by operation and gateway; the gateway logs have the causes.
 
   - name: an old backup counts only with a schedule
     interval: 1m

@@ -18,7 +18,7 @@ const PAGE = 'dist/app/app.js';
 
 interface NpmPackage {
   readonly manifest: Manifest & { readonly name: string };
-  /** This and `files` are paths below `packages/`. */
+  /** Path of the package's bundle. Like `files`, it is relative to `packages/`. */
   readonly bundle: string;
   readonly files: readonly string[];
 }
@@ -83,7 +83,7 @@ function dependenciesOf(bundles: readonly Bundle[]): Manifest {
   );
 }
 
-/** The licences of the libraries inside the bundles. Most ask that each copy has their text. */
+/** The licence texts of the bundled libraries. Most licences require a copy to include them. */
 function licensesOf(bundles: readonly Bundle[]): string {
   const folders = bundles
     .flatMap(({ inputs }) => Object.keys(inputs))

@@ -3,13 +3,13 @@ import type { DevCluster } from '@azimuth/testkit';
 import type { S3Target } from '../bench/s3-client';
 import type { Tenant } from './tenant';
 
-/** What an attack knows. Plain data, because the attack runs in a process of its own. */
+/** The endpoints and credentials for an attack. Plain data, because it goes to a child process. */
 export interface Scene {
   /** Port of the gateway on 127.0.0.1. */
   readonly port: number;
   readonly hostile: Tenant;
   readonly regular: Tenant;
-  /** The root of the cluster. */
+  /** The endpoint with the cluster's root credentials. */
   readonly operator: S3Target;
 }
 
@@ -28,7 +28,7 @@ export interface Attack {
   readonly check?: (scene: Scene, cluster: DevCluster) => Promise<void>;
 }
 
-/** Runs `count` loops side by side. Each round gets a number of its own. Never resolves. */
+/** Runs `count` concurrent loops, and gives each iteration a unique number. Never resolves. */
 export async function repeat(
   count: number,
   onSent: () => void,

@@ -1,4 +1,4 @@
-/** Few requests with valid signatures, which once ended a server or changed state of all accounts. */
+/** Signed requests that are crafted to crash a server, or to change other accounts' state. */
 import { deflateRawSync } from 'node:zlib';
 
 import { BenchClient } from '../bench/s3-client';
@@ -10,7 +10,7 @@ import { requireStatus, sendAll, signForm, versionedBucket } from './tenant';
 const MIB = 1024 * 1024;
 const BODY = Buffer.from('body');
 const PROPERTY_NAMES = ['constructor', 'toJSON', '__proto__', 'hasOwnProperty', 'length', 'then'];
-const ANSWERED = [200, 204, 400, 403, 404];
+const EXPECTED = [200, 204, 400, 403, 404];
 
 export const CRAFTED_REQUESTS: readonly Attack[] = [
   {
@@ -26,7 +26,7 @@ export const CRAFTED_REQUESTS: readonly Attack[] = [
         const replica = { versionId: 'null', sequence: 1, lastModifiedMs: Date.now() };
         for (const name of PROPERTY_NAMES) {
           const put = replicaPut(path, replica, { legalHold: { [name]: 1 } });
-          requireStatus(`a hold named ${name}`, await client.call(put), ...ANSWERED);
+          requireStatus(`a hold named ${name}`, await client.call(put), ...EXPECTED);
         }
         const headers = { 'x-amz-tagging': 'constructor=a&toJSON=b' };
         await client.succeed({ method: 'PUT', path, headers, body: BODY });
@@ -46,7 +46,7 @@ export const CRAFTED_REQUESTS: readonly Attack[] = [
           replicaPut(path, { ...replica, sequence: replica.sequence + 1 }),
           { method: 'DELETE', path, query: 'versionId=null' },
         ];
-        for (const call of calls) requireStatus(call.method, await client.call(call), ...ANSWERED);
+        for (const call of calls) requireStatus(call.method, await client.call(call), ...EXPECTED);
       });
     },
   },
@@ -60,9 +60,9 @@ export const CRAFTED_REQUESTS: readonly Attack[] = [
       const form = Buffer.from(await encoded.arrayBuffer());
       await repeat(2, onSent, async (round) => {
         const body = Buffer.concat([form, Buffer.alloc(MIB + ((4_000 + 997 * round) % 40_000))]);
-        const answer = await fetch(url, { method: 'POST', headers, body });
-        const text = await answer.text();
-        requireStatus('a form', { status: answer.status, bytes: 0, text, chunks: [] }, 400);
+        const response = await fetch(url, { method: 'POST', headers, body });
+        const text = await response.text();
+        requireStatus('a form', { status: response.status, bytes: 0, text, chunks: [] }, 400);
       });
     },
   },
@@ -70,20 +70,20 @@ export const CRAFTED_REQUESTS: readonly Attack[] = [
     name: 'broken-chunks',
     start({ hostile }, onSent) {
       const client = new BenchClient(hostile, 2);
-      // Inline, replicated, buffered and streamed.
+      // One size for each write path: inline, replicated, buffered and streamed.
       const calls = [0, 100, 30_000, MIB, 3 * MIB].flatMap((size) =>
         brokenChunks(hostile.name, size),
       );
       return repeat(2, onSent, async (round) => {
         // The gateway may close the connection while the rest is still on its way.
-        const answer = await client.call(calls[round % calls.length]!).catch(() => null);
-        if (answer !== null) requireStatus(`body ${String(round % calls.length)}`, answer, 400);
+        const response = await client.call(calls[round % calls.length]!).catch(() => null);
+        if (response !== null) requireStatus(`body ${String(round % calls.length)}`, response, 400);
       });
     },
   },
 ];
 
-/** @param more further attributes of the version */
+/** Builds the PUT of a replicated version. @param more additional version attributes */
 export function replicaPut(path: string, replica: object, more: object = {}): S3Call {
   const attributes = {
     ...{ storageClass: 'STANDARD', owner: '', headers: {}, userMetadata: {}, tags: {}, acl: null },

@@ -86,7 +86,7 @@ export class Deliveries {
     ]);
   }
 
-  /** Writes one new key after the other, so that all index groups are tried. */
+  /** Measures deliveries. Each write has a new key, so that all index groups are covered. */
   async watch(seconds: number): Promise<DeliveryReport> {
     const endMs = performance.now() + seconds * 1_000;
     let [replicaMs, eventMs] = [0, 0];
@@ -122,7 +122,7 @@ export function notifyRegularTarget(bucket: string): S3Call {
   return documentCall('PUT', `/${bucket}`, 'notification', document);
 }
 
-/** Returns the milliseconds until something is there. @throws Error when it does not come */
+/** Polls for a delivery, and returns the elapsed milliseconds. @throws Error on timeout */
 export async function timeUntil(
   what: string,
   isThere: () => boolean | Promise<boolean>,

@@ -11,7 +11,7 @@ import { documentCall, sendAll } from './tenant';
 
 /** The policy of this bucket has patterns that are slow to match. */
 const POLICY_BUCKET = 'hostile-policy';
-/** Linux accepts all of these addresses on loopback. The regular client uses 127.0.0.1. */
+/** Source addresses of floods, all on Linux's loopback. The regular client uses 127.0.0.1. */
 export const ADDRESSES = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5'];
 const REOPEN_MS = 200;
 const TRICKLE_MS = 1_000;
@@ -20,7 +20,7 @@ const DOCUMENT_BYTES = 2 * 1024 * 1024;
 const SLOW_KEYS = 20;
 const KEY_CHARACTERS = 1_000;
 
-/** Kinds of requests that blocked a gateway for other clients. */
+/** Floods that try to make a gateway unavailable to other clients. */
 export const FLOODS: readonly Attack[] = [
   {
     name: 'refused-uploads',
@@ -174,7 +174,7 @@ function postAgain(post: Post, onSent: () => void): void {
     onSent();
     setImmediate(() => postAgain(post, onSent));
   };
-  outgoing.on('response', (answer) => answer.resume().on('close', again));
+  outgoing.on('response', (response) => response.resume().on('close', again));
   outgoing.on('error', () => undefined);
   outgoing.on('close', again);
   outgoing.end(body);

@@ -71,7 +71,7 @@ export const GREEDY_LOADS: readonly Attack[] = [
     start(scene, onSent) {
       let opened = 0;
       keepOpen(scene, { count: 1_200, addresses: ADDRESSES, onSent }, (socket) => {
-        // The gateway collects the small ones, and streams the large ones to the storage nodes.
+        // The gateway buffers small bodies, and streams large ones to the storage nodes.
         const [sizeBytes, sentBytes] = (opened += 1) % 8 === 0 ? [large.length, MIB] : [500_000, 1];
         const head = headOf(scene, 'PUT', `${LARGE}-stalled`);
         socket.write(`${head}content-length: ${String(sizeBytes)}\r\n\r\n`);
@@ -105,9 +105,9 @@ export const GREEDY_LOADS: readonly Attack[] = [
       const startedMs = performance.now();
       let served = 0;
       return repeat(64, onSent, async () => {
-        const answer = await client.call({ method: 'PUT', path: `/${LIMITED}/k`, body: small });
-        requireStatus('a limited PUT', answer, 200, 503);
-        if (answer.status === 200) served += 1;
+        const response = await client.call({ method: 'PUT', path: `/${LIMITED}/k`, body: small });
+        requireStatus('a limited PUT', response, 200, 503);
+        if (response.status === 200) served += 1;
         const allowed = REQUESTS_PER_SECOND * (1 + (performance.now() - startedMs) / 1_000) + 1;
         if (served > allowed) throw new Error(`${String(served)} requests passed the limit`);
       });
@@ -115,7 +115,7 @@ export const GREEDY_LOADS: readonly Attack[] = [
   },
 ];
 
-/** Retries, because the uploads of the last attack may still hold the share of the account. */
+/** Uploads the large object. Retries, since the last attack may still hold the account's share. */
 async function putLarge({ hostile }: Scene): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -128,7 +128,7 @@ async function putLarge({ hostile }: Scene): Promise<void> {
   }
 }
 
-/** 400 requests at a time. */
+/** An attack that keeps 400 requests in flight. */
 export function greedy(name: string, callOf: (round: number) => S3Call, service = 's3'): Attack {
   return load(name, callOf, { service, clients: CLIENTS, statuses: [200, 404, 409, 503] });
 }
@@ -147,11 +147,11 @@ function load(
     name,
     start({ hostile }, onSent) {
       const client = new BenchClient({ ...hostile, service }, clients, 600_000);
-      // Count the start, because the first answer may take long.
+      // Count the request when it is sent, because the first response may take long.
       onSent();
       return repeat(clients, onSent, async (round) => {
-        const answer = await client.call(callOf(round)).catch(() => sleep(100, null));
-        if (answer !== null) requireStatus(name, answer, ...statuses);
+        const response = await client.call(callOf(round)).catch(() => sleep(100, null));
+        if (response !== null) requireStatus(name, response, ...statuses);
       });
     },
   };

@@ -13,7 +13,7 @@ const CLIENTS = 32;
 const PARTS_MAX = 10_000;
 const PARTS_PATH = '/hostile/many-parts';
 const VERSIONS_MAX = 100;
-/** Close to the largest head that a version can have. */
+/** Request headers that make a version's metadata nearly as large as allowed. */
 const LARGE_HEAD = {
   headers: { 'content-type': 'x'.repeat(8_100), expires: 'y'.repeat(8_100) },
   userMetadata: { a: 'm'.repeat(2_000) },
@@ -34,8 +34,8 @@ export const LARGE_RECORDS: readonly Attack[] = [
       let opened = 0;
       return repeat(CLIENTS, onSent, async (round) => {
         const path = `/hostile-quota/${String(round)}`;
-        const answer = await client.call({ method: 'POST', path, query: 'uploads=' });
-        if (answer.status === 200) opened += 1;
+        const response = await client.call({ method: 'POST', path, query: 'uploads=' });
+        if (response.status === 200) opened += 1;
         if (opened > VERSIONS_MAX) throw new Error('the uploads have passed the quota');
       });
     },
@@ -76,25 +76,25 @@ export const LARGE_RECORDS: readonly Attack[] = [
       const client = new BenchClient(hostile, 2 * CLIENTS);
       await repeat(2 * CLIENTS, onSent, async (round) => {
         const call = round % 2 === 0 ? { method: 'GET' } : { method: 'POST', body };
-        const answer = await client.call({ ...call, path: PARTS_PATH, query });
-        requireStatus(call.method, answer, 200, 400, 503);
+        const response = await client.call({ ...call, path: PARTS_PATH, query });
+        requireStatus(call.method, response, 200, 400, 503);
       });
     },
   },
 ];
 
-/** 1 to `count`. */
+/** The integers from 1 to `count`. */
 function numbers(count: number): readonly number[] {
   return Array.from({ length: count }, (_, index) => index + 1);
 }
 
-/** @throws Error when a request is refused */
+/** Sends the requests concurrently. @throws Error when one is rejected */
 async function sendTogether(target: S3Target, calls: readonly S3Call[]): Promise<void> {
   const client = new BenchClient(target, CLIENTS);
   await mapLimited(calls, CLIENTS, (call) => client.succeed(call)).finally(() => client.close());
 }
 
-/** Names the upload with many parts. */
+/** The query string that identifies the multipart upload with many parts. */
 async function uploadQuery(target: S3Target): Promise<string> {
   const client = new BenchClient(target, 1);
   const list = { method: 'GET', path: '/hostile', query: 'uploads=', keepText: true };

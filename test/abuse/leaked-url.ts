@@ -1,4 +1,4 @@
-/** The holder of one presigned URL of the operator's own account. */
+/** An attack by the holder of a leaked presigned URL of the operator's account. */
 import { IAM } from '@aws-sdk/client-iam';
 import { PutObjectCommand, S3 } from '@aws-sdk/client-s3';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
@@ -11,7 +11,7 @@ import { ADDRESSES, keepOpen } from './floods';
 import { sendAll, serviceCall } from './tenant';
 
 const NAME = 'leaked';
-/** More than `requestsInFlightMax`. */
+/** Number of stalled uploads. It exceeds `requestsInFlightMax`. */
 const UPLOADS = 2_600;
 
 export const LEAKED_URL: Attack = {

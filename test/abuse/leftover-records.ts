@@ -12,7 +12,7 @@ const CLIENTS = 4;
 const KEYS_PER_REQUEST = 50;
 const KEY_BYTES = 1024;
 const QUOTA_BYTES = 1_000_000;
-/** Their CORS rules are more than the share of an account. */
+/** Number of buckets to delete. Their CORS rules together exceed an account's fair share. */
 const DELETED_BUCKETS = 120;
 const BODY = Buffer.from('body');
 let churnedSince = '';

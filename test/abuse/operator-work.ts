@@ -32,7 +32,7 @@ export const OPERATOR_WORK: readonly Attack[] = [
   },
 ];
 
-/** Each policy has 60 Allows and 60 Denies, each group all policies, and each user all groups. */
+/** IAM calls for policies of 120 statements, attached to all groups, which contain all users. */
 function multiplyingPolicies(accountId: string): S3Call[] {
   const Statement = names(60).flatMap(() =>
     ['Allow', 'Deny'].map((Effect) => ({ Effect, Action: '*', Resource: '*' })),

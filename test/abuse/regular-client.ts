@@ -65,7 +65,7 @@ export class RegularClient {
     return this.#client.close();
   }
 
-  /** @throws Error with the text of a refusal */
+  /** Sends a request, and returns its HTTP status. @throws Error when it is rejected */
   async #status(call: Parameters<BenchClient['call']>[0]): Promise<number> {
     const { status } = await this.#client.succeed(call);
     return status;
@@ -78,9 +78,9 @@ export class RegularClient {
       const form = new FormData();
       for (const [name, value] of fields) form.append(name, value);
       form.append('file', new Blob([BODY]));
-      const answer = await fetch(url, { method: 'POST', body: form });
-      await answer.arrayBuffer();
-      return answer.status;
+      const response = await fetch(url, { method: 'POST', body: form });
+      await response.arrayBuffer();
+      return response.status;
     };
   }
 }

@@ -36,7 +36,7 @@ import { HOSTILE, identitiesDocument, REGULAR, sendAll } from './tenant';
 const ATTACKS: readonly Attack[] = [
   ...FLOODS,
   ...CRAFTED_REQUESTS,
-  // Before the hostile account has filled its share of identities.
+  // These attacks must run before the hostile account has used up its share of identities.
   ...OPERATOR_WORK,
   ...SHARED_LIMITS,
   ...GREEDY_LOADS,
@@ -92,7 +92,7 @@ async function attackInTurn(
   const operator = { ...at, accessKey: cluster.accessKey, secretKey: cluster.secretKey };
   const scene = { port: Number(new URL(url).port), hostile, regular, operator };
   const deliveries = new Deliveries(regular, cluster);
-  // By then the gateway has also committed the accounts.
+  // Once the cluster is fully protected, the gateway has also committed the accounts.
   await cluster.waitUntilProtected(60_000);
   for (const tenant of [hostile, regular]) {
     await sendAll(tenant, [{ method: 'PUT', path: `/${tenant.name}` }]);
@@ -128,7 +128,7 @@ async function measure(
   await attack?.meanwhile?.(scene).catch((error: unknown) => failures.push(String(error)));
   const { sent = 0, hasFailed = false } = sender?.stop() ?? {};
   await client.close();
-  if (hasFailed) failures.push('the attacker got a wrong answer');
+  if (hasFailed) failures.push('the attacker got a wrong response');
   if (pidsOf() !== pids) failures.push('a server ended');
   await attack?.check?.(scene, cluster).catch((error: unknown) => failures.push(String(error)));
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { BenchClient } from '../bench/s3-client';
-import type { S3Answer, S3Call } from '../bench/s3-client';
+import type { S3ClientResponse, S3Call } from '../bench/s3-client';
 import { repeat } from './attack';
 import type { Attack, Scene } from './attack';
 import { notifyRegularTarget, timeUntil } from './deliveries';
@@ -13,7 +13,7 @@ import { documentCall, requireStatus, sendAll, serviceCall } from './tenant';
 import type { Tenant } from './tenant';
 
 const BODY = Buffer.from('body');
-/** Far more rounds than any share allows. */
+/** Iteration limit for exhausting a shared limit. It is far above any account's share. */
 const FILL_ROUNDS_MAX = 2_000;
 const CORS_BUCKETS = names('hostile-cors', 120);
 const NOTIFYING_BUCKETS = names('hostile-events', 40);
@@ -205,9 +205,9 @@ async function fill(
   const client = new BenchClient({ ...tenant, service }, 1);
   try {
     for (let round = 0; round < FILL_ROUNDS_MAX; round += 1) {
-      const answer = await client.call(callOf(round));
-      if (answer.status < 300) continue;
-      requireRefusal(answer, refusal);
+      const response = await client.call(callOf(round));
+      if (response.status < 300) continue;
+      requireRefusal(response, refusal);
       return;
     }
     throw new Error(`no ${refusal} came`);
@@ -229,12 +229,12 @@ function insist(
   );
 }
 
-function requireRefusal({ status, text }: S3Answer, code: string): void {
+function requireRefusal({ status, text }: S3ClientResponse, code: string): void {
   if (status >= 500 || !text.includes(code))
     throw new Error(`expected ${code}, but got ${String(status)} ${text.slice(0, 200)}`);
 }
 
-/** Frees the share of the account. The changes of the attack may still make it wait. */
+/** Deletes the heavy bucket to free the account's share. The attack may still throttle this. */
 async function removeHeavyBucket({ hostile }: Scene): Promise<void> {
   const client = new BenchClient(hostile, 1);
   while ((await client.call({ method: 'DELETE', path: '/hostile-heavy' })).status === 503)
@@ -246,7 +246,7 @@ function createBucket(name: string): S3Call {
   return { method: 'PUT', path: `/${name}` };
 }
 
-/** JSON takes six bytes for each of these characters. */
+/** A KMS CreateKey request whose description takes six bytes per character in JSON. */
 function createKey(descriptionLength: number): S3Call {
   return serviceCall(JSON.stringify({ Description: '\u0001'.repeat(descriptionLength) }), {
     'content-type': 'application/x-amz-json-1.1',
@@ -254,7 +254,7 @@ function createKey(descriptionLength: number): S3Call {
   });
 }
 
-/** IAM does not count the white space in a policy, but stores it. */
+/** A CreatePolicy request padded with whitespace, which IAM stores but does not count. */
 function createPolicy(number: number): S3Call {
   const statement = '"Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}';
   const form = new URLSearchParams({
@@ -297,7 +297,7 @@ function putInventory(bucket: string, id: string, prefix: string): S3Call {
   return documentCall('PUT', `/${bucket}`, `id=${id}&inventory`, document);
 }
 
-/** Names the target of the regular tenant, which the sender may not use. */
+/** A notification configuration for the regular tenant's target, which the sender may not use. */
 function putNotification(bucket: string): S3Call {
   const call = notifyRegularTarget(bucket);
   return { ...call, headers: { ...call.headers, 'x-amz-skip-destination-validation': 'true' } };

@@ -4,16 +4,16 @@ import type { S3Credentials } from '@azimuth/s3-protocol';
 import { Client } from 'minio';
 
 import { BenchClient } from '../bench/s3-client';
-import type { S3Answer, S3Call, S3Target } from '../bench/s3-client';
+import type { S3ClientResponse, S3Call, S3Target } from '../bench/s3-client';
 
 type Keys = Pick<S3Credentials, 'accessKey' | 'secretKey'>;
 
 /** An account, with the keys of its root. Plain data, so that another process can use it. */
 export interface Tenant extends S3Target {
   readonly accountId: string;
-  /** Also the name of its first bucket. */
+  /** The name of the tenant, and of its first bucket. */
   readonly name: string;
-  /** Its user with the path `/replication/`. */
+  /** The keys of the tenant's IAM user with the path `/replication/`. */
   readonly replicator: Keys;
 }
 
@@ -74,10 +74,14 @@ export function serviceCall(text: string, headers: Readonly<Record<string, strin
   return { method: 'POST', path: '/', headers: { ...headers, ...hash }, body, keepText: true };
 }
 
-/** @throws Error unless the answer has one of these statuses */
-export function requireStatus(what: string, answer: S3Answer, ...statuses: number[]): void {
-  if (statuses.includes(answer.status)) return;
-  throw new Error(`${what} got ${String(answer.status)} ${answer.text.slice(0, 200)}`);
+/** Checks a response. @throws Error unless it has one of these statuses */
+export function requireStatus(
+  what: string,
+  response: S3ClientResponse,
+  ...statuses: number[]
+): void {
+  if (statuses.includes(response.status)) return;
+  throw new Error(`${what} got ${String(response.status)} ${response.text.slice(0, 200)}`);
 }
 
 /** Signs a browser form for the first bucket. Returns its address and its fields. */

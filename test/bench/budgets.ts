@@ -4,7 +4,7 @@ import { LIST_PAGE_KEYS, nameOf, sizeName } from './workload';
 
 type Figure = 'CPU-s/GiB' | 'op/CPU-s' | 'keys/s';
 
-/** A cell, its timing, and the promised figure. */
+/** A benchmark case, its duration, and the limit that its result is compared with. */
 export interface Budget {
   readonly cell: Cell;
   readonly secondsPerCell: number;
@@ -17,7 +17,7 @@ export interface Budget {
 const KIB = 2 ** 10;
 const MIB = 2 ** 20;
 
-/** The order matters: each size must be written before it is read. */
+/** The cases of `--budgets`, ordered so that each size is written before it is read. */
 export const BUDGETS: readonly Budget[] = [
   ofSmall('PUT', 1_500),
   ofSmall('GET', 3_000),

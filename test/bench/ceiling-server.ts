@@ -13,7 +13,7 @@ const [KEY, NONCE, CHUNK] = [randomBytes(32), randomBytes(12), randomBytes(256 *
 const HEADERS = { etag: `"${'0'.repeat(32)}"`, 'last-modified': new Date().toUTCString() };
 const sizes = new Map<string | undefined, number>();
 
-/** Making a tag costs as much as checking one. */
+/** Sends `sizeBytes` through AES-GCM. Encrypting costs as much as a real GET's decryption. */
 async function send(response: ServerResponse, sizeBytes: number): Promise<void> {
   for (let restBytes = sizeBytes; restBytes > 0; restBytes -= CHUNK.length) {
     const cipher = createCipheriv('aes-256-gcm', KEY, NONCE);

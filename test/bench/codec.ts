@@ -1,6 +1,6 @@
 /**
  * Compares the encoding speed of our codec with the `reed-solomon-erasure` WASM on one core.
- * Reports the median speed in data bytes per second. The two codecs take turns in each round.
+ * Reports the median speed in data bytes per second. The two codecs alternate in each round.
  *
  * Usage: npm run bench codec
  */

@@ -1,6 +1,6 @@
 /**
  * `npm run bench console [-- --keys N --seconds N]` opens a small and a large folder in Chromium,
- * and measures what ten open consoles cost three servers. The two sides of each take turns.
+ * and measures what ten open consoles cost three servers. The two sides of each alternate.
  */
 import { parseArgs } from 'node:util';
 
@@ -26,7 +26,7 @@ const FOLDERS = { small: 200, large: wholeNumberOption('keys', values.keys, 200)
 const SECONDS = wholeNumberOption('seconds', values.seconds, 1);
 const [OPENINGS, TURNS, CONSOLES, SETTLE_MS] = [15, 7, 10, 5_000];
 
-/** The consoles are spread over the servers. */
+/** Opens a console and signs in. `number` selects the server. */
 async function signIn(browser: Browser, { target }: RunningStore, number: number) {
   const endpoint = target.endpoints[number % target.endpoints.length]!;
   const { url } = await fetch(endpoint, { headers: { accept: 'text/html' } });
@@ -37,21 +37,21 @@ async function measureConsoles(browser: Browser, store: RunningStore): Promise<s
   const processes = store.machines.flat().map((pid) => ({ role: 'server', pid }));
   const visitors: Visitor[] = [];
   while (visitors.length < CONSOLES) visitors.push(await signIn(browser, store, visitors.length));
-  let answers = 0;
-  for (const { page } of visitors) page.on('response', () => (answers += 1));
-  // The pages stay open on both sides, because a busy machine makes an idle server cheaper.
+  let responses = 0;
+  for (const { page } of visitors) page.on('response', () => (responses += 1));
+  // The pages stay open in both measurements: machine load lowers an idle server's CPU time.
   const measure = async (isOffline: boolean) => {
     for (const { page } of visitors) await page.context().setOffline(isOffline);
     await pause(SETTLE_MS);
-    answers = 0;
+    responses = 0;
     const percent = 100 * sumOf([...(await measureIdle(processes, SECONDS)).values()]);
-    return { percent, answers };
+    return { percent, responses: responses };
   };
   const rows = [];
   for (let turn = 1; turn <= TURNS; turn += 1) {
     const [offline, open] = [await measure(true), await measure(false)];
     const figures = [offline.percent, open.percent, open.percent - offline.percent];
-    rows.push([`${turn}`, ...figures.map((each) => each.toFixed(1)), `${open.answers}`]);
+    rows.push([`${turn}`, ...figures.map((each) => each.toFixed(1)), `${open.responses}`]);
   }
   for (const { page } of visitors) await page.context().close();
   return markdownTable(['turn', 'offline, % of a core', 'online', 'difference', 'calls'], rows);
@@ -72,7 +72,7 @@ async function measureFolders(browser: Browser, store: RunningStore): Promise<st
     for (const [bucket, list] of Object.entries(times)) {
       await page.goto(`/buckets/${bucket}`);
       await page.getByRole('link', { name: '0/' }).waitFor();
-      // In the page, because the driver's own delays are larger than the difference.
+      // Timed inside the page, because the browser driver's delays exceed the difference.
       list.push(
         await page.evaluate<number>(`new Promise((resolve) => {
           const startMs = performance.now();

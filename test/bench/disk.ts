@@ -52,7 +52,7 @@ async function open(directory: string) {
     nodeId: 'n1',
     voters: ['n1'],
     whenEmpty: 'bootstrap',
-    isStateWhole: false,
+    wasCleanShutdown: false,
     disk: await LogDisk.create(systemFiles, join(directory, 'log')),
     openSnapshotDisk: (name) => LogDisk.create(systemFiles, join(directory, 'snapshots', name)),
     transport: new MemoryTransportHub().transport('n1'),

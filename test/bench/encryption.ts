@@ -1,4 +1,4 @@
-/** `npm run bench encryption` compares the CPU time of encrypted and plain objects, in turns. */
+/** `npm run bench encryption` compares the CPU time of encrypted and unencrypted objects. */
 import { cpuSecondsOf, markdownTable, median } from './report';
 import { BenchClient } from './s3-client';
 import { azimuth, withStore } from './stores';
@@ -53,6 +53,6 @@ async function measure({ target, machines }: RunningStore): Promise<string> {
   return markdownTable(['CPU ms of an operation', 'plain', 'SSE-S3', 'median ratio'], rows);
 }
 
-// The servers inherit it. Otherwise they would encrypt the plain bucket too.
+// The servers inherit this variable. Without it they would encrypt both buckets.
 process.env['AZIMUTH_ENCRYPT_BY_DEFAULT'] = 'false';
 void withStore(azimuth, measure).then(console.log);

@@ -24,27 +24,27 @@ const KEYS = {
   secretKey: randomBytes(20).toString('hex'),
   region: 'us-east-1',
 };
-/** Large enough to be spread over all servers. */
+/** An object body that is large enough to be spread over all servers. */
 const BODY = randomBytes(256 * 1024);
 const CLIENTS = 2;
 const THINK_MS = 20;
 const LOAD_MS = 2_500;
-/** After this time without a request, the cluster is quiet. */
-const QUIET_MS = 8_000;
+/** Time without a request after which the cluster has quiesced. */
+const QUIESCE_MS = 8_000;
 const IDLE_MS = 30_000;
 
 interface Fault {
   readonly name: string;
   readonly isFrozen: boolean;
-  /** The first request comes right after the fault. */
-  readonly isQuiet: boolean;
+  /** True when the cluster is quiesced at the fault, and the first request follows it at once. */
+  readonly isQuiesced: boolean;
 }
 
 const FAULTS: readonly Fault[] = [
-  { name: 'killed', isFrozen: false, isQuiet: false },
-  { name: 'killed while quiet', isFrozen: false, isQuiet: true },
-  { name: 'frozen', isFrozen: true, isQuiet: false },
-  { name: 'frozen while quiet', isFrozen: true, isQuiet: true },
+  { name: 'killed', isFrozen: false, isQuiesced: false },
+  { name: 'killed while quiet', isFrozen: false, isQuiesced: true },
+  { name: 'frozen', isFrozen: true, isQuiesced: false },
+  { name: 'frozen while quiet', isFrozen: true, isQuiesced: true },
 ];
 
 class Cluster {
@@ -78,8 +78,8 @@ class Cluster {
     return new BenchClient({ ...KEYS, endpoints }, CLIENTS);
   }
 
-  /** Waits until every storage node is up. A node that fails often is held down for longer. */
-  leaderWhenWhole(): Promise<ServerProcess> {
+  /** Returns the root leader once all storage nodes are up. Flapping nodes are held down longer. */
+  leaderWhenHealthy(): Promise<ServerProcess> {
     return soon(300_000, async () => {
       const { raftGroups, zones } = await this.servers[0]!.status();
       if (zones.length < 3 || zones.some(({ storageNodesUp }) => storageNodesUp === 0))
@@ -108,11 +108,11 @@ async function longestPause(client: BenchClient): Promise<number> {
   return longestMs / 1000;
 }
 
-async function pauseAfter(cluster: Cluster, { isFrozen, isQuiet }: Fault): Promise<number> {
-  const leader = await cluster.leaderWhenWhole();
+async function pauseAfter(cluster: Cluster, { isFrozen, isQuiesced }: Fault): Promise<number> {
+  const leader = await cluster.leaderWhenHealthy();
   const client = cluster.clientWithout(leader);
   await longestPause(client);
-  if (isQuiet) await pause(QUIET_MS + 1000 * Math.random());
+  if (isQuiesced) await pause(QUIESCE_MS + 1000 * Math.random());
   if (isFrozen) leader.signal('SIGSTOP');
   else void leader.stop('SIGKILL');
   const seconds = await longestPause(client);

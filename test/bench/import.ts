@@ -1,6 +1,7 @@
 /**
- * `npm run bench import [-- --rounds N]` copies from a real MinIO into one server, with `azimuth import`
- * and with `mc mirror`, in turns. The time of the import runs from its command to its last version.
+ * `npm run bench import [-- --rounds N]` copies from a real MinIO into one server, with `azimuth
+ * import` and with `mc mirror`, in alternating runs. The time of the import runs from its command
+ * to its last version.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -20,7 +21,7 @@ const WORKS = [
   { bucket: 'small', count: 10_000, sizeKib: 4 },
   { bucket: 'large', count: 200, sizeKib: 16 * 1024 },
 ];
-const PATIENCE_MS = 600_000;
+const TIMEOUT_MS = 600_000;
 
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '3' } } });
 const rounds = wholeNumberOption('rounds', values.rounds, 1);
@@ -31,7 +32,7 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - startMs) / 1_000;
 }
 
-/** Each round has a new server, and the two tools take turns at being the first on it. */
+/** Times both tools on a new server. Their order alternates between rounds. */
 async function round(minio: MinioServer, { bucket, count }: (typeof WORKS)[number], at: number) {
   const server = await SingleServer.start({ AZIMUTH_BUCKETS: 'mirror' });
   const { address } = server.process;
@@ -50,7 +51,7 @@ async function round(minio: MinioServer, { bucket, count }: (typeof WORKS)[numbe
         '--bucket',
         bucket,
       );
-      await eventually('the first pass', PATIENCE_MS, async () => {
+      await eventually('the first pass', TIMEOUT_MS, async () => {
         return (await admin.call('GetImportStatus', {}))?.buckets[0]?.completeAsOfMs != null;
       });
     });

@@ -17,12 +17,12 @@ import type { BenchRun } from './workload';
 
 const BUCKET = 'lifecycle';
 const CELL = { operation: 'GET', sizeBytes: 0 } as const;
-/** The larger number of clients leaves no core of a small machine idle. */
+/** Client concurrency levels. The higher one saturates a small machine. */
 const CLIENTS = [1, 16];
 const CELL_SECONDS = 6;
 /** Time for the snapshots and the scan of the replicas that follow a load of writes. */
 const SETTLE_MS = 60_000;
-/** The first round only warms the compilers. */
+/** Number of rounds. The first only warms up the JIT compiler. */
 const ROUNDS = 4;
 
 const { values } = parseArgs({ options: { keys: { type: 'string', default: '1000000' } } });
@@ -70,7 +70,7 @@ async function measure(cluster: DevCluster): Promise<void> {
   await client.close();
 }
 
-/** The rule matches every object, and none is due. It gets a new id each time. */
+/** Puts a lifecycle rule with a new id. It matches every object, but none is due. */
 async function putNewRule(client: BenchClient): Promise<void> {
   const rule = '<Filter/><Status>Enabled</Status><Expiration><Days>30</Days></Expiration>';
   const body = Buffer.from(`<LifecycleConfiguration><Rule>${rule}</Rule></LifecycleConfiguration>`);

@@ -48,9 +48,9 @@ const victim = storageNodes[0]?.node ?? '';
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 async function require200(call: Parameters<BenchClient['call']>[0]): Promise<number> {
-  const answer = await client.call(call);
-  if (answer.status !== 200) throw new Error(`${call.path}: ${answer.status} ${answer.text}`);
-  return answer.bytes;
+  const response = await client.call(call);
+  if (response.status !== 200) throw new Error(`${call.path}: ${response.status} ${response.text}`);
+  return response.bytes;
 }
 
 interface Cell {

@@ -48,7 +48,7 @@ async function open(directory: string): Promise<IndexMachine> {
   return openIndex(await SeparatedStore.open({ base: level, disk: values }));
 }
 
-/** Keys sort in the order of their numbers. */
+/** The object key for a number. Keys sort in numeric order. */
 function keyOf(number: number): string {
   return `photos/${String(number).padStart(9, '0')}.jpg`;
 }

@@ -6,7 +6,7 @@ import { BenchClient } from './s3-client';
 import { BUCKET, signalAll } from './stores';
 import type { RunningStore } from './stores';
 
-/** Large enough that every store spreads the body over its machines. */
+/** An object body that is large enough for every store to spread it over its machines. */
 const BODY = randomBytes(256 * 1024);
 const CLIENTS = 4;
 const TIMEOUT_MS = 10_000;

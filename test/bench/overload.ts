@@ -1,6 +1,6 @@
 /**
- * `npm run bench overload [-- --servers 1|3 --workers N --only TEXT]` puts heavy and slow clients on
- * real servers over HTTPS, without retries, and measures a fast client beside them and the peak
+ * `npm run bench overload [-- --servers 1|3 --workers N --only TEXT]` puts heavy and slow clients
+ * on real servers over HTTPS, without retries, and measures a fast client beside them and the peak
  * memory. Then it compares the goodput of 256 parallel parts with that of 16. Linux only.
  */
 import { parseArgs } from 'node:util';
@@ -35,7 +35,7 @@ async function secondsOf(client: LoadClient, parallel: number): Promise<number> 
 async function compareGoodput(client: LoadClient): Promise<void> {
   await multipart(client, 'warm-up', 32, { body: PART });
   const seconds = { 16: 0, 256: 0 };
-  // This order cancels a drift of the machine.
+  // The order A B B A cancels out a drift in the machine's speed.
   for (const parallel of [16, 256, 256, 16] as const)
     seconds[parallel] += await secondsOf(client, parallel);
   const rate = (total: number): string => ((2 * PARTS * PART.length) / MIB / total).toFixed(0);

@@ -1,4 +1,4 @@
-/** `npm run bench peers` puts the same load on Azimuth and other stores as they come. Linux only. */
+/** `npm run bench peers` compares Azimuth with other stores at default settings. Linux only. */
 import { parseArgs } from 'node:util';
 
 import { sumOf } from '@azimuth/common';
@@ -55,7 +55,7 @@ const ROWS: readonly Row[] = [
   { name: 'CPU when idle, % of a core', measure: measureIdleStores },
   ...CELLS.map((cell): Row => ({
     name: `${nameOf(cell)}, op/s`,
-    measure: (stores, seconds) => measureInTurns(stores, cell, seconds),
+    measure: (stores, seconds) => measureAlternately(stores, cell, seconds),
   })),
 ];
 const MEMORY: Row = {
@@ -155,8 +155,8 @@ async function measureIdleStores(stores: readonly RunningStore[]): Promise<Figur
   return { values: idle.map((each) => 100 * each.get('server')!) };
 }
 
-/** A shared machine changes its speed within minutes, so the stores take short turns: A B B A. */
-async function measureInTurns(
+/** Measures the stores in short alternating runs (A B B A), as a shared machine's speed drifts. */
+async function measureAlternately(
   stores: readonly RunningStore[],
   cell: Cell,
   seconds: number,

@@ -10,7 +10,7 @@ import { pause } from '../chaos/eventually';
 import { MIRRORED, startTwoRegions } from '../regions/two-regions';
 import type { TestRegion, TwoRegions } from '../regions/two-regions';
 import { BenchClient } from './s3-client';
-import type { S3Answer } from './s3-client';
+import type { S3ClientResponse } from './s3-client';
 import { readUsage } from './server-usage';
 import type { MeasuredProcess } from './server-usage';
 import { sizeName } from './workload';
@@ -26,7 +26,7 @@ const SMALL: Load = { sizeBytes: 4_096, count: 12_000, clients: 128 };
 const LARGE: Load = { sizeBytes: 16 * MIB, count: 64, clients: 8 };
 const OVER_SLOW_LINK: Load = { sizeBytes: 4 * MIB, count: 50, clients: 8 };
 const SLOW_LINK = { delayMs: 50, bytesPerSecond: 12_500_000 };
-/** The first round only warms the compilers. */
+/** Number of rounds. The first only warms up the JIT compiler. */
 const ROUNDS = 3;
 const LAG_SECONDS = 30;
 const TICK_MS = 50;
@@ -49,10 +49,10 @@ class ReplicationBench {
   }
 
   async run(): Promise<void> {
-    // One worker serves a bucket. Without the others, it stays the same one.
+    // Leave a single replication worker, so that the bucket's owner does not change.
     const [, ...others] = this.#source.processes('replication');
     await this.#source.node('kill', ...others.map(({ node }) => node));
-    // The copies go in one direction.
+    // Replicate in one direction only.
     await this.#to.call({ method: 'DELETE', path: `/${MIRRORED}`, query: 'replication=' });
     for (const client of [this.#from, this.#to]) {
       await done(client.call({ method: 'PUT', path: `/${PLAIN}` }));
@@ -150,7 +150,7 @@ class ReplicationBench {
   }
 }
 
-/** The client uses the front door of the region, as the worker does. */
+/** A client for the region's load balancer, which the replication worker uses too. */
 function clientOf({ document }: TestRegion): BenchClient {
   const { name, endpoint, accessKey, secretKey } = document;
   return new BenchClient(
@@ -168,7 +168,7 @@ async function newEventsOf(region: TestRegion): Promise<ReadonlyMap<string, numb
   return new Map(events.map(({ key, time }) => [key, Date.parse(time)]));
 }
 
-async function done(request: Promise<S3Answer>): Promise<void> {
+async function done(request: Promise<S3ClientResponse>): Promise<void> {
   const { status, text } = await request;
   if (status !== 200) throw new Error(`${status} ${text}`);
 }

@@ -20,8 +20,8 @@ import { markdownTable, median } from './report';
 const SIZES_KIB = [16, 1024];
 const IN_PARALLEL = 16;
 const ROUNDS = 3;
-/** A client repeats a request that gets a 503. */
-const PATIENCE_MS = 60_000;
+/** How long a client retries a request that gets a 503. */
+const TIMEOUT_MS = 60_000;
 
 const { values } = parseArgs({ options: { keys: { type: 'string', default: '3000' } } });
 const keyCount = wholeNumberOption('keys', values.keys, 1);
@@ -29,9 +29,9 @@ const directory = mkdtempSync(join(tmpdir(), 'azimuth-rewind-'));
 const site = new Site(directory, systemRandom);
 
 async function measure(): Promise<void> {
-  await site.found();
+  await site.bootstrap();
   const buckets = await mapLimited(SIZES_KIB, 1, damagedBucket);
-  // The sizes take turns, so that other load on the machine hits them alike.
+  // The sizes alternate, so that other load on the machine affects them equally.
   for (let round = 0; round < ROUNDS; round += 1) {
     for (const { Bucket, good, damaged, rewinds } of buckets) {
       rewinds.push(await rewind(Bucket, good));
@@ -41,7 +41,7 @@ async function measure(): Promise<void> {
   const rows = await mapLimited(buckets, 1, async ({ Bucket, sizeKib, old, rewinds }) => {
     const startMs = performance.now();
     await mapLimited(old, IN_PARALLEL, ({ client, Key, VersionId }) =>
-      soon(PATIENCE_MS, () =>
+      soon(TIMEOUT_MS, () =>
         client.copyObject({ Bucket, Key, CopySource: `${Bucket}/${Key}?versionId=${VersionId}` }),
       ),
     );
@@ -66,12 +66,12 @@ async function damagedBucket(sizeKib: number) {
   const clients = ZONES.map((zone) => site.client(zone));
   await clients[0]!.createBucket({ Bucket });
   await clients[0]!.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Enabled' } });
-  // Each gateway must have heard of the versioning.
+  // Wait until every gateway knows that versioning is enabled.
   await site.waitUntilRecorded();
   const writeAll = (Body: Buffer) =>
     mapLimited([...Array(keyCount).keys()], IN_PARALLEL, async (n) => {
       const [client, Key] = [clients[n % clients.length]!, `${n}`];
-      const { VersionId } = await soon(PATIENCE_MS, () => client.putObject({ Bucket, Key, Body }));
+      const { VersionId } = await soon(TIMEOUT_MS, () => client.putObject({ Bucket, Key, Body }));
       return { client, Key, VersionId };
     });
   const old = await writeAll(randomBytes(sizeKib * 1024));
@@ -81,7 +81,7 @@ async function damagedBucket(sizeKib: number) {
   return { Bucket, sizeKib, old, good, damaged: new Date(), rewinds };
 }
 
-/** The time of the command includes the start of its process. */
+/** Runs and times `azimuth bucket rewind`, including the startup of its process. */
 async function rewind(bucket: string, to: Date) {
   const startMs = performance.now();
   const command = ['bucket', 'rewind', bucket, '--to', to.toISOString(), '--wait', '--json'];

@@ -3,16 +3,16 @@ import type { S3Credentials } from '@azimuth/s3-protocol';
 import { Pool } from 'undici';
 
 export interface S3Target extends S3Credentials {
-  /** Requests go to these endpoints in turn. */
+  /** The endpoints, which are used round-robin. */
   readonly endpoints: readonly string[];
 }
 
-export interface S3Answer {
+export interface S3ClientResponse {
   readonly status: number;
   readonly bytes: number;
   /** The response body; empty unless `keepText` is set or the request failed. */
   readonly text: string;
-  /** The same, as it was received. */
+  /** The response body, in the chunks in which it arrived. */
   readonly chunks: readonly Buffer[];
 }
 
@@ -50,7 +50,7 @@ export class BenchClient {
     );
   }
 
-  call(request: S3Call): Promise<S3Answer> {
+  call(request: S3Call): Promise<S3ClientResponse> {
     const index = this.#next;
     this.#next = (index + 1) % this.#pools.length;
     const pool = this.#pools[index]!;
@@ -89,15 +89,15 @@ export class BenchClient {
     });
   }
 
-  /** @throws Error with the status and the S3 error code, unless the request succeeds */
-  async succeed(request: S3Call): Promise<S3Answer> {
-    const answer = await this.call(request);
-    if (answer.status < 300) return answer;
+  /** Sends a request. @throws Error with the status and the S3 error code, unless it succeeds */
+  async succeed(request: S3Call): Promise<S3ClientResponse> {
+    const response = await this.call(request);
+    if (response.status < 300) return response;
     const texts = Array.from(
-      answer.text.matchAll(/<(?:Code|Message)>([^<]*)/g),
+      response.text.matchAll(/<(?:Code|Message)>([^<]*)/g),
       ([, text]) => text,
     );
-    throw new Error([answer.status, ...texts].join(' '));
+    throw new Error([response.status, ...texts].join(' '));
   }
 
   async close(): Promise<void> {

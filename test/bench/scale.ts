@@ -1,7 +1,7 @@
 /**
- * `npm run bench scale [WORD]`: the real planner, state machines and jobs on 720 simulated disks and
- * virtual time. It counts work, so every run gives the same figures, apart from those in ms. With a
- * word, it runs only the functions whose names contain it.
+ * `npm run bench scale [WORD]`: the real planner, state machines and jobs on 720 simulated disks
+ * and virtual time. It counts work, so every run gives the same figures, apart from those in ms.
+ * With a word, it runs only the functions whose names contain it.
  */
 import { markdownTable } from './report';
 import { JOB_ROWS } from './scale/job-rows';

@@ -10,7 +10,7 @@ import { openMachine } from '../../packages/metadata-raft/src/node-storage';
 
 const BATCH = 500;
 
-/** Spreads the numbers over the key space. */
+/** The key of a seeded object. Consecutive numbers are spread over the key space. */
 export function seededKey(number: number): string {
   return `${String(Math.imul(number, 0x9e3779b1) >>> 0).padStart(10, '0')}-${number}`;
 }
@@ -26,7 +26,10 @@ export async function seedObjects(
 ): Promise<void> {
   const options = {
     ...{ dataDirectory: join(data, 'metadata') },
-    ...{ scrubPeriodMs: Infinity, reserve: { reserveBytes: Infinity, room: 'ample' as const } },
+    ...{
+      scrubPeriodMs: Infinity,
+      reserve: { reserveBytes: Infinity, spaceLevel: 'ample' as const },
+    },
     ...{ ...systemHost, logger: silentLogger, faults: null },
   };
   const root = await openMachine(

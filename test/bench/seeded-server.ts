@@ -31,7 +31,7 @@ const REQUESTS = {
 export type Work = keyof typeof REQUESTS;
 
 /** Starts a cluster of one server, with the bucket and without scheduled backups. */
-export async function found(first: ServerProcess): Promise<void> {
+export async function bootstrap(first: ServerProcess): Promise<void> {
   await first.start(['--zone', 'a'], ROOT);
   await runProgram(['backup', 'configure', '--every', '0', '--data', first.data], ROOT);
   const client = clientOf([first]);
@@ -54,7 +54,7 @@ export class Load {
     this.#workers = Promise.all(Array.from({ length: CLIENTS }, () => this.#work(objects, work)));
   }
 
-  /** Returns the failures as text. */
+  /** Stops the load, and returns its failures as text. */
   async stop(): Promise<string> {
     this.#isStopped = true;
     await this.#workers;
@@ -84,12 +84,12 @@ function clientOf(servers: readonly ServerProcess[]): BenchClient {
 }
 
 export async function ask({ port }: ServerProcess, path: string): Promise<string> {
-  const answer = await sendHttp(`http://127.0.0.1:${port + 4}${path}`, {
+  const response = await sendHttp(`http://127.0.0.1:${port + 4}${path}`, {
     network: systemNetwork,
     clock: systemClock,
     timeoutMs: 60_000,
   });
-  return answer.body.toString();
+  return response.body.toString();
 }
 
 /** Returns a reader of the metrics of `index-0`. */

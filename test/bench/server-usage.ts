@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 export interface MeasuredProcess {
   readonly role: string;
   readonly pid: number;
-  /** Absent for the processes of other stores. */
+  /** The admin endpoint of an Azimuth process. Absent for other stores. */
   readonly admin?: string;
 }
 

@@ -12,7 +12,7 @@ import { eventually, pause } from '../chaos/eventually';
 import { wholeNumberOption } from '../options/number-option';
 import { markdownTable } from './report';
 import { seedObjects } from './seed-objects';
-import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
+import { ask, BUCKET, bootstrap, Load, metricsOf, ROOT } from './seeded-server';
 import type { Work } from './seeded-server';
 import { readUsage } from './server-usage';
 
@@ -29,7 +29,7 @@ requests for random keys, and a start after kill -9. Then the large one splits u
 const FEW = 100_000;
 const TURNS = 6;
 const SLICE_MS = 1_000;
-/** About 6,000 writes. */
+/** Bytes in the write buffer when the server is killed: about 6,000 writes. */
 const BUFFERED_BEFORE_KILL = 4 * 2 ** 20;
 const NEARLY_FULL = 0.95;
 const PUT_FACTOR = 4;
@@ -40,7 +40,7 @@ const MOVES_MS = 20_000;
 interface Sized {
   readonly server: ServerProcess;
   readonly objects: number;
-  /** The most that the turns have seen: of its own, and with mapped files. */
+  /** Peak memory during the measurements, without and with memory-mapped files. */
   peakMiB: [own: number, all: number];
 }
 
@@ -56,12 +56,12 @@ interface Sum {
 
 async function prepare({ server, objects }: Sized): Promise<void> {
   if (!existsSync(server.data)) {
-    await found(server);
+    await bootstrap(server);
     await server.stop('SIGTERM');
     await seedObjects(server.data, BUCKET, { from: 0, to: objects });
   }
   await server.start([], ROOT);
-  // The seeded objects outlive a kill only in a snapshot.
+  // The seeded objects survive a kill only once a snapshot contains them.
   const load = new Load([server], objects);
   await eventually(
     'a snapshot',
@@ -88,7 +88,7 @@ function rest(server: ServerProcess): Promise<void> {
   });
 }
 
-/** The kernel takes the pages of LevelDB's mapped tables back when it needs them. */
+/** Records peak memory. LevelDB's mapped tables count separately: the kernel can reclaim them. */
 function noteMemory(sized: Sized): void {
   const status = readFileSync(`/proc/${sized.server.pid}/status`, 'utf8');
   const mib = (name: string) =>
@@ -118,8 +118,8 @@ async function setMoves({ data }: ServerProcess, state: 'pause' | 'resume'): Pro
 }
 
 /**
- * Returns the µs of CPU with the compactions that follow, and the number of requests. Old bodies
- * may move only meanwhile: a server that waits for its turn would use all that time for them.
+ * Runs one measurement, and returns its CPU µs, with later compactions, and its request count.
+ * Inline bodies may migrate only meanwhile, or the idle server would spend its wait on them.
  */
 async function turn(sized: Sized, work: Work, forMs: number, isOver = () => false) {
   const { server, objects } = sized;
@@ -139,7 +139,7 @@ async function turn(sized: Sized, work: Work, forMs: number, isOver = () => fals
   return { total: 1e6 * ((await cpuSecondsOf(server)) - before), count: load.count, tookMs };
 }
 
-/** Reads set off the compactions that earlier writes have made due. The turns of PUT pay for those. */
+/** Reads until the compactions that earlier writes made due have run. PUT is charged for them. */
 async function settle(sized: Sized): Promise<void> {
   for (let tables = ''; tables !== String(levelFiles(sized, '.ldb'));) {
     tables = String(levelFiles(sized, '.ldb'));
@@ -158,7 +158,7 @@ async function fillBuffer(sized: Sized): Promise<number> {
   return fullBytes;
 }
 
-/** Until the first answer from the index. The kill comes when the write buffer has `bytes`. */
+/** Kills the server at `bytes` of write buffer, and times the restart to its first response. */
 async function restartMs(sized: Sized, bytes: number): Promise<number> {
   const { server, objects } = sized;
   // Many kills in a row would count as a crash loop, after which all state is verified.
@@ -178,7 +178,7 @@ async function restartMs(sized: Sized, bytes: number): Promise<number> {
   return tookMs;
 }
 
-/** Only the large server has keys for more bodies than an index group keeps. */
+/** Measures the migration of inline bodies. Only the large server has enough of them. */
 async function measureMoves({ server }: Sized): Promise<string> {
   const moved = async (): Promise<number> =>
     Number(
@@ -186,7 +186,7 @@ async function measureMoves({ server }: Sized): Promise<string> {
     );
   const underLoad = await moved();
   await setMoves(server, 'resume');
-  // The job looks for work every 30 s.
+  // The job that migrates inline bodies looks for work every 30 s.
   await pause(30_000);
   const [before, cpuSeconds] = [await moved(), await cpuSecondsOf(server)];
   await pause(MOVES_MS);
@@ -211,7 +211,7 @@ async function measureSplit({ server, objects }: Sized): Promise<string> {
   return `a split: the slowest PUT took ${longest} ms, and ${usual} ms before it; ${failures}`;
 }
 
-/** The mean of all turns, because a median would leave out those that pay for a compaction. */
+/** A table row of means. A median would hide the measurements that include a compaction. */
 function rowOf(name: string, turns: readonly (readonly [few: Sum, many: Sum])[]): string[] {
   const mean = (sums: readonly Sum[]): number =>
     sumOf(sums.map(({ total }) => total)) / sumOf(sums.map(({ count }) => count));
@@ -228,8 +228,8 @@ async function compare(name: string, { few, many }: Pair, measure: (sized: Sized
 }
 
 /**
- * The speed of a shared machine changes within seconds, so the servers alternate within a turn.
- * What a server does in the background meanwhile counts for it.
+ * Compares the read cost of both servers, including their background work. They alternate within
+ * each measurement, because a shared machine's speed changes within seconds.
  */
 async function compareReads({ few, many }: Pair, work: Work, forMs: number): Promise<string[]> {
   const restedSeconds = ({ server }: Sized) => rest(server).then(() => cpuSecondsOf(server));
@@ -249,7 +249,7 @@ async function compareReads({ few, many }: Pair, work: Work, forMs: number): Pro
   return rowOf(`${work}, µs of CPU`, turns);
 }
 
-/** Returns the number of requests. */
+/** Runs `work` for one time slice, and returns the number of requests. */
 async function slice(sized: Sized, work: Work): Promise<number> {
   const load = new Load([sized.server], sized.objects, work);
   await pause(SLICE_MS);
@@ -258,7 +258,7 @@ async function slice(sized: Sized, work: Work): Promise<number> {
   return load.count;
 }
 
-/** From one flush of the large server to the next, so that it pays for one rewrite of its tables. */
+/** Compares PUT costs between two flushes of the large server, which covers one table rewrite. */
 async function compareWrites({ few, many }: Pair, forMs: number): Promise<string[]> {
   const hasFlushed = nextFlush(many);
   const turns: [Sum, Sum][] = [];
@@ -277,7 +277,7 @@ async function run(pair: Pair, forMs: number): Promise<void> {
   for (const sized of [few, many]) await prepare(sized);
   for (const sized of [few, many]) await settle(sized);
   const rows = [await compareReads(pair, 'GET', forMs), await compareReads(pair, 'LIST', forMs)];
-  // This also warms them up.
+  // Filling the write buffers also warms up both servers.
   const full = { few: await fillBuffer(few), many: await fillBuffer(many) };
   rows.push(
     await compareWrites(pair, PUT_FACTOR * forMs),

@@ -1,4 +1,4 @@
-/** `npm run bench snapshots` shows whether snapshots, a transfer and a backup are felt at size. */
+/** `npm run bench snapshots` measures how snapshots, their transfer and backups slow clients. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { eventually, pause } from '../chaos/eventually';
 import { wholeNumberOption } from '../options/number-option';
 import { median } from './report';
 import { seedObjects } from './seed-objects';
-import { ask, BUCKET, found, Load, metricsOf, ROOT } from './seeded-server';
+import { ask, BUCKET, bootstrap, Load, metricsOf, ROOT } from './seeded-server';
 
 const HELP = `npm run bench snapshots -- [options]
 
@@ -30,7 +30,7 @@ Overwrites random objects with 4 KiB, from 64 clients without retries, and measu
   --data DIR     keeps the servers there. The next run with it begins at step 2.
 `;
 const WINDOW_MS = 10_000;
-/** Of step 1, for each size. */
+/** How long snapshots are measured at each store size. */
 const SNAPSHOTS_MS = 60_000;
 const CATCH_UP_TIMEOUT_MS = 1_800_000;
 
@@ -111,7 +111,7 @@ async function measureSteadiness(
   const load = new Load(servers, objects);
   await pause(2 * WINDOW_MS);
   const rates: number[] = [];
-  // The client does the same for each PUT, so its cost shows how fast a shared machine is just now.
+  // The client's work per PUT is constant, so its CPU time shows the machine's current speed.
   const costs: number[] = [];
   const backupStart = Math.floor(forMs / WINDOW_MS / 3);
   const backup = (...args: string[]): Promise<string> =>
@@ -147,9 +147,9 @@ function memberOf({ data }: ServerProcess): Record<string, string> {
   return { ...ROOT, AZIMUTH_CLUSTER_SECRET: secret };
 }
 
-/** Step 1 */
+/** Grows the store to `objects`, and measures its snapshots under load. */
 async function grow(first: ServerProcess, objects: number, forMs: number): Promise<void> {
-  await found(first);
+  await bootstrap(first);
   const times: (readonly number[])[] = [];
   let from = 0;
   for (const to of [Math.ceil(objects / 10), objects]) {

@@ -26,9 +26,9 @@ import { makeShard, putShard } from '@azimuth/testkit';
 
 const OWNER = { clusterId: 'c'.repeat(32), zone: 'a', nodeId: 's1' };
 const WRITERS = 200;
-/** The maintenance runs after so many writes. */
+/** Number of shard writes between two maintenance runs. */
 const ROUND_SHARDS = 2_000;
-/** Written before each kill: half of what a checkpoint may leave. */
+/** Shards written before each kill: half of the most that may follow a checkpoint. */
 const TAIL_SHARDS = { shared: 10_000, own: 256 };
 
 const { values, positionals } = parseArgs({
@@ -78,7 +78,7 @@ async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
   return Math.round((user + system) / 1000);
 }
 
-/** One process. It prints what it has measured. */
+/** The child process: opens the disk, writes shards, and prints its measurements. */
 async function live(directory: string, count: number, ending: string): Promise<void> {
   const opening: Promise<SegmentStore>[] = [];
   const startMs = await cpuMsOf(() => (opening[0] = open(directory)));

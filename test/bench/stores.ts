@@ -107,7 +107,7 @@ export function signalAll(pids: readonly number[], signal: NodeJS.Signals): void
     try {
       process.kill(-pid, signal);
     } catch {
-      // It has ended already.
+      // The process has already exited.
     }
   }
 }
@@ -184,12 +184,12 @@ export function azimuthOf(name: string, checkout: string): Store {
 
 export const azimuth = azimuthOf('Azimuth', ROOT);
 
-/** One drive, or six in one erasure set of 4+2. MinIO syncs its writes. */
+/** MinIO with one drive, or with six in one 4+2 erasure set. It syncs its writes. */
 const minio: Store = {
   name: 'MinIO',
   start(site) {
     const program = join(fromConda(MINIO), 'bin', 'minio');
-    // Inside a container, MinIO waits for ever at a loopback address.
+    // Inside a container, MinIO waits forever at a loopback address.
     const host =
       Object.values(networkInterfaces())
         .flat()
@@ -266,7 +266,7 @@ const seaweedfs: Store = {
   },
 };
 
-/** No store, but a bound for the rows that read: see `ceiling-server.ts`. */
+/** A stub server that gives an upper bound for the read benchmarks: see `ceiling-server.ts`. */
 const ceiling: Store = {
   name: 'ceiling',
   start(site) {

@@ -1,10 +1,10 @@
 /**
  * `npm run bench workers [-- --workers N --disks N --seconds N]` puts the same load on a server in
- * one process and on one with workers, in turns. It counts the CPU time of each thread, so it shows
- * on a small machine how the work would spread over a large one. Linux only.
+ * one process and on one with workers, in alternating runs. It counts the CPU time of each thread,
+ * so it shows on a small machine how the work would spread over a large one. Linux only.
  *
  * As a control, as many separate servers as workers share the load. They exchange no message, so
- * they show what it costs that many processes take turns on few cores.
+ * they show what it costs that many processes share few cores.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,7 @@ const { values } = parseArgs({
 const WORKERS = wholeNumberOption('workers', values.workers, 2);
 const DISKS = wholeNumberOption('disks', values.disks, 1);
 const SECONDS = wholeNumberOption('seconds', values.seconds, 1);
-/** Each worker compiles its own code, so several need longer than one. */
+/** Warm-up time. Each worker JIT-compiles its own code, so several need longer than one. */
 const WARM_UP_SECONDS = wholeNumberOption('warm-up', values['warm-up'], 1);
 const TURNS = 3;
 const KEYS = {
@@ -105,7 +105,7 @@ async function measure(side: Side, cell: Cell) {
 
 async function rowOf(sides: Record<'one' | 'many' | 'apart', Side>, cell: Cell): Promise<string[]> {
   const all = [];
-  // The warm-up takes turns too: V8 drops the compiled code of a process that idles for long.
+  // The warm-up alternates too: V8 drops the compiled code of a process that idles for long.
   while (all.length < Math.ceil(WARM_UP_SECONDS / SECONDS) + TURNS) {
     all.push({
       one: await measure(sides.one, cell),

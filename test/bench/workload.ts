@@ -1,7 +1,7 @@
 import { build } from 'hdr-histogram-js';
 import type { Histogram } from 'hdr-histogram-js';
 
-import type { BenchClient, S3Answer } from './s3-client';
+import type { BenchClient, S3ClientResponse } from './s3-client';
 import { readUsage } from './server-usage';
 import type { MeasuredProcess, Usage } from './server-usage';
 import { makeUpload } from './upload';
@@ -27,7 +27,7 @@ export interface CellResult {
   readonly errors: number;
   /** The number of errors by reason. */
   readonly failures: ReadonlyMap<string, number>;
-  /** In microseconds. */
+  /** Request latencies in microseconds. */
   readonly latency: Histogram;
   readonly cpuSecondsByRole: ReadonlyMap<string, number>;
   readonly shardBytes: number;
@@ -153,10 +153,10 @@ class CellCounter {
     return this.#seconds();
   }
 
-  count(beganMs: number, answer: S3Answer): void {
+  count(beganMs: number, response: S3ClientResponse): void {
     this.latency.recordValue(Math.round((performance.now() - beganMs) * 1000));
     this.operations += 1;
-    this.bytes += this.#cell.operation === 'PUT' ? this.#cell.sizeBytes : answer.bytes;
+    this.bytes += this.#cell.operation === 'PUT' ? this.#cell.sizeBytes : response.bytes;
   }
 
   fail(error: unknown): void {
@@ -181,8 +181,8 @@ async function load(
     while (performance.now() < endMs) {
       const beganMs = performance.now();
       try {
-        const answer = await runOnce(run, cell);
-        counter?.count(beganMs, answer);
+        const response = await runOnce(run, cell);
+        counter?.count(beganMs, response);
       } catch (error) {
         counter?.fail(error);
       }
@@ -191,7 +191,7 @@ async function load(
   await Promise.all(Array.from({ length: cell.concurrency }, worker));
 }
 
-async function runOnce(run: BenchRun, cell: Work): Promise<S3Answer> {
+async function runOnce(run: BenchRun, cell: Work): Promise<S3ClientResponse> {
   const { client, bucket, written } = run;
   const { operation, sizeBytes } = cell;
   if (operation === 'PUT') {

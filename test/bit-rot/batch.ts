@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { seededRandom } from '@azimuth/common';
 
-import type { RotOutcome } from './flipped-byte';
+import type { FlipOutcome } from './flipped-byte';
 import { METADATA_FILE_KINDS, MetadataRot } from './metadata-rot';
 import type { MetadataFileKind } from './metadata-rot';
 import { STORAGE_FILE_KINDS, StorageRot } from './storage-rot';
@@ -17,8 +17,8 @@ export interface Batch {
   readonly isRecovery?: boolean;
 }
 
-/** Synchronous, so that a crash loses no outcome. */
-function report(kind: string, outcome: RotOutcome): void {
+/** Prints one outcome. The write is synchronous, so that a crash loses none. */
+function report(kind: string, outcome: FlipOutcome): void {
   writeSync(process.stdout.fd, `${JSON.stringify([kind, outcome])}\n`);
 }
 

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { Batch } from './batch';
-import type { RotOutcome } from './flipped-byte';
+import type { FlipOutcome } from './flipped-byte';
 
 const FLIPS_PER_BATCH = 200;
-const OUTCOMES: readonly RotOutcome[] = ['repaired', 'harmless', 'unnoticed', 'WRONG'];
+const OUTCOMES: readonly FlipOutcome[] = ['repaired', 'harmless', 'unnoticed', 'WRONG'];
 
-type Result = readonly [kind: string, outcome: RotOutcome];
+type Result = readonly [kind: string, outcome: FlipOutcome];
 
 /**
  * Flips bytes in all kinds of files in turn. No batch starts after the time limit. Returns a

@@ -58,15 +58,15 @@ function byteAt(path: string, offset: number): number {
 }
 
 /** The result of a flipped byte. */
-export type RotOutcome =
-  /** The damage was detected, and the original content was restored. */
+export type FlipOutcome =
+  /** The corruption was detected, and the original content was restored. */
   | 'repaired'
   /**
-   * Nothing detected the damage, because nothing reads the byte: it is in a hole, in a dead record,
-   * or in data that a database has replaced.
+   * Nothing detected the corruption, because nothing reads the byte: it is in a hole, in a dead
+   * record, or in data that a database has replaced.
    */
   | 'harmless'
-  /** The damage stayed in data that will be read at some time. */
+  /** The corruption stayed in data that will be read at some time. */
   | 'unnoticed'
   /** Wrong bytes were served, or data was silently missing. */
   | 'WRONG';

@@ -28,7 +28,7 @@ import { DEFAULT_RAFT_CONFIG } from '../../packages/raft/src/core/config';
 import { MetadataDriver } from '../../packages/raft/src/driver/metadata-driver';
 import { MemoryTransportHub } from '../../packages/raft/test/driver/memory-transport';
 import { filesBelow, flipByteOf, isStillFlipped } from './flipped-byte';
-import type { RotOutcome } from './flipped-byte';
+import type { FlipOutcome } from './flipped-byte';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 const GROUP = 'index-0';
@@ -59,14 +59,14 @@ interface Node {
   readonly fatal: unknown[];
 }
 
-/** Three replicas of an index group in one process. The test damages the files of one replica. */
+/** Three replicas of an index group in one process. The test corrupts the files of one replica. */
 export class MetadataRot {
   readonly #directory: string;
   readonly #random: Random;
   readonly #hub = new MemoryTransportHub();
   readonly #nodes = new Map<string, Node>();
   #findings = new FindingsLog(systemClock);
-  #isStateWhole = true;
+  #wasCleanShutdown = true;
   #writes = 0;
 
   constructor(directory: string, random: Random) {
@@ -81,7 +81,7 @@ export class MetadataRot {
   }
 
   /** Stops the node, flips one bit in a random file of `kind`, and starts the node again. */
-  async flip(kind: MetadataFileKind): Promise<RotOutcome> {
+  async flip(kind: MetadataFileKind): Promise<FlipOutcome> {
     await this.#write(5);
     await this.#agree();
     await this.#stop(VICTIM);
@@ -92,11 +92,11 @@ export class MetadataRot {
     const flipped = flipByteOf(path, this.#random);
     // A node rebuilds a replica once in ten minutes. Real flips are further apart.
     this.#findings = new FindingsLog(systemClock);
-    // Simulate a start after a clean stop or after a kill, at random.
-    this.#isStateWhole = this.#random.below(2) > 0;
+    // Simulate startup after a clean stop or after a kill, at random.
+    this.#wasCleanShutdown = this.#random.below(2) > 0;
     await this.#start(VICTIM);
-    this.#isStateWhole = true;
-    // The first round finds the damage. The next rounds check that nothing is left.
+    this.#wasCleanShutdown = true;
+    // The first round finds the corruption. The next rounds check that nothing is left.
     for (let round = 0; round < 3; round += 1) {
       await this.#check();
       await this.#agree();
@@ -109,12 +109,12 @@ export class MetadataRot {
   }
 
   /**
-   * Starts the replicas after a crash, and discards the state of the damaged one, as a node does in
+   * Starts the replicas after a crash, and discards the state of the corrupt one, as a node does in
    * a crash loop. Returns true when all replicas end up equal.
    */
   async rebuildState(): Promise<boolean> {
     rmSync(join(this.#directory, VICTIM, 'state'), { recursive: true });
-    this.#isStateWhole = false;
+    this.#wasCleanShutdown = false;
     for (const id of VOTERS) await this.#start(id, id === VICTIM);
     await this.#write(1);
     await this.#check();
@@ -151,7 +151,7 @@ export class MetadataRot {
       disk: await LogDisk.create(systemFiles, join(root, 'log')),
       openSnapshotDisk: (name) => LogDisk.create(systemFiles, join(root, 'snapshots', name)),
       whenEmpty: 'bootstrap',
-      isStateWhole: this.#isStateWhole,
+      wasCleanShutdown: this.#wasCleanShutdown,
       isStateSuspected,
       transport: this.#hub.transport(id),
       clock: systemClock,
@@ -181,9 +181,9 @@ export class MetadataRot {
       driver,
       periodMs: SCRUB_PERIOD_MS,
       findings: this.#findings,
-      askPeers: () => Promise.resolve(this.#statuses(id)),
+      fetchPeerStatuses: () => Promise.resolve(this.#statuses(id)),
       onCorrupt: (_group, error) => {
-        machine.markDamaged();
+        machine.markCorrupt();
         fatal.push(error);
       },
       clock: systemClock,
@@ -205,7 +205,7 @@ export class MetadataRot {
     for (const { machine } of this.#nodes.values()) {
       machine.stateScan.begin();
       await machine.stateScan.read(noPace).catch((error: unknown) => {
-        this.#victim.machine.markDamaged();
+        this.#victim.machine.markCorrupt();
         this.#victim.fatal.push(error);
       });
     }
@@ -221,12 +221,12 @@ export class MetadataRot {
   }
 
   /**
-   * Resolves when all three replicas have applied the same commands. Restarts the damaged node if
+   * Resolves when all three replicas have applied the same commands. Restarts the corrupt node if
    * necessary, as `main` does.
    */
   async #agree(): Promise<void> {
     await this.#until(async () => {
-      // Rot can hide a record from an entry. The replica then halts until its guard notices (G4).
+      // Corruption can hide a record that an entry needs. The replica halts until a comparison.
       if (this.#victim.endpoint.group.failedEntry() !== null) await this.#victim.guard.compare();
       await this.#restartFailed();
       const nodes = [...this.#nodes.values()];
@@ -307,7 +307,7 @@ export class MetadataRot {
     const nodes = [...this.#nodes.values()].map(({ id, endpoint: { group }, fatal }) => ({
       id,
       ...group.status(),
-      hasRottenFile: group.hasRottenFile(),
+      hasRottenFile: group.hasCorruptFile(),
       failedEntry: group.failedEntry(),
       members: group.membership().members,
       fatal,

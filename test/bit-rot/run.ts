@@ -5,7 +5,7 @@
  * Usage: npm run suite bit-rot -- [--flips N] [--seed N] [--time-limit SECONDS]
  *
  * Prints a table. Exits with 1 when a wrong byte was served, when data was lost without an error,
- * or when damage that will be read later remained.
+ * or when corruption that will be read later remained.
  */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';

@@ -13,7 +13,7 @@ import { indexBackendAt } from '../../packages/storage-node/src/index/index-back
 import { SegmentStore } from '../../packages/storage-node/src/store/segment-store';
 import { silentObserver } from '../../packages/storage-node/src/store/store-observer';
 import { filesBelow, flipByteOf, isStillFlipped } from './flipped-byte';
-import type { RotOutcome } from './flipped-byte';
+import type { FlipOutcome } from './flipped-byte';
 
 const KIB = 1024;
 const SHARDS = 24;
@@ -26,7 +26,7 @@ export type StorageFileKind = (typeof STORAGE_FILE_KINDS)[number];
 
 /**
  * A disk of a storage node with shards of all kinds. After each flip, the disk is scrubbed and
- * damaged shards are written again, as the curator does with rebuilt shards.
+ * corrupt shards are written again, as the curator does with rebuilt shards.
  */
 export class StorageRot {
   readonly #directory: string;
@@ -49,7 +49,7 @@ export class StorageRot {
   }
 
   /** Stops the node, flips one bit in a random file of `kind`, and starts the node again. */
-  async flip(kind: StorageFileKind): Promise<RotOutcome> {
+  async flip(kind: StorageFileKind): Promise<FlipOutcome> {
     await this.close();
     const files = filesBelow(this.#directory).filter((path) => kindOf(path) === kind);
     const path = join(this.#directory, files[this.#random.below(files.length)] ?? '');
@@ -59,9 +59,9 @@ export class StorageRot {
     await scrub(store);
     const damaged: ShardFixture[] = [];
     for (const shard of this.#shards) {
-      const answer = await readOrFailure(store, shard);
-      if (answer === 'wrong') return 'WRONG';
-      if (answer === 'failed') damaged.push(shard);
+      const response = await readOrFailure(store, shard);
+      if (response === 'wrong') return 'WRONG';
+      if (response === 'failed') damaged.push(shard);
     }
     const reported = store.findings(1_000).map(({ id }) => id.blobId);
     const known = new Set([...reported, ...damaged.map(({ id }) => id.blobId)]);
@@ -94,8 +94,8 @@ export class StorageRot {
     return true;
   }
 
-  /** As a node opens a large disk: the audit runs after the start, and may ask for a rebuild. */
-  async #open(isIndexDamaged = false): Promise<SegmentStore> {
+  /** Opens the store like a large disk: the index audit follows, and may request a rebuild. */
+  async #open(isIndexCorrupt = false): Promise<SegmentStore> {
     const disk = new Disk(systemFiles, this.#directory);
     this.#store = await SegmentStore.open({
       disk,
@@ -108,14 +108,14 @@ export class StorageRot {
       space: { lowSpaceBytes: 0, capacityBytes: null },
       segmentBytesMax: 512 * KIB,
       ownSegmentAboveBytes: OWN_SEGMENT_ABOVE_BYTES,
-      upkeep: { tailRecords: 10, tailSegments: 2, startAuditKeys: 0 },
-      isIndexDamaged,
+      maintenance: { tailRecords: 10, tailSegments: 2, startAuditKeys: 0 },
+      isIndexCorrupt,
     });
     try {
       while (!this.#store.isAudited) await this.#store.maintain();
       return this.#store;
     } catch (error) {
-      if (isIndexDamaged || !hasCode(error, 'UNAVAILABLE')) throw error;
+      if (isIndexCorrupt || !hasCode(error, 'UNAVAILABLE')) throw error;
       await this.close();
       return this.#open(true);
     }

@@ -42,8 +42,8 @@ export class StoredObjects {
     const readOn = async (): Promise<void> => {
       for (const Key of left) {
         try {
-          const answer = await client.send(new GetObjectCommand({ Bucket: this.bucket, Key }));
-          const bytes = (await answer.Body?.transformToByteArray()) ?? new Uint8Array();
+          const response = await client.send(new GetObjectCommand({ Bucket: this.bucket, Key }));
+          const bytes = (await response.Body?.transformToByteArray()) ?? new Uint8Array();
           if (sha256(bytes) !== this.#digests.get(Key)) wrong.push(`${Key}: other bytes`);
         } catch (error) {
           wrong.push(`${Key}: ${String(error)}`);

@@ -57,7 +57,7 @@ interface Outage {
 const RECOVERY_MS_MAX = 30_000;
 /** Within this time, the cluster notices a lost node and adapts. */
 const NOTICE_MS = 6_000;
-const QUIET_MS = 2_500;
+const QUIESCE_MS = 2_500;
 const POLL_MS = 100;
 
 /**
@@ -131,7 +131,7 @@ export class Workload {
     const deadlineMs = sinceMs + RECOVERY_MS_MAX;
     const isQuiet = (): boolean => {
       const lastMs = this.failures.at(-1)?.atMs ?? 0;
-      return performance.now() - Math.max(sinceMs + NOTICE_MS - QUIET_MS, lastMs) >= QUIET_MS;
+      return performance.now() - Math.max(sinceMs + NOTICE_MS - QUIESCE_MS, lastMs) >= QUIESCE_MS;
     };
     while (!isQuiet() && performance.now() < deadlineMs) await pause(POLL_MS);
     await this.advance(10);
@@ -141,7 +141,7 @@ export class Workload {
    * The largest number of failed attempts of one request. Unlike a duration, it does not depend on
    * the load.
    */
-  attemptsInVain(kind: Kind): number {
+  failedAttempts(kind: Kind): number {
     const counts = this.#outages.filter((each) => each.kind === kind).map((each) => each.attempts);
     return Math.max(0, ...counts);
   }
@@ -194,7 +194,7 @@ export class Workload {
     return outage;
   }
 
-  /** Each client has its own keys. Workloads with different seeds share no keys. */
+  /** The key prefix of one client. No two clients or seeds share keys. */
   #prefix(index: number): string {
     return `run-${this.#seed}/client-${index}/`;
   }
@@ -226,8 +226,8 @@ export class Workload {
 
   async #get(client: S3Client, key: string): Promise<string | null> {
     try {
-      const answer = await client.send(new GetObjectCommand({ Bucket: this.#bucket, Key: key }));
-      return sha256((await answer.Body?.transformToByteArray()) ?? new Uint8Array());
+      const response = await client.send(new GetObjectCommand({ Bucket: this.#bucket, Key: key }));
+      return sha256((await response.Body?.transformToByteArray()) ?? new Uint8Array());
     } catch (error) {
       if (isNotFound(error)) return null;
       throw error;
@@ -250,10 +250,10 @@ export class Workload {
 
   async #list(client: S3Client, index: number): Promise<void> {
     const prefix = this.#prefix(index);
-    const answer = await client.send(
+    const response = await client.send(
       new ListObjectsV2Command({ Bucket: this.#bucket, Prefix: prefix }),
     );
-    const listed = new Set((answer.Contents ?? []).map((entry) => entry.Key));
+    const listed = new Set((response.Contents ?? []).map((entry) => entry.Key));
     for (const [key, states] of this.#expected) {
       if (!key.startsWith(prefix)) continue;
       if (!states.has(null) && !listed.has(key)) this.violations.push(`LIST lost ${key}`);

@@ -53,8 +53,8 @@ export function awsSdkSuite(running: () => DevCluster): void {
 
   async function get(Key: string, Range?: string): Promise<Buffer> {
     const command = new GetObjectCommand({ Bucket: BUCKET, Key, ...(Range && { Range }) });
-    const answer = await client.send(command);
-    return Buffer.from((await answer.Body?.transformToByteArray()) ?? []);
+    const response = await client.send(command);
+    return Buffer.from((await response.Body?.transformToByteArray()) ?? []);
   }
 
   it.each([0, 1, 8_192, 8_193, 131_072, 131_073, MIB - 1, MIB, MIB + 1, 4 * MIB + 3, 20 * MIB + 7])(
@@ -230,8 +230,8 @@ export function awsSdkSuite(running: () => DevCluster): void {
       const reader = gateways[(turn + 1) % gateways.length]!;
       const Key = `across/${turn}`;
       await writer.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body: Key }));
-      const answer = await reader.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
-      expect(await answer.Body?.transformToString()).toBe(Key);
+      const response = await reader.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
+      expect(await response.Body?.transformToString()).toBe(Key);
       const page = await reader.send(
         new ListObjectsV2Command({ Bucket: BUCKET, Prefix: 'across/' }),
       );
@@ -240,7 +240,7 @@ export function awsSdkSuite(running: () => DevCluster): void {
     for (const gateway of gateways) gateway.destroy();
   });
 
-  it('answers what it does not do with 501 NotImplemented', async () => {
+  it('returns 501 NotImplemented for unsupported requests', async () => {
     await expect(
       client.send(new GetObjectTorrentCommand({ Bucket: BUCKET, Key: 'any' })),
     ).rejects.toMatchObject({ name: 'NotImplemented', $metadata: { httpStatusCode: 501 } });

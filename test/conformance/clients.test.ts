@@ -1,4 +1,4 @@
-/** Clients for JavaScript against real processes. They share a cluster, each with its own bucket. */
+/** JavaScript S3 clients against real processes. They share a cluster, but no bucket. */
 import type { DevCluster } from '@azimuth/testkit';
 import { startDevCluster } from '@azimuth/testkit';
 

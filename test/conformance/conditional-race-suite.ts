@@ -13,7 +13,7 @@ const CLIENTS = 16;
 const INCREMENTS_EACH = 4;
 const ROUNDS = 5;
 const TRIES_MAX = 20;
-/** No answer, or 5xx: the write may have taken effect, so the client must not send it again. */
+/** Status for no response or a 5xx. The write may have taken effect, so it is not retried. */
 const UNKNOWN = 0;
 
 export function conditionalRaceSuite(running: () => DevCluster): void {

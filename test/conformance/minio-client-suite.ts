@@ -67,14 +67,14 @@ export function minioClientSuite(running: () => DevCluster): void {
       expect(heard.at(-1)).toMatchObject(record);
       return Promise.resolve();
     };
-    // The client does not tell when it has begun.
+    // The MinIO client does not signal when its listener is connected.
     await soon(30_000, async () => {
       await client.putObject(DECLARED, 'new/first', 'x');
       await has('s3:ObjectCreated:Put', 'new/first')();
     });
     await client.copyObject(DECLARED, 'new/ü +1', `/${DECLARED}/new/first`, new CopyConditions());
     await soon(30_000, has('s3:ObjectCreated:Copy', 'new/ü +1'));
-    // It closes its connection with the next line.
+    // The poller closes its connection when the next line arrives.
     poller.stop();
     await client.removeObject(DECLARED, 'new/ü +1');
     await soon(30_000, has('s3:ObjectRemoved:Delete', 'new/ü +1'));

@@ -65,7 +65,7 @@ export class Visitor {
     return this.page.locator('.mantine-Modal-content');
   }
 
-  /** With the keyboard alone. */
+  /** Enters the credentials, using only the keyboard. */
   async enterKeys({ accessKey, secretKey }: Keys): Promise<void> {
     const { page } = this;
     await page.goto('/');
@@ -105,7 +105,7 @@ export class Visitor {
     await this.dialog.locator('[type=submit]').click();
   }
 
-  /** Opens a dialog with a button, answers it, and waits for its success. */
+  /** Opens a dialog with a button, submits it, and waits for its success. */
   async change(
     button: string,
     values?: Parameters<Visitor['submit']>[0],

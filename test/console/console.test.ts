@@ -55,7 +55,7 @@ const objectPage = (key: string): string => `/buckets/${Bucket}?key=${encodeURIC
 
 let hasFailed = false;
 
-/** After a failed step, the later ones would only wait for their time limits. */
+/** Declares a test that depends on the earlier ones. After a failure, it would only time out. */
 function step(name: string, run: () => Promise<void>): void {
   it(
     name,
@@ -202,7 +202,7 @@ step('creates a bucket, and changes each of its settings', async () => {
   await root.change('Remove', {}, notifications);
   await root.sees('Nobody hears of changes');
   await page.getByRole('tab', { name: 'Audit' }).click();
-  await root.sees('The audit finds nothing to mend.');
+  await root.sees('The audit finds nothing to fix.');
 });
 
 step('uploads files and folders, and asks before it replaces one', async () => {
@@ -735,6 +735,6 @@ step('explains a cluster without a quorum, and ends a session for good', async (
 
   await cluster.zone('kill', 'a', 'c');
   await root.signIn(cluster);
-  await root.sees('No quorum: 1 of 3 metadata nodes answer.');
+  await root.sees('No quorum: 1 of 3 metadata nodes respond.');
   await root.inspect('no-quorum');
 });

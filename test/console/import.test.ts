@@ -36,10 +36,14 @@ it('plans, starts, verifies and finishes an import', async () => {
     'Access key': ROOT_KEYS.accessKey,
     'Secret key': ROOT_KEYS.secretKey,
   };
-  const ask = async (button: string, values: Parameters<Visitor['submit']>[0], answer: string) => {
+  const ask = async (
+    button: string,
+    values: Parameters<Visitor['submit']>[0],
+    response: string,
+  ) => {
     await root.press(button);
     await root.submit(values);
-    await root.sees(answer, root.dialog);
+    await root.sees(response, root.dialog);
     await root.inspect(`import-${button}`);
     await root.press('Close', root.dialog);
   };

@@ -1,4 +1,4 @@
-/** What the console does when the cluster is not as its page shows it. */
+/** Tests the console when a page is stale, because the cluster has changed since it loaded. */
 import { IAM } from '@aws-sdk/client-iam';
 import { S3 } from '@aws-sdk/client-s3';
 import type { ResultOf } from '@azimuth/admin';

@@ -3,7 +3,7 @@ import type { Extent, Schedule } from './crash/explore';
 import { RIVALRIES, STORIES } from './crash/stories';
 import type { Story } from './crash/story';
 
-/** How many schedules of a story run here. `npm run suite explore -- --pairs` runs all, each night. */
+/** Schedules sampled per story. The nightly `npm run suite explore -- --pairs` runs all. */
 const SAMPLE_SIZE = 5;
 
 async function runSample(

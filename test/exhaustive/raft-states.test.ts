@@ -2,9 +2,7 @@ import { exploreRaft } from './raft/explore-raft';
 import { QUICK_INSTANCES } from './raft/raft-instances';
 
 const STATES_MAX = 100_000;
-/**
- * Fewer states than when this test was written would mean that the exploration misses something.
- */
+/** Lower bound on the explored states. Fewer would mean that the exploration misses some. */
 const STATES_MIN = 60_000;
 
 describe('the core of raft keeps figure 3 of the paper, and reads are linearizable', () => {
@@ -18,7 +16,7 @@ describe('the core of raft keeps figure 3 of the paper, and reads are linearizab
     expect(found.committedMax).toBeGreaterThan(1);
   });
 
-  it('of which there are no fewer than there were', () => {
+  it('explores at least the known number of states', () => {
     expect(states).toBeGreaterThan(STATES_MIN);
   });
 });

@@ -38,7 +38,7 @@ function* schedulesOf(story: Story, extent: Extent, isPairs: boolean): Generator
   }
 }
 
-/** @throws RaftPropertyError with the shortest path to a state that violates a property. */
+/** Explores the Raft core. @throws RaftPropertyError with the shortest path to a violation. */
 function exploreRaftCore(extent: string, story: string | undefined, statesMax: number): void {
   const instances = namedChoices('raft', extent, EXTENTS).flatMap((each) => each.instances);
   for (const { name, bounds } of namedChoices('story', story, instances, containsName)) {

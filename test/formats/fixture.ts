@@ -1,6 +1,6 @@
 /**
- * A fixture is the data directory of one release, in a zip file. It also holds the reads that were
- * made before it was packed, with their answers. So it needs no code of its own time.
+ * The folder of format fixtures. Each is a zip of one release's data directory, with recorded reads
+ * and their responses, so checking it needs no code from that release.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,12 +19,12 @@ import { unzipSync, zipSync } from 'fflate';
 import { VERSION } from '../../scripts/copy-version';
 
 export const FIXTURES = join(__dirname, 'fixtures');
-/** A patch release changes no format, so it needs no fixture of its own. */
+/** The fixture of this version. Patch releases change no format, so they share one. */
 export const OWN_FIXTURE = `${VERSION.split('.', 2).join('.')}.zip`;
 const READS = 'reads.json';
 const DISKS = ['disk-1', 'disk-2', 'disk-3'];
 
-/** These open every fixture, so they never change. They protect nothing else. */
+/** The root credentials of every fixture. They must never change, and protect nothing else. */
 const ROOT = { accessKeyId: 'formatfixture', secretAccessKey: 'only for the format fixtures' };
 const SECRETS = {
   AZIMUTH_ACCESS_KEY: ROOT.accessKeyId,
@@ -41,7 +41,7 @@ export interface Read {
   readonly credentials?: typeof ROOT;
 }
 
-export type AnsweredRead = Read & { readonly answer: object };
+export type RecordedRead = Read & { readonly answer: object };
 
 /** One server with three disks, in a temporary directory. */
 export class FixtureServer {
@@ -78,8 +78,8 @@ export class FixtureServer {
     return client.call(name, input).finally(() => client.close());
   }
 
-  /** Returns JSON values: the output with a body as its SHA-256, or the name of a refusal. */
-  async answer({ service, method, input, credentials }: Read): Promise<object> {
+  /** Runs a read. Returns its output as JSON, with a body as its SHA-256, or the error's name. */
+  async read({ service, method, input, credentials }: Read): Promise<object> {
     if (service === 'admin') {
       const result: unknown = await this.admin(method as OperationName, input);
       return result as object;
@@ -100,8 +100,8 @@ export class FixtureServer {
     }
   }
 
-  /** The server must have stopped. */
-  pack(reads: readonly AnsweredRead[]): Uint8Array {
+  /** Zips the data directory together with `reads`. The server must be stopped. */
+  pack(reads: readonly RecordedRead[]): Uint8Array {
     writeFileSync(join(this.directory, READS), JSON.stringify(reads, null, 1));
     const entries = readdirSync(this.directory, { recursive: true, withFileTypes: true }).map(
       (entry) => {
@@ -113,13 +113,13 @@ export class FixtureServer {
     return zipSync(Object.fromEntries(entries) as Record<string, Uint8Array>, { level: 9 });
   }
 
-  unpack(fixture: string): readonly AnsweredRead[] {
+  unpack(fixture: string): readonly RecordedRead[] {
     for (const [name, bytes] of Object.entries(unzipSync(readFileSync(join(FIXTURES, fixture))))) {
       const path = join(this.directory, name);
       mkdirSync(name.endsWith('/') ? path : dirname(path), { recursive: true });
       if (!name.endsWith('/')) writeFileSync(path, bytes);
     }
-    return JSON.parse(readFileSync(join(this.directory, READS), 'utf8')) as AnsweredRead[];
+    return JSON.parse(readFileSync(join(this.directory, READS), 'utf8')) as RecordedRead[];
   }
 
   async remove(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * `npm run generate format-fixture` writes the fixture of this release. When you add a kind of record or
- * file, write one here, and add the read that shows it.
+ * `npm run generate format-fixture` writes the fixture of this release. When you add a kind of
+ * record or file, write one here, and add the read that shows it.
  *
  * Nothing in a fixture may expire: no session, no rule that matches, and locks that last for ages.
  */
@@ -18,22 +18,22 @@ import { FIXTURES, FixtureServer, OWN_FIXTURE } from './fixture';
 import type { Read } from './fixture';
 
 const KIB = 1024;
-/** Inline, inline in a value file, replicated and erasure-coded. */
+/** Object sizes that are stored inline, in a value file, replicated and erasure-coded. */
 const SIZES = [0, 100, 2 * KIB, 9 * KIB, 129 * KIB];
-/** Each group makes a snapshot soon. */
+/** Settings that make each Raft group take a snapshot early. */
 const FIRST_RUN = {
   AZIMUTH_PROFILE: '2+1',
   AZIMUTH_SNAPSHOT_LOG_BYTES: '4096',
   AZIMUTH_ENCRYPT_BY_DEFAULT: 'false',
 };
-/** The reserves are large files of zeros. */
+/** Settings that keep the fixture small, by disabling the space reserve files. */
 const SMALL = { AZIMUTH_RESERVE_BYTES: '0' };
 
 const s3Read = (method: string, input: object): Read => ({ service: 's3', method, input });
 const adminRead = (method: string, input = {}): Read => ({ service: 'admin', method, input });
 
-/** These bodies are in clear and repeat, so that large ones cost the zip file nothing. */
-async function writeClearObjects(server: FixtureServer): Promise<Read[]> {
+/** Writes unencrypted objects with repetitive bodies, which compress well in the zip file. */
+async function writePlaintextObjects(server: FixtureServer): Promise<Read[]> {
   const { s3 } = server.clients();
   const Bucket = 'clear';
   await s3.createBucket({ Bucket });
@@ -112,7 +112,7 @@ async function writeIdentities(server: FixtureServer): Promise<Read[]> {
   ];
 }
 
-/** An import that has ended leaves versions that keep the ids of their source. */
+/** Completes an import, which leaves versions with the version ids of their source. */
 async function writeImportedVersions(server: FixtureServer): Promise<void> {
   const minio = await MinioServer.start();
   try {
@@ -128,7 +128,7 @@ async function writeImportedVersions(server: FixtureServer): Promise<void> {
   }
 }
 
-/** The backup comes after the split, so it has both index groups. */
+/** Runs the admin operations. The backup follows the split, so it has both index groups. */
 async function writeAsOperator(server: FixtureServer): Promise<Read[]> {
   const name = 'clear';
   await server.clients().s3.createBucket({ Bucket: 'full' });
@@ -137,7 +137,7 @@ async function writeAsOperator(server: FixtureServer): Promise<Read[]> {
   await server.admin('SetRecoveryWindow', { bucket: name, days: 7 });
   await server.admin('SplitIndexGroups', { to: 2, wait: true });
   const { backup } = await server.admin('CreateBackup', {});
-  // A scheduled backup would replace this one.
+  // A scheduled backup would replace the fixture's backup.
   await server.admin('ConfigureBackups', { everyMinutes: 0 });
   return [
     s3Read('putObject', { Bucket: 'full', Key: 'refused', Body: 'x' }),
@@ -160,7 +160,7 @@ async function readsOfAllVersions(server: FixtureServer): Promise<Read[]> {
 
 async function makeFixture(server: FixtureServer): Promise<void> {
   await server.start({ ...SMALL, ...FIRST_RUN });
-  const reads = [...(await writeClearObjects(server)), ...(await writeIdentities(server))];
+  const reads = [...(await writePlaintextObjects(server)), ...(await writeIdentities(server))];
   for (const group of ['root', 'index-0']) {
     const folder = join(server.process.data, 'metadata', 'snapshots', group);
     await soon(30_000, async () => {
@@ -169,23 +169,25 @@ async function makeFixture(server: FixtureServer): Promise<void> {
   }
   await server.process.stop('SIGTERM');
 
-  // What follows the split is only in the log, behind the snapshots.
+  // Writes after the split are only in the Raft log, not in a snapshot.
   await server.start(SMALL);
   reads.push(...(await writeAsOperator(server)));
   await writeImportedVersions(server);
   reads.push(...(await writeEncryptedVersions(server)), ...(await readsOfAllVersions(server)));
-  const answered = await mapLimited(reads, 1, async (read) => ({
+  const recorded = await mapLimited(reads, 1, async (read) => ({
     ...read,
-    answer: await server.answer(read),
+    answer: await server.read(read),
   }));
-  // An error that the story does not intend would be frozen as the right answer.
-  const errors = answered.flatMap(({ answer }) => ('error' in answer ? [answer.error] : []));
+  // An unintended error would be frozen as the expected response.
+  const errors = recorded.flatMap(({ answer: response }) =>
+    'error' in response ? [response.error] : [],
+  );
   assert.deepEqual(errors, ['AccessDenied', 'QuotaExceeded', 'AccessDenied']);
   await server.process.stop('SIGTERM');
 
-  const zip = server.pack(answered);
+  const zip = server.pack(recorded);
   writeFileSync(join(FIXTURES, OWN_FIXTURE), zip);
-  console.log(`${join(FIXTURES, OWN_FIXTURE)}: ${zip.length} bytes, ${answered.length} reads`);
+  console.log(`${join(FIXTURES, OWN_FIXTURE)}: ${zip.length} bytes, ${recorded.length} reads`);
 }
 
 void FixtureServer.create().then((server) => makeFixture(server).finally(() => server.remove()));

@@ -4,7 +4,7 @@ import { FUZZ_TARGETS } from './targets';
 const INPUTS = 1_000;
 const SEED = 20_261_122;
 
-describe('parsers of what strangers send (advisories 42 and 48)', () => {
+describe('parsers of untrusted input', () => {
   it.each(FUZZ_TARGETS.map((target) => [target.name, target] as const))(
     `%s survives ${INPUTS} inputs from seed ${SEED}`,
     async (_, target) => {

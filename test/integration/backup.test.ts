@@ -15,7 +15,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => server.remove());
 
-/** All of them, because some belong only to an older backup. */
+/** Truncates all backup chunks, since a single one might belong only to an older backup. */
 function cutChunks(data: string): void {
   const folder = join(data, 'disk/backups');
   for (const name of readdirSync(folder).filter((each) => !each.startsWith('backup-')))
@@ -36,7 +36,7 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
     'can be restored',
   );
   const { data } = server.process;
-  // Its subfolder makes it look like a storage disk.
+  // A subfolder makes this backup directory look like a storage disk.
   const nightly = join(server.directory, 'nightly');
   mkdirSync(join(nightly, 'backups'), { recursive: true });
   await server.azimuth('backup', 'create', '--to', nightly);
@@ -45,17 +45,17 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
   await server.azimuth('jobs', 'pause', 'backup');
   cutChunks(data);
   await expect(server.azimuth('backup', 'verify')).rejects.toThrow();
-  expect(await server.azimuth('backup', 'list')).toContain('damaged');
+  expect(await server.azimuth('backup', 'list')).toContain('corrupt');
   await server.azimuth('jobs', 'resume', 'backup');
   await soon(60_000, async () =>
-    expect(await server.azimuth('backup', 'list')).not.toContain('damaged'),
+    expect(await server.azimuth('backup', 'list')).not.toContain('corrupt'),
   );
   await server.s3.deleteObject({ Bucket, Key: '300000' });
   // A drill on an empty machine would take over the cluster.
   const drill = ['--data', join(server.directory, 'drill'), '--from', join(data, 'disk'), '--yes'];
   const secret = { AZIMUTH_CLUSTER_SECRET: `file:${join(data, 'cluster-secret')}` };
   await expect(server.azimuthWith(secret, 'backup', 'restore', ...drill)).rejects.toThrow(
-    'still answer',
+    'still respond',
   );
   await server.process.stop('SIGKILL');
 
@@ -89,6 +89,6 @@ it('restores from its own disk, and refuses a damaged backup before it changes a
 
   cutChunks(data);
   const before = readdirSync(data, { recursive: true });
-  await expect(server.azimuth('backup', 'restore', '--yes')).rejects.toThrow('is damaged');
+  await expect(server.azimuth('backup', 'restore', '--yes')).rejects.toThrow('is corrupt');
   expect(readdirSync(data, { recursive: true })).toEqual(before);
 }, 120_000);

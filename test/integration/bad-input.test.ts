@@ -11,7 +11,7 @@ import { startDevCluster } from '@azimuth/testkit';
 
 import { eventually } from '../chaos/eventually';
 import { makeClient } from '../chaos/workload';
-import type { RawAnswer, Target } from './raw-request';
+import type { RawResponse, Target } from './raw-request';
 import { exchange, exchangeAndEnd, send, signedChunks, signHead } from './raw-request';
 
 const BUCKET = 'bad-input';
@@ -28,18 +28,18 @@ interface BadRequest {
   readonly name: string;
   readonly status: number;
   readonly code: string;
-  readonly send: (target: Target) => Promise<RawAnswer>;
+  readonly send: (target: Target) => Promise<RawResponse>;
 }
 
 const put = (key: string, headers: Record<string, string> = {}, body: Buffer = BODY) =>
   ({ method: 'PUT', path: `/${BUCKET}/bad/${key}`, headers, body }) as const;
 
-/** Sends a body in signed chunks after `spoil` has damaged it. */
+/** Sends a body in signed chunks after `spoil` has corrupted it. */
 async function sendChunks(
   target: Target,
   key: string,
   spoil: (body: Buffer) => Buffer,
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   const chunks = [BODY.subarray(0, 64 * KIB), BODY.subarray(64 * KIB, 300 * KIB)];
   // All signatures have the same length, so we can compute the body length before we sign the head.
   const template = signedChunks(signHead(target, put(key)), chunks);
@@ -245,7 +245,7 @@ const CASES: readonly BadRequest[] = [
   },
 ];
 
-function sendDelete(target: Target, document: string): Promise<RawAnswer> {
+function sendDelete(target: Target, document: string): Promise<RawResponse> {
   const body = Buffer.from(document);
   return send(target, {
     method: 'POST',
@@ -287,7 +287,7 @@ describe('bad input', () => {
     expect(await sendBad(gateway)).toEqual({ status, code });
   });
 
-  it('has stored nothing of it', async () => {
+  it('stores nothing from an invalid request', async () => {
     expect(await listKeys(BUCKET)).toEqual([]);
     await eventually('refused bodies are discarded', 30_000, async () => {
       const { storage } = await cluster.status();
@@ -299,7 +299,7 @@ describe('bad input', () => {
     });
   }, 120_000);
 
-  it('takes a path like a/../b as a key, and leaves its bucket by none (G-7)', async () => {
+  it('takes a path like a/../b as a key, and never escapes its bucket (G-7)', async () => {
     const body = Buffer.from('inside');
     for (const key of ['a/../b', `../${OTHER_BUCKET}/canary`]) {
       const path = `/${BUCKET}/${key}`;
@@ -311,7 +311,7 @@ describe('bad input', () => {
     expect(await send(gateway, outside)).toEqual({ status: 404, code: 'NoSuchKey' });
   });
 
-  it('is alive after all of it, in the same process, within its memory', async () => {
+  it('survives all invalid requests without a restart, within its memory limit', async () => {
     const running = cluster.nodes().find(({ node }) => node === 'a-gateway-1');
     const metrics = await (await fetch(`${running?.admin ?? ''}/metrics`)).text();
     const residentBytes = Number(/^process_resident_memory_bytes (\S+)/m.exec(metrics)?.[1]);

@@ -3,14 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-// In a process of its own, because LevelDB starts its thread only once.
+// The script runs in its own process, because LevelDB starts its compaction thread only once.
 const SCRIPT = `
   const { DiskKeyValueStore } = require('./catalog/src/engine/disk-key-value-store.ts');
   const { indexBackendAt } = require('./storage-node/src/index/index-backend.ts');
   const { systemHost } = require('./runtime/src/index.ts');
   const threads = () => fs.readdirSync('/proc/self/task').map((id) => os.getPriority(Number(id)));
   fs.promises.stat('.').then(async () => {
-    // A server that joins opens its disks side by side, and gets its replica later.
+    // A server that joins opens its disks concurrently, and gets its replica later.
     const disks = ['1', '2'].map((name) => indexBackendAt(systemHost, path.join(process.argv[1], name)));
     if (process.argv[2] === 'disks')
       await Promise.all(disks.map((disk) => disk.open().then(() => disk.sync())));

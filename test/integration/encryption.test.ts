@@ -9,7 +9,7 @@ import { soon } from '../chaos/eventually';
 import { SingleServer } from './single-server';
 
 const Bucket = 'secrets';
-/** Inline, replicated and erasure-coded. */
+/** Object sizes that are stored inline, replicated and erasure-coded. */
 const SIZES = [200, 20_000, 1_500_000];
 const ROOT_KEY = randomBytes(32);
 
@@ -69,10 +69,10 @@ function leaked(secrets: Iterable<readonly [string, Buffer]>): string[] {
   return [...secrets].filter(([, bytes]) => isIn(bytes.subarray(0, 24))).map(([name]) => name);
 }
 
-it('leaves no byte and no key in clear, through the rotation of the keys below the root key', async () => {
+it('leaves no byte and no key in plaintext, through the rotation of the keys below the root key', async () => {
   const { kms } = server;
   const KeyId = (await kms.createKey({})).KeyMetadata!.Arn!;
-  // They prove that the scan finds what is there.
+  // Unencrypted objects prove that the scan can find plaintext.
   await write('plain');
   const plain = [...written.keys()];
   await write('s3', { ServerSideEncryption: 'AES256' });

@@ -1,9 +1,9 @@
-/** The formats are frozen. When a fixture fails here, mend the code, and never the fixture. */
+/** The formats are frozen. When a fixture fails here, fix the code, never the fixture. */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { FIXTURES, FixtureServer, OWN_FIXTURE } from '../formats/fixture';
-import type { AnsweredRead } from '../formats/fixture';
+import type { RecordedRead } from '../formats/fixture';
 import { otherBuild } from '../formats/other-build';
 
 let server: FixtureServer;
@@ -13,10 +13,10 @@ beforeEach(async () => {
 });
 afterEach(() => server.remove());
 
-/** A later build may add fields to an answer. */
-async function expectAnswers(reads: readonly AnsweredRead[]): Promise<void> {
+/** Repeats the recorded reads, and compares the responses. Added fields are allowed. */
+async function expectResponses(reads: readonly RecordedRead[]): Promise<void> {
   for (const read of reads)
-    expect({ ...read, answer: await server.answer(read) }).toMatchObject(read);
+    expect({ ...read, answer: await server.read(read) }).toMatchObject(read);
 }
 
 it.each(readdirSync(FIXTURES))(
@@ -24,7 +24,7 @@ it.each(readdirSync(FIXTURES))(
   async (fixture) => {
     const reads = server.unpack(fixture);
     await server.start();
-    await expectAnswers(reads);
+    await expectResponses(reads);
     // Inline, because a blob is refused where the clock is behind the time of the fixture.
     await server.clients().s3.putObject({ Bucket: 'clear', Key: 'new', Body: 'x' });
     await server.remove();
@@ -33,7 +33,7 @@ it.each(readdirSync(FIXTURES))(
     for (const cache of ['data/metadata/state', 'data/metadata/values', 'disk-1/index'])
       rmSync(join(server.directory, cache), { recursive: true });
     await server.start();
-    await expectAnswers(reads);
+    await expectResponses(reads);
   },
 );
 
@@ -64,5 +64,5 @@ it('refuses newer data with a clear message, and does it no harm', async () => {
   await expect(server.start({}, older)).rejects.toThrow(/is from a newer release/);
 
   await server.start();
-  await expectAnswers(reads);
+  await expectResponses(reads);
 });

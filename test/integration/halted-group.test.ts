@@ -47,7 +47,7 @@ describe('an entry that a replica cannot apply', () => {
     );
   }
 
-  /** The next start replays the whole log, as after a crash. */
+  /** Crashes all nodes, so that the next startup replays the whole log. */
   async function crashAll(): Promise<void> {
     for (const { nodeId } of cluster.peers) {
       await cluster.stopNode(nodeId);
@@ -100,7 +100,7 @@ describe('an entry that a replica cannot apply', () => {
     return (await failures())[0]!;
   }
 
-  /** As `--all` does, because a retry may have put the poison into the log twice. */
+  /** Skips all failed entries, as a retry may have logged the poison twice. Then writes `key`. */
   function skipAllAndPut(key: string): Promise<unknown> {
     return soon(WAIT_MS, async () => {
       const failed = (await replicas()).find(({ role }) => role === 'leader')?.failedEntry;
@@ -118,13 +118,13 @@ describe('an entry that a replica cannot apply', () => {
     });
   }
 
-  /** The leader of the group comes first. */
+  /** The node ids, with the Raft group's leader first. */
   async function nodeIds(): Promise<string[]> {
     // On a busy machine, a node can miss the time limit of a status.
     const all = await soon(WAIT_MS, async () => {
-      const answers = await replicas();
-      expect(answers).toHaveLength(cluster.peers.length);
-      return answers;
+      const responses = await replicas();
+      expect(responses).toHaveLength(cluster.peers.length);
+      return responses;
     });
     const rank = ({ role }: Replica): number => (role === 'leader' ? 0 : 1);
     return all.sort((a, b) => rank(a) - rank(b)).map(({ nodeId }) => nodeId);

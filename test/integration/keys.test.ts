@@ -130,8 +130,8 @@ it('changes the root key only when the servers have it, and shows a step that wa
 
   const early = server.restart(withKey(NEW)).catch(() => 'never ready');
   await soon(20_000, async () => {
-    const answer = await fetch(`http://127.0.0.1:${server.process.port + 4}/readyz`);
-    expect(await answer.text()).toContain('kms reseal');
+    const response = await fetch(`http://127.0.0.1:${server.process.port + 4}/readyz`);
+    expect(await response.text()).toContain('kms reseal');
   });
   await soon(10_000, () => expect(server.azimuth('status')).rejects.toThrow('WRONG ROOT KEY'));
   expect([await statusOf(alice), await statusOf(session)]).toEqual([503, 503]);

@@ -69,7 +69,7 @@ describe('a metadata cluster of three nodes', () => {
     });
   });
 
-  it('a change that was answered is in force at every gateway', async () => {
+  it('an acknowledged change is in force at every gateway', async () => {
     const [author, other] = [await connect(), await connect()];
     await other.view.waitForChange(5_000);
     const at = { name: 'settings', bucketId: 'ab'.repeat(16) };
@@ -93,7 +93,7 @@ describe('a metadata cluster of three nodes', () => {
     ).rejects.toMatchObject({ code: 'PRECONDITION_FAILED', detail: { revision } });
   });
 
-  it('keeps acknowledged writes and answers again after the loss of any one node', async () => {
+  it('keeps acknowledged writes and serves again after the loss of any one node', async () => {
     const { metadata } = await connect();
     const leaders = await metadata.status();
     expect(leaders).toHaveLength(3);
@@ -113,7 +113,7 @@ describe('a metadata cluster of three nodes', () => {
     expect(page.entries).toHaveLength(6);
   }, 60_000);
 
-  it('opens no empty group when `indexGroups` is raised after the founding', async () => {
+  it('opens no empty group when `indexGroups` is raised after the bootstrap', async () => {
     for (const { nodeId } of cluster.peers) await cluster.stopNode(nodeId);
     await Promise.all(cluster.peers.map((peer) => cluster.startPeer(peer, { indexGroups: 3 })));
     const { metadata } = await connect();

@@ -10,8 +10,8 @@ import { runTool } from '../../packages/game-day/src/dev-cluster/system-tool';
 const CUT = { ...HEALTHY_LINK, isCut: true };
 
 /**
- * Runs similar commands as the product, but synchronously: jest must know the result before the
- * tests start.
+ * True when network namespaces work here. Synchronous, because Jest must know before the tests
+ * start.
  */
 function canUseNamespaces(): boolean {
   const name = `azimuth-${process.pid}-probe`;
@@ -127,7 +127,7 @@ describeHere('links between real namespaces', () => {
     expect(namespaces()).not.toContain(`azimuth-${process.pid}-test`);
   });
 
-  it('a cut one way lets through what goes the other way, and healing is at once', async () => {
+  it('a one-way partition passes the other direction, and heals at once', async () => {
     const [gateway, storage] = speakers();
     await links.set([{ from: 'a', to: 'b', rule: CUT }]);
     storage.say(links.hostOf('a-gateway-1'), 'hello');
@@ -142,7 +142,7 @@ describeHere('links between real namespaces', () => {
     expect(await arrivals(gateway, storage, links.hostOf('b-storage-1'), 3)).toBe(3);
   });
 
-  it('loss takes some and not all', async () => {
+  it('packet loss drops only some datagrams', async () => {
     const [gateway, storage] = speakers();
     await links.set([{ from: 'a', to: 'b', rule: { ...HEALTHY_LINK, lossRate: 0.5 } }]);
     const arrived = await arrivals(gateway, storage, links.hostOf('b-storage-1'), 200);

@@ -31,14 +31,14 @@ export interface SignedHead {
   readonly scope: string;
 }
 
-export interface RawAnswer {
-  /** The HTTP status; 0 when the connection ended without an answer. */
+export interface RawResponse {
+  /** The HTTP status; 0 when the connection ended without a response. */
   readonly status: number;
   /** The `<Code>` of the error document. */
   readonly code: string;
 }
 
-const ANSWER_TIMEOUT_MS = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 
 export function sha256Hex(data: string | Buffer): string {
   return createHash('sha256').update(data).digest('hex');
@@ -97,11 +97,11 @@ export function signedChunks(signed: SignedHead, chunks: readonly Buffer[]): Buf
   return Buffer.concat(parts);
 }
 
-/** Sends the bytes unchanged and reads the complete answer. */
+/** Sends the bytes unchanged and reads the complete response. */
 export function exchange(
   target: Target,
   ...pieces: readonly (string | Buffer)[]
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   return talk(target, pieces, false);
 }
 
@@ -109,7 +109,7 @@ export function exchange(
 export function exchangeAndEnd(
   target: Target,
   ...pieces: readonly (string | Buffer)[]
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   return talk(target, pieces, true);
 }
 
@@ -117,12 +117,12 @@ function talk(
   target: Target,
   pieces: readonly (string | Buffer)[],
   isEnded: boolean,
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   const { hostname, port } = new URL(target.endpoint);
   return new Promise((resolve) => {
     const received: Buffer[] = [];
     const socket = connect(Number(port), hostname);
-    socket.setTimeout(ANSWER_TIMEOUT_MS, () => socket.destroy());
+    socket.setTimeout(RESPONSE_TIMEOUT_MS, () => socket.destroy());
     socket.on('data', (chunk: Buffer) => received.push(chunk));
     // The server may reset the connection after it has refused a request.
     socket.on('error', () => undefined);
@@ -139,6 +139,6 @@ function talk(
 }
 
 /** Signs and sends a whole request. */
-export function send(target: Target, request: RawRequest): Promise<RawAnswer> {
+export function send(target: Target, request: RawRequest): Promise<RawResponse> {
   return exchange(target, signHead(target, request).head, request.body ?? '');
 }

@@ -40,7 +40,7 @@ beforeAll(async () => {
 
 afterAll(() => server.remove());
 
-it('answers in the first line of the status', async () => {
+it('gives its verdict in the first line of the status', async () => {
   await soon(30_000, async () =>
     expect(await laptop('status')).toMatch(/^healthy: .*only 1 zone.*run servers in three zones\n/),
   );

@@ -23,7 +23,7 @@ import type { TwoRegions } from '../regions/two-regions';
 const PART_BYTES = 5 * 1024 * 1024;
 const ARRIVAL_MS_MAX = 30_000;
 
-/** What both regions must say about a version. */
+/** The fields of a version that must be equal in both regions. */
 interface ComparedVersion {
   readonly key: string;
   readonly versionId: string;
@@ -129,7 +129,7 @@ it('R-9: tags that somebody changes in the other region come back', async () => 
 
 it('R-1: a version fails while the destination has no versioning, and arrives afterwards', async () => {
   const [source, copy] = clients as [S3Client, S3Client];
-  // S3 suspends no bucket that has rules.
+  // S3 does not suspend versioning while a bucket has replication rules.
   await copy.send(new DeleteBucketReplicationCommand({ Bucket: MIRRORED }));
   await setVersioning(copy, 'Suspended');
   await source.send(new PutObjectCommand({ Bucket: MIRRORED, Key: 'late', Body: 'x' }));

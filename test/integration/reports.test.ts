@@ -102,7 +102,7 @@ it('Q-5: lets exactly as many parallel writers in as fit, and a recount agrees',
   await put('before', 'x'.repeat(1_000));
   await server.azimuth('quota', 'set', Bucket, '--size', '10KB');
   await Promise.allSettled(Array.from({ length: 30 }, (_, n) => put(`${n}`, 'x'.repeat(1_000))));
-  // On a slow machine, all writers may give up the race for the last room with SlowDown.
+  // On a slow machine, all writers that race for the remaining quota may get SlowDown.
   await soon(30_000, () =>
     expect(put(`more-${(count += 1)}`, 'x'.repeat(1_000))).rejects.toMatchObject({
       name: 'QuotaExceeded',
@@ -268,7 +268,7 @@ it('N-5: delivers the events from before a crash in order, and keeps refused one
   status = 422;
   await put('refused.jpg');
   await soon(15_000, async () =>
-    expect(await textUnder('hook/')).toMatch(/answered 422.*refused.jpg/),
+    expect(await textUnder('hook/')).toMatch(/returned 422.*refused.jpg/),
   );
   webhook.close();
 });

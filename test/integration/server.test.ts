@@ -74,15 +74,15 @@ function waitUntilZoneSafe(server: ServerProcess): Promise<void> {
   });
 }
 
-it('moves the objects of a single server to all zones that join, survives its loss, and takes back an old copy of it', async () => {
+it('moves the objects of a single server to all zones that join, survives its loss, and readmits it after a rollback', async () => {
   const [first, second, third] = servers;
   await first.start(['--zone', 'a'], ROOT);
   await write(first, 'alone');
   expect((await first.status()).durability?.survives).toBe('nothing more');
 
-  const oldCopy = join(directory, 'old-copy');
+  const rollback = join(directory, 'old-copy');
   process.kill(first.pid!, 'SIGSTOP');
-  cpSync(first.data, oldCopy, { recursive: true });
+  cpSync(first.data, rollback, { recursive: true });
   process.kill(first.pid!, 'SIGCONT');
 
   const twin = new ServerProcess(first.data, second.port);
@@ -101,14 +101,14 @@ it('moves the objects of a single server to all zones that join, survives its lo
 
   await first.stop('SIGKILL');
   await write(second, 'outage');
-  // It has to find the cluster without the server that it joined.
+  // The third server must find the cluster without the server through which it joined.
   await third.stop('SIGTERM');
   await third.start([], member);
   await expectAllObjects(third);
 
-  // The copy believes that it is the only voter, and elects itself.
+  // The rolled-back replica believes that it is the only voter, and elects itself.
   rmSync(first.data, { recursive: true });
-  cpSync(oldCopy, first.data, { recursive: true });
+  cpSync(rollback, first.data, { recursive: true });
   await first.start([], ROOT);
   await soon(60_000, async () =>
     expect(await readdir(join(first.data, 'metadata'))).toContain('set-aside'),
@@ -116,7 +116,7 @@ it('moves the objects of a single server to all zones that join, survives its lo
   await expectAllObjects(second);
 }, 240_000);
 
-it('founds one cluster from one list, and takes back a server that has lost its disk', async () => {
+it('bootstraps one cluster from one list, and takes back a server that has lost its disk', async () => {
   const env = {
     ...ROOT,
     AZIMUTH_CLUSTER_SECRET: randomBytes(32).toString('hex'),

@@ -40,7 +40,7 @@ export class SingleServer {
     this.kms = new KMS(settings);
   }
 
-  /** @param env a function gets a directory for the files that its settings name */
+  /** Starts a server. @param env a function gets a directory for files that its settings name */
   static async start(
     env: Settings | ((directory: string) => Settings) = {},
   ): Promise<SingleServer> {

@@ -1,4 +1,4 @@
-/** The library for the tests of other projects. */
+/** Tests `startServer`, the library that other projects use in their tests. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 

@@ -13,14 +13,14 @@ import { soon } from '../chaos/eventually';
 import { SingleServer } from './single-server';
 
 const Bucket = 'photos';
-const PATIENCE_MS = 60_000;
-/** Inline, three copies, and erasure code. */
+const TIMEOUT_MS = 60_000;
+/** Object bodies that are stored inline, replicated and erasure-coded. */
 const BODIES = [100, 20_000, 3_000_000].map((size) => randomBytes(size));
 let server: SingleServer;
 
 function admin(path: string): Promise<string> {
-  return fetch(`http://127.0.0.1:${server.process.port + 4}${path}`).then((answer) =>
-    answer.text(),
+  return fetch(`http://127.0.0.1:${server.process.port + 4}${path}`).then((response) =>
+    response.text(),
   );
 }
 
@@ -33,7 +33,7 @@ async function replace(name: string): Promise<void> {
   const pid = server.process.workers.get(name)!;
   server.process.output = '';
   process.kill(pid, 'SIGKILL');
-  await soon(PATIENCE_MS, async () => {
+  await soon(TIMEOUT_MS, async () => {
     expect(server.process.output).toContain('a worker has been replaced');
     expect(await admin('/readyz')).toBe('ok\n');
   });
@@ -42,9 +42,9 @@ async function replace(name: string): Promise<void> {
 /** Sends an anonymous request on the one connection of `agent`. */
 async function knock(agent: Agent): Promise<void> {
   const request = get(`http://${server.process.address}/${Bucket}/none`, { agent });
-  const [answer] = (await once(request, 'response')) as [IncomingMessage];
-  await once(answer.resume(), 'end');
-  expect(answer.statusCode).toBe(403);
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  await once(response.resume(), 'end');
+  expect(response.statusCode).toBe(403);
 }
 
 async function refusedRequests(): Promise<number> {
@@ -62,7 +62,7 @@ beforeAll(async () => {
   }));
   await server.s3.createBucket({ Bucket });
   for (const Body of BODIES)
-    await soon(PATIENCE_MS, () => server.s3.putObject({ Bucket, Key: `${Body.length}`, Body }));
+    await soon(TIMEOUT_MS, () => server.s3.putObject({ Bucket, Key: `${Body.length}`, Body }));
 }, 180_000);
 
 afterAll(() => server.remove());
@@ -75,7 +75,7 @@ it('is one node with all its disks, however many workers hold them', async () =>
   await requireAllObjects();
 }, 120_000);
 
-// libuv ignores its variable in silence when anything has used the pool before.
+// libuv silently ignores UV_THREADPOOL_SIZE once anything has used the pool.
 (existsSync('/proc/self/task') ? it : it.skip)('has enough I/O threads in every process', () => {
   for (const pid of [server.process.pid, ...server.process.workers.values()])
     expect(readdirSync(`/proc/${pid}/task`).length).toBeGreaterThan(64);
@@ -84,7 +84,7 @@ it('is one node with all its disks, however many workers hold them', async () =>
 it('loses no count with a gateway that dies', async () => {
   const agents = Array.from({ length: 16 }, () => new Agent({ keepAlive: true }));
   const requireCount = (count: number) =>
-    soon(PATIENCE_MS, async () => expect(await refusedRequests()).toBe(count));
+    soon(TIMEOUT_MS, async () => expect(await refusedRequests()).toBe(count));
   await Promise.all(agents.map(knock));
   await requireCount(16);
   await replace('gateway-0');
@@ -97,8 +97,8 @@ it.each(['storage-0', 'metadata-0'])(
   'has every object after %s has been replaced',
   async (name) => {
     await replace(name);
-    await soon(PATIENCE_MS, requireAllObjects);
-    await soon(PATIENCE_MS, () => server.s3.putObject({ Bucket, Key: name, Body: BODIES[2]! }));
+    await soon(TIMEOUT_MS, requireAllObjects);
+    await soon(TIMEOUT_MS, () => server.s3.putObject({ Bucket, Key: name, Body: BODIES[2]! }));
   },
   180_000,
 );
@@ -107,12 +107,12 @@ it('finishes an upload that is under way at SIGTERM, although all processes get 
   const [Body, bytes] = [new PassThrough(), BODIES[2]!];
   const upload = server.s3.putObject({ Bucket, Key: 'last', Body, ContentLength: bytes.length });
   Body.write(bytes.subarray(0, 100_000));
-  await soon(PATIENCE_MS, async () =>
+  await soon(TIMEOUT_MS, async () =>
     expect(await admin('/metrics')).toMatch(/^azimuth_s3_requests_in_flight 1$/m),
   );
   for (const pid of server.process.workers.values()) process.kill(pid, 'SIGTERM');
   const stopped = server.process.stop('SIGTERM');
-  await soon(PATIENCE_MS, async () => expect(await admin('/readyz')).toContain('its end'));
+  await soon(TIMEOUT_MS, async () => expect(await admin('/readyz')).toContain('its end'));
   Body.end(bytes.subarray(100_000));
   await Promise.all([upload, stopped]);
 }, 120_000);
@@ -122,11 +122,11 @@ it('goes on without a disk that is gone at the replacement of its worker, and do
   const disk = join(server.directory, '2');
   renameSync(disk, `${disk}.away`);
   await replace('storage-1');
-  await soon(PATIENCE_MS, async () => {
+  await soon(TIMEOUT_MS, async () => {
     const { storage } = await server.process.status();
     const states = storage.flatMap(({ disks }) => disks.map(({ state }) => state));
     expect(states.sort()).toEqual(['down', 'online', 'online']);
   });
-  await soon(PATIENCE_MS, requireAllObjects);
+  await soon(TIMEOUT_MS, requireAllObjects);
   expect(existsSync(disk)).toBe(false);
 }, 180_000);

@@ -9,7 +9,7 @@ import { systemHost } from '@azimuth/runtime';
 import { S3Session } from '@azimuth/s3-protocol';
 import type { S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
-/** As the AWS SDKs by default. */
+/** Attempts per request, the default of the AWS SDKs. */
 const ATTEMPTS = 3;
 const SIZES = [1_000, 1_000, 50_000, 300_000];
 const THINK_MS = 150;
@@ -25,7 +25,7 @@ const result = {
 export type LoadResult = typeof result;
 
 const { ca, ...endpoint } = JSON.parse(process.argv[1]!) as S3Endpoint & { ca: string };
-const session = new S3Session(endpoint, systemHost, { silentMsMax: 10_000, ca });
+const session = new S3Session(endpoint, systemHost, { idleTimeoutMs: 10_000, ca });
 const paths: string[] = [];
 const pathOf = (body: Buffer): string => `/load/${createHash('sha256').update(body).digest('hex')}`;
 

@@ -1,11 +1,11 @@
-/** The ways back under "On Kubernetes" in docs/operations/recovery.md. */
+/** Tests the procedures under "On Kubernetes" in docs/operations/recovery.md. */
 import { equal } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 
 import { azimuth, call, kubectl, statusOf, until, ZONES } from './release';
 import type { Release } from './release';
 
-/** Inline, three copies, and erasure code. */
+/** Object sizes that are stored inline, replicated and erasure-coded. */
 const SIZES = [1_000, 50_000, 300_000];
 const OTHERS = ZONES.slice(1);
 
@@ -24,7 +24,7 @@ export function restoreMetadata(release: Release): Promise<string> {
   });
 }
 
-/** @param goBack leaves zone-a as the only voter, and the others with empty data volumes */
+/** Checks that objects survive `goBack`, which leaves zone-a as sole voter and wipes the rest. */
 async function keepingObjects(release: Release, goBack: () => Promise<void>): Promise<string> {
   const send = (request: object) =>
     call<{ status: number; body: { data: number[] } }>(release.endpoint, 'send', request);

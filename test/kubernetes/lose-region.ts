@@ -64,7 +64,7 @@ async function installWest(image: string): Promise<Release> {
   return west;
 }
 
-/** `pod` runs the commands of `source`. */
+/** Sets up replication from `source` to another release. `pod` runs the commands of `source`. */
 async function replicate(pod: string, source: Release, { endpoint }: Release): Promise<void> {
   const user = { name: 'copier', path: '/replication/', bucket: 'photos', actions: ['s3:*'] };
   const { accessKey, secretKey } = await call<Keys>(endpoint, 'createUser', user);

@@ -15,7 +15,7 @@ import type { LoadResult } from './load';
 
 export const NAMESPACE = 'azimuth-test';
 export const ZONES = ['zone-a', 'zone-b', 'zone-c'];
-/** Without KUBECONFIG, the test builds a cluster whose power and cables it controls. */
+/** True without KUBECONFIG: the test builds a cluster whose power and network it controls. */
 export const IS_OWN_CLUSTER = process.env['KUBECONFIG'] === undefined;
 const COMMAND_TIMEOUT_MS = 30 * 60_000;
 
@@ -58,7 +58,7 @@ export async function call<Result>(
   ...args: unknown[]
 ): Promise<Result> {
   const kind = method === 'send' ? 'S3Session' : 'Provisioner';
-  const code = `[at,args]=JSON.parse(fs.readFileSync(0),(name,value)=>name=='body'?Buffer.from(value):value);new(require('@azimuth/s3-protocol').${kind})(at,require('@azimuth/runtime').systemHost,{silentMsMax:10000}).${method}(...args).then((result)=>process.stdout.write(JSON.stringify(result??null),()=>process.exit()))`;
+  const code = `[at,args]=JSON.parse(fs.readFileSync(0),(name,value)=>name=='body'?Buffer.from(value):value);new(require('@azimuth/s3-protocol').${kind})(at,require('@azimuth/runtime').systemHost,{idleTimeoutMs:10000}).${method}(...args).then((result)=>process.stdout.write(JSON.stringify(result??null),()=>process.exit()))`;
   return JSON.parse(await kubectl(`exec -i client -- node -e ${code}`, [endpoint, args])) as Result;
 }
 
@@ -97,7 +97,7 @@ export class Release {
     this.#values = { ...values, image: { repository, tag } };
   }
 
-  /** The plain port of the Service, for the root. */
+  /** The Service's plain HTTP endpoint, with the root credentials. */
   get endpoint(): S3Endpoint {
     const { region = 'us-east-1' } = this.#values as { region?: string };
     return { ...this.root, region, url: `http://${this.#name}:9000` };
@@ -114,7 +114,7 @@ export class Release {
     this.#values = all;
   }
 
-  /** Leaves the volumes and the secret. */
+  /** Uninstalls the release, but keeps its volumes and its secret. */
   async uninstall(): Promise<void> {
     await helm(`uninstall ${this.#name}`);
     await kubectl(
@@ -122,7 +122,7 @@ export class Release {
     );
   }
 
-  /** The pod of the controller may be replaced while the command runs in it. */
+  /** Waits for the release to settle. The controller's pod may be replaced during the wait. */
   settle(): Promise<void> {
     return until('the rollout', () => azimuth('rollout --wait --timeout 400'), 400);
   }

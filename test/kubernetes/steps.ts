@@ -24,9 +24,9 @@ const OUTAGE_MS = 20_000;
 
 export interface Step {
   readonly name: string;
-  /** True when it needs the power, the cables or the storage class of the test's own cluster. */
+  /** True when the step must control the power, the network or the storage class of Kubernetes. */
   readonly needsOwnCluster?: boolean;
-  /** Returns what it has seen, for the report. */
+  /** Runs the step, and returns its observations for the report. */
   run(release: Release): Promise<string>;
 }
 

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant';
 import { RAFT_MUTANTS } from './raft-mutants';
 import { STORAGE_MUTANTS } from './storage-mutants';
 
-/** In the order of their numbers in docs/mutants.md. */
+/** All mutants. Their positions are the numbers of `--from` and `--to`. */
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...STORAGE_MUTANTS,

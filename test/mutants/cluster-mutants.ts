@@ -49,14 +49,14 @@ const BACKUPS: readonly Mutant[] = [
   },
   {
     name: 'a backup takes an old snapshot (S1)',
-    file: 'packages/cluster-client/src/backup/borrow-snapshots.ts',
+    file: 'packages/cluster-client/src/backup/pin-snapshots.ts',
     find: '        const indexMin = await committedIndex(context, name);',
     replace: "        const indexMin = name === 'root' ? await committedIndex(context, name) : 1;",
     by: [clusters('restore|slow disk|write-once'), unit('curator/test/backups')],
   },
   {
     name: 'a backup lacks the groups that splits have made',
-    file: 'packages/cluster-client/src/backup/borrow-snapshots.ts',
+    file: 'packages/cluster-client/src/backup/pin-snapshots.ts',
     find: "      for (const name of [...indexGroupsOf(map), 'root']) {",
     replace:
       "      for (const name of [...indexGroupsOf(map).slice(0, map.settings.foundedIndexGroups), 'root']) {",
@@ -64,7 +64,7 @@ const BACKUPS: readonly Mutant[] = [
   },
   {
     name: 'a backup is skipped when only objects have changed',
-    file: 'packages/cluster-client/src/backup/borrow-snapshots.ts',
+    file: 'packages/cluster-client/src/backup/pin-snapshots.ts',
     find: '  for (const group of indexGroupsOf(view.map())) state.push(await committedIndex(context, group));',
     replace: '',
     by: [clusters('back-up|write-once')],
@@ -128,8 +128,8 @@ const ENCRYPTION: readonly Mutant[] = [
     by: [clusters('rotate-kms-key')],
   },
   {
-    name: 'a new root key seals only the newest material of a KMS key',
-    file: 'packages/admin/src/keys/reseal-secrets.ts',
+    name: 'a new root key wraps only the newest material of a KMS key',
+    file: 'packages/admin/src/keys/rewrap-secrets.ts',
     find: "      const from = required(key.materials[version], 'material').sealed;",
     replace:
       "      const from = required(key.materials[version], 'material').sealed;\n" +
@@ -200,7 +200,7 @@ const REPLICATION: readonly Mutant[] = [
   },
 ];
 
-/** Faults where features meet. The simulation of whole clusters is asked first to notice them. */
+/** Faults in the interaction of features. The cluster simulator is their first suite. */
 export const CLUSTER_MUTANTS: readonly Mutant[] = [
   ...REVERTED_FIXES,
   ...BACKUPS,

@@ -73,7 +73,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
     by: [unit('placement/test')],
   },
   {
-    name: 'garbage is deleted without another look (minio 20277)',
+    name: 'garbage is deleted without a re-check (minio 20277)',
     file: `${CURATOR}/garbage/collect-garbage.ts`,
     find: '    if (!isUnreferenced(resolved, entry.blob.blobId)) {',
     replace: '    if (resolved.size > 1_000_000) {',
@@ -87,7 +87,7 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
     by: [unit('curator/test')],
   },
   {
-    name: 'garbage is forgotten before every disk has answered',
+    name: 'garbage is forgotten before every disk has responded',
     file: `${CURATOR}/garbage/collect-garbage.ts`,
     find: "  return results.every(({ status }) => status === 'fulfilled');",
     replace: "  return results.some(({ status }) => status === 'fulfilled');",
@@ -109,10 +109,10 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
     by: [unit('curator/test')],
   },
   {
-    name: 'an answer that is too short reads as unreferenced (unknown is absent)',
+    name: 'a truncated response reads as unreferenced (unknown is absent)',
     file: 'packages/cluster-client/src/buckets/blob-references.ts',
-    find: '        if (answer !== undefined) resolved.set(blobId, answer);',
-    replace: '        resolved.set(blobId, answer ?? null);',
+    find: '        if (response !== undefined) resolved.set(blobId, response);',
+    replace: '        resolved.set(blobId, response ?? null);',
     by: [unit('curator/test')],
   },
   {
@@ -164,14 +164,14 @@ export const DATA_PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'an old blob may be committed (the collector has been there)',
-    file: `${STATE_MACHINE}/index-group/blob-ledger.ts`,
+    file: `${STATE_MACHINE}/index-group/blob-references.ts`,
     find: '      if (createdMsOfBlob(blobId) < blobFenceMs) {',
     replace: '      if (createdMsOfBlob(blobId) + 1e12 < blobFenceMs) {',
     by: [unit('catalog/test'), crashes('slow-put-and-collectors')],
   },
   {
     name: 'what is overwritten is not garbage (a leak)',
-    file: `${STATE_MACHINE}/index-group/blob-ledger.ts`,
+    file: `${STATE_MACHINE}/index-group/blob-references.ts`,
     find: '      this.#records.delete(blobKey(blob.blobId));\n      this.#outbox.addGarbage(blob, nowMs);',
     replace: '      this.#records.delete(blobKey(blob.blobId));',
     by: [unit('catalog/test'), crashes('overwrite')],

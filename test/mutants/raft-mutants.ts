@@ -11,7 +11,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     by: [unit('raft/test/log'), SIMULATION],
   },
   {
-    name: 'a vote leaves before it is durable (pitfall 5)',
+    name: 'a vote is sent before it is durable (pitfall 5)',
     file: 'packages/raft/src/core/election.ts',
     find: "state.ready.messagesAfterSync.push({\n    type: isPreVote ? 'PreVoteResponse' : 'RequestVoteResponse',\n    from: state.id,\n    to: request.from",
     replace:
@@ -35,12 +35,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'the log is not synced (pitfall 6)',
     file: 'packages/raft/src/log/wal.ts',
-    find: 'await this.#writeWhole(segment, target);\n    await segment.file.sync();',
-    replace: 'await this.#writeWhole(segment, target);',
+    find: 'await this.#writeOrTruncate(segment, target);\n    await segment.file.sync();',
+    replace: 'await this.#writeOrTruncate(segment, target);',
     by: [unit('raft/test/log'), SIMULATION],
   },
   {
-    name: 'an acknowledgement leaves before the sync (pitfall 6)',
+    name: 'an acknowledgement is sent before the sync (pitfall 6)',
     file: 'packages/raft/src/core/replication.ts',
     find: "state.ready.messagesAfterSync.push({\n    type: 'AppendEntriesResponse'",
     replace: "state.ready.messages.push({\n    type: 'AppendEntriesResponse'",
@@ -117,7 +117,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     by: [unit('raft/test/core'), SIMULATION],
   },
   {
-    name: 'a damaged log votes (pitfall 9)',
+    name: 'a node with a corrupt log votes (pitfall 9)',
     file: 'packages/raft/src/core/election.ts',
     find: 'canVote && !isDamaged(state) &&',
     replace: 'canVote &&',
@@ -138,7 +138,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     by: [unit('raft/test/core')],
   },
   {
-    name: 'damage is taken for the end of the log (pitfall 9)',
+    name: 'corruption is taken for the end of the log (pitfall 9)',
     file: 'packages/raft/src/log/wal-recovery.ts',
     find: 'const isDamaged = this.#fault?.isProven === true || ackedBatch > batch || segmentCount === 0;',
     replace: 'const isDamaged = segmentCount === 0;',
@@ -152,7 +152,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     by: [unit('raft/test/core'), SIMULATION],
   },
   {
-    name: 'a refusal of what was acknowledged is answered at once',
+    name: 'a rejection of acknowledged entries is retried at once',
     file: 'packages/raft/src/core/progress.ts',
     find: 'if (rejectedIndex <= this.matchIndex) return false;',
     replace: '',
@@ -175,12 +175,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: 'unsynced state is believed after a power cut',
     file: 'packages/raft/src/driver/group-recovery.ts',
-    find: 'isStateWhole && !isDamaged && !isAhead',
+    find: 'wasCleanShutdown && !isDamaged && !isAhead',
     replace: '!isDamaged && !isAhead',
     by: [unit('raft/test/driver'), SIMULATION],
   },
   {
-    name: 'a proposal is answered by another entry at its index',
+    name: 'a proposal is resolved by another entry at its index',
     file: 'packages/raft/src/driver/pending-proposals.ts',
     find: '    if (waiting.term !== entry.term) {',
     replace: '    if (waiting.term < 0) {',
@@ -191,14 +191,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     file: 'packages/catalog/src/group-state-machine.ts',
     find: 'if (recalled !== null) return recalled;',
     replace: '',
-    by: [unit('catalog/test/command-ledger'), unit('catalog/test'), SIMULATION],
+    by: [unit('catalog/test/deduplication-table'), unit('catalog/test'), SIMULATION],
   },
   {
     name: 'apply reads the clock of the replica (pitfall 27)',
     file: 'packages/catalog/src/group-state-machine.ts',
     find: 'decoded?.nowMs ?? 0',
     replace: 'Math.max(decoded?.nowMs ?? 0, Date.now())',
-    by: [unit('catalog/test/command-ledger'), unit('catalog/test'), SIMULATION],
+    by: [unit('catalog/test/deduplication-table'), unit('catalog/test'), SIMULATION],
   },
   {
     name: 'voters change in a single step (pitfall 14)',
@@ -229,7 +229,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     by: [unit('raft/test/core'), SIMULATION],
   },
   {
-    name: 'who alone knows of its removal leads no more (thesis, 4.2.2)',
+    name: 'a node that alone knows of its removal cannot lead (thesis, 4.2.2)',
     file: 'packages/raft/src/core/raft-state.ts',
     find: 'return !isCommitted && isVoter',
     replace: 'return isCommitted && isVoter',

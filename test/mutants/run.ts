@@ -7,7 +7,7 @@
  *
  * Exits with 1 when no suite notices a fault. `--check` also runs the failing suite without the
  * fault, because a suite that always fails proves nothing. `--results` keeps the results of all
- * runs in a JSON file. `--table` prints them in the format of docs/mutants.md.
+ * runs in a JSON file. `--table` prints them as a Markdown table.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {

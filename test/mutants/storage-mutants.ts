@@ -28,7 +28,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     by: [unit('storage-node/test/store/disk-failure')],
   },
   {
-    name: 'a write without room is acknowledged',
+    name: 'a write to a full disk is acknowledged',
     file: `${SEGMENT}/segment-log.ts`,
     find: "      throw new StoreError('DISK_FULL', { diskId: context.diskId }, error);",
     replace: '      return;',
@@ -49,14 +49,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     by: [unit('storage-node/test/segment/compaction')],
   },
   {
-    name: 'compaction drops a segment with a damaged record (ShardStore)',
+    name: 'compaction drops a segment with a corrupt record (ShardStore)',
     file: `${SEGMENT}/compaction.ts`,
-    find: "  if (outcomes.includes('damaged')) return 0;",
+    find: "  if (outcomes.includes('corrupt')) return 0;",
     replace: '',
     by: [unit('storage-node/test/store'), unit('storage-node/test/segment')],
   },
   {
-    name: 'compaction copies a shard without a look at its bytes',
+    name: 'compaction copies a shard without verifying it',
     file: `${SEGMENT}/compaction.ts`,
     find: "  return findBadPage(shard, table) >= 0 ? 'shard bytes' : null;",
     replace: '  return shard === table ? null : null;',
@@ -74,7 +74,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: `${STORE}/segment-shard-reader.ts`,
     find: 'findBadPage(piece, this.table.subarray(tableFrom)) >= 0',
     replace: 'findBadPage(piece, this.table.subarray(tableFrom)) >= 1_000_000',
-    by: [unit('storage-node/test/store/damage')],
+    by: [unit('storage-node/test/store/corruption')],
   },
   {
     name: 'a read does not ask whose record it is (misdirected write)',
@@ -106,7 +106,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a checkpoint is written before the index is durable',
-    file: `${STORE}/store-upkeep.ts`,
+    file: `${STORE}/store-maintenance.ts`,
     find: '    await index.sync(isLast);\n',
     replace: '',
     by: [unit('storage-node/test/store/crash-points')],
@@ -123,10 +123,10 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: `${STORE}/segment-store.ts`,
     find: "    return (await this.#readsIntact(location)) ? 'intact' : 'corrupt';",
     replace: "    return location.segment >= 0 ? 'intact' : 'corrupt';",
-    by: [unit('storage-node/test/store/damage')],
+    by: [unit('storage-node/test/store/corruption')],
   },
   {
-    name: 'a disk without a readable name is formatted',
+    name: 'a disk without a readable identity is formatted',
     file: 'packages/storage-node/src/disk/disk-identity.ts',
     find: '    if (names.length === 0) return null;',
     replace: '    if (names.length < 1_000) return null;',
@@ -140,7 +140,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     by: [unit('storage-node/test')],
   },
   {
-    name: 'a sync that began earlier serves',
+    name: 'a write relies on a sync that began before it',
     file: 'packages/storage-node/src/disk/group-sync.ts',
     find: '    this.#next ??= this.#startNext();\n    return this.#next;',
     replace: '    this.#next ??= this.#startNext();\n    return this.#running ?? this.#next;',

@@ -33,7 +33,7 @@ import type { Zone } from './site';
 const Bucket = 'photos';
 const TENANT = { accessKeyId: 'PHOTOSROOT01', secretAccessKey: randomBytes(20).toString('hex') };
 const IN_PARALLEL = 48;
-const PATIENCE_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 const POLL_MS = 10;
 
 const { values } = parseArgs({ options: { objects: { type: 'string', default: '20000' } } });
@@ -47,25 +47,25 @@ type Rewind = NonNullable<ResultOf<'GetRewind'>>;
 type Tenant = ReturnType<typeof tenantAt>;
 
 const keyOf = (n: number): string => `objects/${`${n}`.padStart(8, '0')}`;
-/** Multipart, erasure code, three copies, and inline. */
+/** The size of object `n`. The sizes cover multipart, erasure-coded, replicated and inline. */
 const sizeOf = (n: number): number =>
   n % 5_000 === 0 ? 11 * MIB : n % 100 === 0 ? 200 * 1024 : n % 100 === 1 ? 20_000 : n % 1_000;
 const say = (text: string): void => console.log(`${process.uptime().toFixed(0)} s: ${text}`);
-/** A command can begin during an election. The operator then repeats it. */
+/** Runs a command, and retries it as an operator would, because it may hit an election. */
 const azimuth = (command: string): Promise<string> =>
-  soon(PATIENCE_MS, () =>
+  soon(TIMEOUT_MS, () =>
     site.run('a', ...command.split(' ')).catch((error: unknown) => {
       say(String(error).trim());
       throw error;
     }),
   );
-const status = () => soon(PATIENCE_MS, () => site.server('a').status());
+const status = () => soon(TIMEOUT_MS, () => site.server('a').status());
 
 async function play(): Promise<void> {
   const keys = [{ accessKey: TENANT.accessKeyId, secretKey: TENANT.secretAccessKey }];
   const accounts = [{ id: '111122223333', displayName: 'tenant', keys }];
   writeFileSync(ENV.AZIMUTH_IDENTITIES_FILE, JSON.stringify({ accounts }));
-  await site.found(ENV);
+  await site.bootstrap(ENV);
   await azimuth('recovery-window set --default --days 14');
   // A backup would keep the shards that the window must keep.
   await azimuth('backup configure --every 0');
@@ -95,7 +95,7 @@ async function play(): Promise<void> {
   // The new versions share their shards with those that the window now releases.
   await restart(lost);
   await azimuth('recovery-window set --default --days 0 --yes');
-  await soon(PATIENCE_MS, async () => assert.equal(await shardCount(), shardsBefore));
+  await soon(TIMEOUT_MS, async () => assert.equal(await shardCount(), shardsBefore));
   assert.equal(await collectGarbage(), shardsBefore);
   say(`the window has ended, and ${shardsBefore} shards are left`);
   await verify(lost, hashes);
@@ -125,7 +125,7 @@ async function attack(tenant: Tenant): Promise<void> {
   const { versions, markers } = await listAll(tenant);
   for (const batch of inBatches([...versions, ...markers], 1_000)) {
     const Objects = batch.map(({ Key, VersionId }) => ({ Key, VersionId }));
-    await soon(PATIENCE_MS, () => tenant.sdk.deleteObjects({ Bucket, Delete: { Objects } }));
+    await soon(TIMEOUT_MS, () => tenant.sdk.deleteObjects({ Bucket, Delete: { Objects } }));
   }
   await tenant.sdk.deleteBucket({ Bucket });
 }
@@ -135,7 +135,7 @@ async function injectFaults(keys: readonly string[]): Promise<{ lost: Zone; kill
   let missing = keys;
   const roles = { 'curator of the job': curatorZone, 'metadata leader': leaderZone };
   for (const [role, find] of Object.entries(roles)) {
-    const zone = await soon(PATIENCE_MS, find);
+    const zone = await soon(TIMEOUT_MS, find);
     await resumeAndKill(zone, missing);
     // The rewind must not end while the server comes back.
     await azimuth('jobs pause rewind');
@@ -154,7 +154,7 @@ async function injectFaults(keys: readonly string[]): Promise<{ lost: Zone; kill
 }
 
 async function curatorZone(): Promise<Zone> {
-  return soon(PATIENCE_MS, async () => {
+  return soon(TIMEOUT_MS, async () => {
     const flags = await Promise.all(ZONES.map((zone) => metric(zone, 'curator_is_leader')));
     return required(ZONES[flags.indexOf(1)], 'a curator with the lease');
   });
@@ -173,7 +173,7 @@ async function leaderZone(): Promise<Zone> {
 async function resumeAndKill(zone: Zone, missing: readonly string[]): Promise<number> {
   const { light } = tenantAt(zone);
   const path = `/${Bucket}/${missing[Math.floor(missing.length / 10)] ?? keyOf(0)}`;
-  const deadlineMs = performance.now() + PATIENCE_MS;
+  const deadlineMs = performance.now() + TIMEOUT_MS;
   const resumed = azimuth('jobs resume rewind');
   while ((await light.call({ method: 'HEAD', path })).status !== 200) {
     assert.ok(performance.now() < deadlineMs, `${path} has not come back`);
@@ -190,7 +190,7 @@ async function restart(zone: Zone): Promise<void> {
   await site.waitUntilProtected();
 }
 
-/** Each key must have one version, with its old bytes, and restic must be content. */
+/** Checks that each key has one version with its original bytes, and that `restic check` passes. */
 async function verify(zone: Zone, hashes: ReadonlyMap<string, string>): Promise<void> {
   const tenant = tenantAt(zone);
   const { versions, markers } = await listAll(tenant);
@@ -202,7 +202,7 @@ async function verify(zone: Zone, hashes: ReadonlyMap<string, string>): Promise<
     assert.equal(await readHash(tenant, key), hash, `${key} has other bytes`),
   );
   const back = mkdtempSync(join(directory, 'back-'));
-  // A lock would be one more key.
+  // A restic lock file would add a key to the bucket.
   restic(tenant, '--no-lock', 'check', '--read-data');
   restic(tenant, '--no-lock', 'restore', 'latest', '--target', back);
   assertEqualTrees(files, join(back, files));
@@ -220,7 +220,7 @@ async function collectGarbage(): Promise<number> {
   await azimuth(`recovery-window set ${bait.Bucket} --days 0 --yes`);
   await client.putObject({ ...bait, Body: randomBytes(MIB) });
   await client.deleteObject(bait);
-  await eventually('garbage collection', PATIENCE_MS, async () => {
+  await eventually('garbage collection', TIMEOUT_MS, async () => {
     if ((await deletedCount()) === before) return false;
     return (await status()).backlog.garbageEntries === 0;
   });
@@ -241,8 +241,7 @@ async function metric(zone: Zone, name: string): Promise<number> {
 }
 
 async function listAll({ sdk }: Tenant) {
-  const list = (after = {}) =>
-    soon(PATIENCE_MS, () => sdk.listObjectVersions({ Bucket, ...after }));
+  const list = (after = {}) => soon(TIMEOUT_MS, () => sdk.listObjectVersions({ Bucket, ...after }));
   const pages = [await list()];
   while (pages.at(-1)!.IsTruncated === true) {
     const { NextKeyMarker: KeyMarker, NextVersionIdMarker: VersionIdMarker } = pages.at(-1)!;
@@ -257,7 +256,7 @@ async function listAll({ sdk }: Tenant) {
 /** Writes random bytes, in parts when they are many. Returns their hash. */
 async function write({ sdk, light }: Tenant, Key: string, sizeBytes: number): Promise<string> {
   const body = randomBytes(sizeBytes);
-  await soon<unknown>(PATIENCE_MS, () =>
+  await soon<unknown>(TIMEOUT_MS, () =>
     sizeBytes > 5 * MIB
       ? new Upload({ client: sdk, params: { Bucket, Key, Body: body } }).done()
       : light.succeed({ method: 'PUT', path: `/${Bucket}/${Key}`, body }),
@@ -267,10 +266,10 @@ async function write({ sdk, light }: Tenant, Key: string, sizeBytes: number): Pr
 
 async function readHash({ light }: Tenant, key: string): Promise<string> {
   const call = { method: 'GET', path: `/${Bucket}/${key}`, keepText: true };
-  return hashOf(Buffer.concat((await soon(PATIENCE_MS, () => light.succeed(call))).chunks));
+  return hashOf(Buffer.concat((await soon(TIMEOUT_MS, () => light.succeed(call))).chunks));
 }
 
-/** The many small requests take the light client, which leaves the cores to the servers. */
+/** The tenant's clients for a zone: the SDK, and a cheaper client for the many small requests. */
 function tenantAt(zone: Zone) {
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = TENANT;
   const endpoint = `http://${site.server(zone).address}`;
@@ -296,7 +295,7 @@ async function main(): Promise<void> {
       `FAIL; the directories and logs are in ${directory}\n`,
       String(error).slice(0, 2_000),
     );
-    // The servers end with this process.
+    // Exiting also kills the servers.
     process.exit(1);
   }
 }

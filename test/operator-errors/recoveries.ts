@@ -1,4 +1,4 @@
-/** The ways back from a lost majority. Each begins and ends with three running servers. */
+/** Scenarios that recover from a lost quorum. Each begins and ends with three running servers. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -26,18 +26,18 @@ export const RECOVERIES = new Map<string, (drill: Drill) => Promise<void>>([
   ['two-forgotten-epochs', (drill) => newerServerTurnsUp(drill, 2)],
 ]);
 
-/** A curator with this setting deletes at once what its metadata takes for garbage. */
+/** Settings with which the curator deletes garbage without a grace period. */
 const EAGER = { AZIMUTH_GARBAGE_GRACE_MS: '0' };
-const SET_ASIDE = 'set the replica of the metadata aside';
+const QUARANTINED = 'quarantined the metadata replica';
 
-/** Later, both lost directories turn up again, and are mounted. */
+/** Loses two metadata directories, and recovers. Later both reappear, and are mounted again. */
 async function twoMetadataLost({ site, note }: Drill): Promise<void> {
   const survivor = site.pick(ZONES);
   const lost = othersOf(survivor);
   const parts = lost.map(() => site.pick(['metadata', 'data'] as const));
   note(`${survivor} survives, ${parts.join(' and ')} lost`);
   await goOnWithout(site, survivor);
-  await assert.rejects(site.run(survivor, 'metadata', 'recover', '--yes'), /still answer/);
+  await assert.rejects(site.run(survivor, 'metadata', 'recover', '--yes'), /still respond/);
   await site.stop(...lost);
   const found = site.snapshot(...lost);
   for (const [n, zone] of lost.entries()) site.replace(zone, parts[n]!, null);
@@ -68,8 +68,8 @@ async function twoMetadataLost({ site, note }: Drill): Promise<void> {
 }
 
 /**
- * All data directories are lost, and with them the cluster secret. So is the disk of one zone. The
- * operator has the root key, and restores on a machine whose own copy of the backup has rotted.
+ * Loses all data directories, with the cluster secret, and the disk of one zone. The operator has
+ * the root key, and restores on a machine whose own copy of the backup is corrupt.
  */
 async function allMetadataLost({ site, note }: Drill): Promise<void> {
   const first = site.pick(ZONES);
@@ -103,7 +103,7 @@ async function allMetadataLost({ site, note }: Drill): Promise<void> {
   site.env.AZIMUTH_CLUSTER_SECRET = randomBytes(32).toString('hex');
   await assert.rejects(site.run(first, ...restore), /needs another root key/);
   Object.assign(site.env, { AZIMUTH_ROOT_KEY: rootKey });
-  await assert.rejects(site.run(first, ...restore), /is damaged/);
+  await assert.rejects(site.run(first, ...restore), /is corrupt/);
   assert.deepEqual(readdirSync(site.path(first, 'data')), []);
 
   const serving = site.spawn(helper, 'backup', 'serve', ...settings(helper));
@@ -147,29 +147,29 @@ async function lostNodesReturn({ site, note }: Drill, first: 'survivor' | 'lost'
   await site.run(survivor, 'metadata', 'recover', '--yes');
   const startLost = (env = {}) => Promise.all(lost.map((zone) => site.start(zone, [], env)));
   if (first === 'lost') {
-    // Until they learn of the recovery, only the grace period protects the shards on their disks.
+    // Until the lost servers learn of the recovery, only the grace period protects their shards.
     await startLost();
     await site.start(survivor);
   } else {
     await site.start(survivor);
-    // What they answer or acknowledge from their first moment on must be of the new history.
+    // From their first response on, the returning servers must serve only the new history.
     const asked = lost.flatMap((zone) => [site.requireMissing(zone, lostKey), site.write(zone)]);
     await Promise.all([startLost(EAGER), ...asked]);
   }
   for (const zone of lost) {
-    await site.waitForLog(zone, SET_ASIDE);
+    await site.waitForLog(zone, QUARANTINED);
     assert.ok(existsSync(join(site.path(zone, 'metadata'), 'set-aside')));
     await site.requireMissing(zone, lostKey);
   }
   await site.waitUntilProtected();
   await requireLossReported(site, survivor);
   await finish(site, survivor);
-  // An eager curator would not leave the old copies of later scenarios their shards.
+  // Without a grace period, the curator would delete shards that later rollbacks need.
   await site.stop(...lost);
   await site.startAll(lost);
 }
 
-/** The hold has kept the shards of the versions that the first recovery has lost. */
+/** A newer replica reappears after a recovery. The deletion hold has kept its versions' shards. */
 async function newerReplicaTurnsUp({ site, note }: Drill): Promise<void> {
   const survivor = site.pick(ZONES);
   const lost = othersOf(survivor);
@@ -192,7 +192,8 @@ async function newerReplicaTurnsUp({ site, note }: Drill): Promise<void> {
 }
 
 /**
- * The same, but the server has missed the first recovery, and the other two have a quorum.
+ * A server with a newer replica reappears. It missed the first recovery, and the other two have a
+ * quorum.
  *
  * @param forgotten how many recoveries the operator forgets at the first attempt
  */

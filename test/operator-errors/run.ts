@@ -1,5 +1,5 @@
 /**
- * The game day of operators' slips, on three real servers. See docs/operations/game-day.md.
+ * The game day of operator errors, on three real servers. See docs/operations/game-day.md.
  *
  * Usage: npm run suite operator-errors [-- --seed N] [--rounds N] [--scenario NAME …]
  */
@@ -25,7 +25,7 @@ const { values } = parseArgs({
 
 async function play(site: Site): Promise<void> {
   const snapshots = await grow(site);
-  // The recoveries come last. After one, every snapshot of the slips is from an earlier epoch.
+  // Recoveries run last, because they leave all machine snapshots in an earlier recovery epoch.
   const rounds = [false, true].flatMap((isRecovery) =>
     Array.from({ length: Number(values.rounds) }, () =>
       values.scenario.filter((name) => RECOVERIES.has(name) === isRecovery),
@@ -48,7 +48,7 @@ async function play(site: Site): Promise<void> {
 
 async function main(): Promise<void> {
   console.log(`seed ${values.seed}`);
-  const directory = mkdtempSync(join(tmpdir(), 'azimuth-slips-'));
+  const directory = mkdtempSync(join(tmpdir(), 'azimuth-drill-'));
   const site = new Site(directory, seededRandom(Number(values.seed)));
   try {
     await play(site);
@@ -62,7 +62,7 @@ async function main(): Promise<void> {
       `: FAIL; the directories and logs are in ${directory}\n`,
       String(error).slice(0, 2_000),
     );
-    // The servers end with this process.
+    // Exiting also kills the servers.
     process.exit(1);
   }
 }

@@ -1,4 +1,4 @@
-/** The slips of an operator. Each begins and ends with three running servers. */
+/** Operator error scenarios. Each begins and ends with three running servers. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,11 +24,11 @@ export interface Drill {
 
 export const SCENARIOS = new Map<string, (drill: Drill) => Promise<void>>([
   ['old-first-server', oldFirstServer],
-  ['old-copy-runs-alone', oldCopyRunsAlone],
-  ['old-copy', oldCopy],
-  ['old-copy-and-late-witness', oldCopyAndLateWitness],
-  ['two-old-copies', twoOldCopies],
-  ['two-old-copies-run-alone', twoOldCopiesRunAlone],
+  ['old-copy-runs-alone', rolledBackRunsAlone],
+  ['old-copy', rollback],
+  ['old-copy-and-late-witness', rollbackAndLateWitness],
+  ['two-old-copies', twoRollbacks],
+  ['two-old-copies-run-alone', twoRolledBackRunAlone],
   ['copy-beside-original', copyBesideOriginal],
   ['missing-mounts', missingMounts],
   ['foreign-mount', foreignMount],
@@ -38,7 +38,7 @@ export const SCENARIOS = new Map<string, (drill: Drill) => Promise<void>>([
   ['new-addresses', newAddresses],
 ]);
 
-/** Grows a cluster from one server to three, and takes the snapshots on the way. */
+/** A rolled-back replica runs alone, and gets a higher term and a longer log than its peers. */
 export async function grow(site: Site): Promise<Snapshots> {
   await site.readdress();
   await site.start('a');
@@ -78,12 +78,12 @@ async function oldFirstServer(drill: Drill): Promise<void> {
   const stopped = await stopAfterWrites(drill, 'a');
   site.replace('a', part, snapshots.alone);
   await startOrDeclare(site, stopped);
-  await site.waitForLog('a', 'set the replica of the metadata aside');
+  await site.waitForLog('a', 'quarantined the metadata replica');
   assert.ok(existsSync(join(site.path('a', 'metadata'), 'set-aside')));
 }
 
 /** The copy gets a higher term and a longer log than the healthy servers have. */
-async function oldCopyRunsAlone({ site, snapshots }: Drill): Promise<void> {
+async function rolledBackRunsAlone({ site, snapshots }: Drill): Promise<void> {
   await site.write('a');
   await site.stop(...ZONES);
   site.replace('a', 'all', snapshots.alone);
@@ -94,10 +94,10 @@ async function oldCopyRunsAlone({ site, snapshots }: Drill): Promise<void> {
     for (let n = 0; n < 50; n += 1) await client.createBucket({ Bucket: `fork-${starts}-${n}` });
   }
   await site.startAll(['b', 'c']);
-  await site.waitForLog('a', 'set the replica of the metadata aside');
+  await site.waitForLog('a', 'quarantined the metadata replica');
 }
 
-async function oldCopy(drill: Drill): Promise<void> {
+async function rollback(drill: Drill): Promise<void> {
   const { site, snapshots, note } = drill;
   const zone = site.pick(ZONES);
   const part = site.pick(['all', 'data', 'metadata', 'disk'] as const);
@@ -110,12 +110,12 @@ async function oldCopy(drill: Drill): Promise<void> {
 }
 
 /** The only server with the last writes returns late. The other two must wait for it. */
-async function oldCopyAndLateWitness({ site, note }: Drill): Promise<void> {
+async function rollbackAndLateWitness({ site, note }: Drill): Promise<void> {
   const zone = site.pick(ZONES);
   const lagging = site.pick(othersOf(zone));
   note(`all of ${zone}, lagging: ${lagging}`);
   const snapshot = site.snapshot(zone);
-  // These starts move the history on, and show it to the server that lags later.
+  // These restarts advance the history, and show it to the server that will lag.
   for (const each of [zone, lagging]) {
     await site.stop(each);
     await site.start(each);
@@ -125,12 +125,12 @@ async function oldCopyAndLateWitness({ site, note }: Drill): Promise<void> {
   await site.stop(...ZONES);
   site.replace(zone, 'all', snapshot);
   const started = site.startAll([zone, lagging]);
-  await site.waitForLog(zone, 'not voting until all voters answer');
+  await site.waitForLog(zone, 'not voting until all voters respond');
   await Promise.all([started, site.startAll(othersOf(zone, lagging))]);
 }
 
-/** With their disks, two of three servers would take shards with them that nobody else has. */
-async function twoOldCopies({ site, note }: Drill): Promise<void> {
+/** Rolls back two servers, but not their disks, which hold shards that no other server has. */
+async function twoRollbacks({ site, note }: Drill): Promise<void> {
   const pair = othersOf(site.pick(ZONES));
   const part = site.pick(['data', 'metadata'] as const);
   note(`${part} of ${pair.join()}`);
@@ -141,8 +141,8 @@ async function twoOldCopies({ site, note }: Drill): Promise<void> {
   await site.startAll(pair);
 }
 
-/** The copies are a majority and accept writes. They stop when the third server returns. */
-async function twoOldCopiesRunAlone({ site }: Drill): Promise<void> {
+/** Two rolled-back replicas form a quorum and accept writes, until the third server returns. */
+async function twoRolledBackRunAlone({ site }: Drill): Promise<void> {
   const third = site.pick(ZONES);
   const pair = othersOf(third);
   const snapshot = site.snapshot(...pair);
@@ -180,7 +180,7 @@ async function missingMounts(drill: Drill): Promise<void> {
     const undo = site.replace(zone, part, null);
     const command = `declare-lost ${site.path(zone, part)} `;
     if (part === 'disk') {
-      // It may lack a quorum, and so never get ready.
+      // The server may lack a quorum, and so never become ready.
       const started = site.start(zone, ZONES).catch(() => undefined);
       await site.waitForLog(zone, 'cannot open a disk; it is down');
       await site.stop(zone);
@@ -223,18 +223,18 @@ async function wipedFirstServer(drill: Drill): Promise<void> {
   note('AZIMUTH_CLUSTER_SECRET' in secret ? 'without the secret' : 'with the secret');
   const stopped = await stopAfterWrites(drill, 'a');
   site.replace('a', 'all', null);
-  const founding = site.start('a', [], secret).catch(() => undefined);
+  const bootstrapping = site.start('a', [], secret).catch(() => undefined);
   await site.startAll(stopped.slice(1));
-  await site.waitForLog('a', 'has founded a second cluster');
+  await site.waitForLog('a', 'has bootstrapped a second cluster');
   assert.notEqual(await site.readiness('a'), 'ok\n');
   await site.stop('a');
-  await founding;
-  await assert.rejects(site.start('a', [], secret), /has founded a second cluster/);
+  await bootstrapping;
+  await assert.rejects(site.start('a', [], secret), /has bootstrapped a second cluster/);
   await declareLost(site, 'a', site.path('a', 'data'));
   await site.start('a', ['b', 'c']);
 }
 
-/** The others run, but have not yet reported the server as down. It must never become ready. */
+/** A wiped server restarts before its peers report it as down. It must never become ready. */
 async function wipedAfterRestart({ site }: Drill): Promise<void> {
   await site.stop(...ZONES);
   await site.startAll(ZONES);
@@ -244,7 +244,7 @@ async function wipedAfterRestart({ site }: Drill): Promise<void> {
     () => true,
     () => false,
   );
-  await site.waitForLog('a', 'has founded a second cluster');
+  await site.waitForLog('a', 'has bootstrapped a second cluster');
   await site.stop('a');
   assert.equal(await wasReady, false, 'the wiped server has served clients');
   undo();
@@ -259,7 +259,7 @@ async function newAddresses(drill: Drill): Promise<void> {
   await site.startAll(ZONES, ZONES);
 }
 
-/** An old copy may name a disk that was replaced since. The operator then does as it says. */
+/** Starts servers. If a rolled-back one names a since replaced disk, declares that disk lost. */
 async function startOrDeclare(site: Site, zones: readonly Zone[]): Promise<void> {
   const start = (zone: Zone): Promise<void> => site.start(zone, site.hasMoved ? ZONES : []);
   await Promise.all(

@@ -18,10 +18,10 @@ export const PARTS = { all: '', data: 'data', metadata: 'data/metadata', disk: '
 export type Part = keyof typeof PARTS;
 
 const Bucket = 'ledger';
-/** Inline, three copies, and erasure code. */
+/** Object sizes that are stored inline, replicated and erasure-coded. */
 const SIZES = [100, 20_000, 300_000];
-const PATIENCE_MS = 120_000;
-/** See "An old copy of a server" in docs/operations/server.md. */
+const TIMEOUT_MS = 120_000;
+/** Time until a server's directories have recorded a commit, so that a rollback is detected. */
 const RECORDED_MS = 3_000;
 const DAY_MS = 86_400_000;
 export const credentials = {
@@ -47,7 +47,7 @@ export class Site {
   readonly #servers = new Map<Zone, ServerProcess>();
   readonly #versions: (Version & { hash: string })[] = [];
   #copies = 0;
-  /** True when old copies name addresses that are gone. */
+  /** True once the servers have new ports, so that machine snapshots contain stale addresses. */
   hasMoved = false;
 
   constructor(directory: string, random: Random, diskCount = 1) {
@@ -81,7 +81,7 @@ export class Site {
     }
   }
 
-  /** Resolves when the server is ready. Rejects with its output when it ends before that. */
+  /** Starts a server, and resolves when it is ready. Rejects with its output if it exits first. */
   start(zone: Zone, joined: readonly Zone[] = [], env = {}): Promise<void> {
     const list = joined.map((each) => this.server(each).address).join();
     const disk = this.path(zone, 'disk');
@@ -97,7 +97,7 @@ export class Site {
   }
 
   /** Starts a new cluster of three servers. */
-  async found(env = {}): Promise<void> {
+  async bootstrap(env = {}): Promise<void> {
     await this.readdress();
     await this.start('a', [], env);
     await Promise.all([this.start('b', ['a'], env), this.start('c', ['a'], env)]);
@@ -118,7 +118,7 @@ export class Site {
     return runProgram([...args, '--data', this.path(zone, 'data')], this.env);
   }
 
-  /** As `run`, for a command that the caller ends. */
+  /** Spawns an `azimuth` command for a server's data directory. The caller must stop it. */
   spawn(zone: Zone, ...args: string[]) {
     const all = [PROGRAM, ...args, '--data', this.path(zone, 'data')];
     return spawn(process.execPath, all, { env: this.env });
@@ -168,7 +168,7 @@ export class Site {
     } as const;
     for (const size of SIZES) {
       const [Key, Body] = [`${size}`, randomBytes(size)];
-      await soon(PATIENCE_MS, async () => {
+      await soon(TIMEOUT_MS, async () => {
         const { VersionId } = await client.putObject({ Bucket, Key, Body, ...lock });
         this.#versions.push({ Key, VersionId, hash: hashOf(Body) });
       });
@@ -187,18 +187,18 @@ export class Site {
     return { Key, VersionId };
   }
 
-  /** Leaves the version in the ledger, because a recovery will undo this. */
+  /** Deletes a version but leaves it in the ledger, because a recovery will undo the deletion. */
   deleteVersion(zone: Zone, version: Version): Promise<void> {
     return this.#retry(zone, (client) => client.deleteObject({ Bucket, ...version }));
   }
 
-  /** Asks until the server gives an answer. The first one must be 404. */
+  /** Requests the key until the server responds. The first response must be 404. */
   async requireMissing(zone: Zone, Key: string): Promise<void> {
-    let answer: unknown;
+    let response: unknown;
     await this.#retry(zone, async (client) => {
-      answer = await client.headObject({ Bucket, Key }).catch(unlessMissing);
+      response = await client.headObject({ Bucket, Key }).catch(unlessMissing);
     });
-    assert.equal(answer, null, `server ${zone} has served the lost object ${Key}`);
+    assert.equal(response, null, `server ${zone} has served the lost object ${Key}`);
   }
 
   waitForRefusal(zone: Zone, name: string, message: RegExp): Promise<void> {
@@ -214,7 +214,7 @@ export class Site {
 
   async #retry(zone: Zone, request: (client: S3) => Promise<unknown>): Promise<void> {
     const client = this.client(zone);
-    await soon(PATIENCE_MS, async () => {
+    await soon(TIMEOUT_MS, async () => {
       await request(client);
     });
     client.destroy();
@@ -225,9 +225,9 @@ export class Site {
     const client = this.client(zone);
     for (const { Key, VersionId, hash } of this.#versions) {
       let found = '';
-      await soon(PATIENCE_MS, async () => {
-        const answer = await client.getObject({ Bucket, Key, VersionId }).catch(unlessMissing);
-        found = answer === null ? 'nothing' : hashOf(await answer.Body!.transformToByteArray());
+      await soon(TIMEOUT_MS, async () => {
+        const response = await client.getObject({ Bucket, Key, VersionId }).catch(unlessMissing);
+        found = response === null ? 'nothing' : hashOf(await response.Body!.transformToByteArray());
       });
       assert.equal(found, hash, `server ${zone} has lost the version ${VersionId} of ${Key}`);
     }
@@ -235,7 +235,7 @@ export class Site {
   }
 
   waitForVoters(count: number): Promise<void> {
-    return soon(PATIENCE_MS, async () => {
+    return soon(TIMEOUT_MS, async () => {
       const { metadata } = await this.server('a').status();
       const states = metadata.map(({ state }) => state);
       assert.deepEqual(states, Array<string>(count).fill('voter'));
@@ -244,10 +244,10 @@ export class Site {
 
   /** Resolves when each server has the whole metadata, and no shard is missing. */
   async waitUntilProtected(): Promise<void> {
-    await soon(PATIENCE_MS, async () => {
+    await soon(TIMEOUT_MS, async () => {
       for (const zone of ZONES) {
-        const answer = await fetch(`http://127.0.0.1:${this.server(zone).port + 4}/nodes`);
-        assert.ok((await answer.text()).includes('metadata'), `${zone} has no metadata node`);
+        const response = await fetch(`http://127.0.0.1:${this.server(zone).port + 4}/nodes`);
+        assert.ok((await response.text()).includes('metadata'), `${zone} has no metadata node`);
         assert.equal(await this.readiness(zone), 'ok\n');
       }
       const { durability, shardsMissing, placementGroups } = await this.server('b').status();
@@ -264,7 +264,7 @@ export class Site {
   }
 
   waitForLog(zone: Zone, text: string): Promise<void> {
-    return soon(PATIENCE_MS, () => {
+    return soon(TIMEOUT_MS, () => {
       assert.ok(this.server(zone).output.includes(text), `${zone} has not said "${text}"`);
       return Promise.resolve();
     });

@@ -12,12 +12,12 @@ import { soon } from '../chaos/eventually';
 import { LoadClient } from './load-client';
 
 const KEYS = { region: 'us-east-1', accessKey: 'overloadtest', secretKey: 'a secret for overload' };
-/** Six ports of the server, and one for HTTPS. */
+/** Ports per server: its six standard ones, and one for HTTPS. */
 const PORTS = 7;
 const DISKS = 6;
 
 export interface Shape {
-  /** 1 or 3. They have six disks together. */
+  /** Number of servers, 1 or 3. They have six disks in total. */
   readonly servers: number;
   readonly workers: number;
 }

@@ -37,7 +37,7 @@ export class LoadClient {
     this.#signer = new S3RequestSigner(credentials);
   }
 
-  /** @throws Error unless the request succeeds, with the expected bytes */
+  /** Sends a request. @throws Error unless it succeeds with the expected bytes */
   async send(call: LoadRequest): Promise<{ readonly etag: string; readonly text: string }> {
     const { method, query, body = Buffer.alloc(0), expected, rate = () => Infinity } = call;
     const [host, path] = [`127.0.0.1:${this.#port}`, `/${BUCKET}/${call.key}`];
@@ -48,7 +48,7 @@ export class LoadClient {
       headers: { ...call.headers, ...signed, 'content-length': body.length },
     });
     // The wait for the response reports the errors of the socket.
-    pipeline(paced(body, rate), outgoing).catch(() => undefined);
+    pipeline(throttled(body, rate), outgoing).catch(() => undefined);
     const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
     const isOk = response.statusCode! < 300;
     let [text, receivedBytes] = ['', 0];
@@ -69,7 +69,7 @@ export class LoadClient {
   }
 }
 
-async function* paced(body: Buffer, rate: () => number): AsyncGenerator<Buffer> {
+async function* throttled(body: Buffer, rate: () => number): AsyncGenerator<Buffer> {
   for (let from = 0; from < body.length;) {
     const piece = body.subarray(from, from + Math.min(256 * 1024, rate() / 2));
     yield piece;

@@ -15,7 +15,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
   '3 uploads of 10 parallel parts': (client) => parallelUploads(client, 3, 10),
   '8 uploads of 16 parallel parts': (client) => parallelUploads(client, 8, 16),
   '256 parallel parts': (client) => parallelUploads(client, 16, 16),
-  // As docker-registry commits a layer.
+  // docker-registry commits a layer in this way.
   '32 parallel part copies of 32 MiB': async (client) => {
     await multipart(client, 'layer', 4, { body: PART });
     await multipart(client, 'copy', 32, { headers: { 'x-amz-copy-source': `/${BUCKET}/layer` } });
@@ -34,7 +34,7 @@ export const LOADS: Readonly<Record<string, Load>> = {
   },
 };
 
-/** Runs a load beside a fast client of the same account. Returns the times of its requests in ms. */
+/** Runs a load beside a fast client of the same account. Returns that client's latencies in ms. */
 export async function besideFastClient(client: LoadClient, load: Load): Promise<number[]> {
   const ended = new AbortController();
   const timesMs: number[] = [];
@@ -84,7 +84,7 @@ async function parallelUploads(client: LoadClient, uploads: number, parts: numbe
 
 function slowUploads(client: LoadClient, count: number, sizeBytes: number, rate: () => number) {
   return times(count, async (n) => {
-    // Each has its own bytes, so that two uploads that share a buffer are noticed.
+    // Each upload has distinct bytes, which exposes two uploads that share a buffer.
     const [key, bytes] = [`slow-${n}`, PART.subarray(n, n + sizeBytes)];
     await client.send({ method: 'PUT', key, body: bytes, rate });
     await client.send({ method: 'GET', key, expected: { bytes, times: 1 } });

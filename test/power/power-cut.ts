@@ -23,7 +23,7 @@ const UNMOUNT_PAUSE_MS = 100;
  */
 const SHUTDOWN_IOCTL = 0x8004587d;
 const NO_LOG_FLUSH = 2;
-/** Opens all file systems first, so that they stop within microseconds of each other. */
+/** A program that shuts file systems down. It opens all first, to stop them within microseconds. */
 const SHUTDOWN_PROGRAM = `
   my @handles = map { open(my $h, "<", $_) or die "$_: $!"; $h } @ARGV;
   for my $h (@handles) {
@@ -52,7 +52,7 @@ export function mountDisk({ imageFile, mountPoint, fileSystem }: ImageDisk): voi
   run('mount', '-o', options, imageFile, mountPoint);
 }
 
-/** @throws when the disk is still in use after a few seconds. */
+/** Unmounts the disk. @throws when it is still in use after a few seconds. */
 export function unmountDisk({ mountPoint }: ImageDisk): void {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -97,7 +97,7 @@ export function destroyDisks(disks: readonly ImageDisk[], directory: string): vo
     try {
       unmountDisk(disk);
     } catch {
-      // It was not mounted.
+      // The disk was not mounted.
     }
   }
   rmSync(directory, { recursive: true, force: true });

@@ -49,9 +49,9 @@ const BUCKET = 'power-loss';
 const CLIENTS = 6;
 const LOAD_MS_MIN = 500;
 const LOAD_MS_RANGE = 2_500;
-/** Small, so that power cuts also interrupt snapshots of the development cluster. */
+/** Log bytes between snapshots. Small, so that power cuts also interrupt snapshots. */
 const SNAPSHOT_LOG_BYTES = 64 * 1024;
-/** On a busy machine, a start may time out. */
+/** Attempts to start the cluster. On a busy machine, startup may time out. */
 const START_ATTEMPTS_MAX = 3;
 /**
  * Number of cycles between full checks, which also read older objects and check the file systems.
@@ -163,7 +163,7 @@ class PowerLoss implements Run {
   readonly #disks: ImageDisk[] = [];
   readonly #workloads: Workload[] = [];
   readonly #seed: number;
-  /** Reserved once, because a reservation lasts until the process exits. */
+  /** The cluster's base port. Reserved once, because a reservation lasts until exit. */
   readonly #port = freePort(REGION_PORT_STEP);
   #cluster: DevCluster | null = null;
 

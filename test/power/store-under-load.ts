@@ -29,8 +29,8 @@ const SHARDS_PER_LARGE = 20;
 const LARGE_BYTES = 60_000;
 /** Small limits, so that many segments are sealed and compacted between two power cuts. */
 const LIMITS = { segmentBytesMax: 64 * 1024, ownSegmentAboveBytes: 32 * 1024 };
-/** As on a large disk: a start trusts its checkpoint, and audits nothing. */
-const UPKEEP = { tailRecords: 50, tailSegments: 4, startAuditKeys: 0 };
+/** Settings that make startup trust its checkpoint and audit nothing, as on a large disk. */
+const MAINTENANCE = { tailRecords: 50, tailSegments: 4, startAuditKeys: 0 };
 
 /** A shard that a client knows. Its bytes depend only on the seed and the size. */
 interface KnownShard {
@@ -49,7 +49,7 @@ export class StoreUnderLoad {
   #hasFailed = false;
   /**
    * Every second period between power cuts has only small PUTs. Removed segments and own segments
-   * can show the next start that the index has lost entries. Full sealed segments cannot, so this
+   * can show the next startup that the index has lost entries. Full sealed segments cannot, so this
    * is the harder case.
    */
   #hasSmallPutsAlone = false;
@@ -81,7 +81,7 @@ export class StoreUnderLoad {
       },
       space: { lowSpaceBytes: 0, capacityBytes: null },
       ...LIMITS,
-      upkeep: UPKEEP,
+      maintenance: MAINTENANCE,
     });
   }
 

@@ -29,15 +29,15 @@ import type { ImageDisk } from './power-cut';
 
 const BUCKET = 'load';
 const CLIENTS = 4;
-const PATIENCE_MS = 180_000;
-/** Long enough for one disk to take all threads if it could, and for the timers of a start. */
+const TIMEOUT_MS = 180_000;
+/** How long a disk hangs: enough to occupy all I/O threads, and to outlast the startup timers. */
 const FROZEN_MS = 35_000;
 
 interface Stage {
   readonly site: Site;
-  /** It uses the server of zone a, and is running. */
+  /** The running workload, which uses the server of zone a. */
   readonly load: Workload;
-  /** One for each zone. The last is the second disk of zone a. */
+  /** One disk for each zone, followed by the second disk of zone a. */
   readonly disks: readonly ImageDisk[];
 }
 
@@ -77,7 +77,7 @@ const { values } = parseArgs({
 
 async function during(load: Workload, begin: () => unknown, end: () => unknown): Promise<void> {
   await begin();
-  await load.advance(50, PATIENCE_MS);
+  await load.advance(50, TIMEOUT_MS);
   await end();
 }
 
@@ -88,29 +88,29 @@ async function killWorkers({ site, load }: Stage): Promise<void> {
     site.server(zone).output = '';
     process.kill(site.server(zone).workers.get(name)!, 'SIGKILL');
     await site.waitForLog(zone, 'a worker has been replaced');
-    await load.advance(10, PATIENCE_MS);
+    await load.advance(10, TIMEOUT_MS);
   }
 }
 
 /**
- * With zone b down too, a write needs the Raft log of zone a, and its other disk. Older objects
- * then lack three of their six shards.
+ * Freezes one disk of zone a while zone b is down. A write then needs zone a's Raft log and its
+ * other disk, and older objects lack three of their six shards.
  */
 async function freezeDisk({ site, load, disks }: Stage): Promise<void> {
   const { mountPoint } = disks.at(-1)!;
   const read = (Key: string): Promise<Uint8Array> =>
-    soon(PATIENCE_MS, async () => {
+    soon(TIMEOUT_MS, async () => {
       const { Body } = await site.client('a').getObject({ Bucket: BUCKET, Key });
       return Body!.transformToByteArray();
     });
   execFileSync('fsfreeze', ['--freeze', mountPoint]);
   try {
     await pause(FROZEN_MS);
-    await load.advance(30, PATIENCE_MS);
+    await load.advance(30, TIMEOUT_MS);
     await read('large');
     await site.server('b').stop('SIGKILL');
     const [Key, Body] = ['beside', site.random.bytes(300_000)];
-    await soon(PATIENCE_MS, () => site.client('a').putObject({ Bucket: BUCKET, Key, Body }));
+    await soon(TIMEOUT_MS, () => site.client('a').putObject({ Bucket: BUCKET, Key, Body }));
     assert.ok(Body.equals(await read(Key)));
   } finally {
     execFileSync('fsfreeze', ['--unfreeze', mountPoint]);
@@ -118,10 +118,10 @@ async function freezeDisk({ site, load, disks }: Stage): Promise<void> {
   await site.start('b');
 }
 
-/** The rebuild of a shard of zone a reads the other disk of that server, in another worker. */
+/** Corrupts a shard in zone a. Its rebuild reads that server's other disk, in another worker. */
 async function rot({ site }: Stage): Promise<void> {
   const [Key, Body] = ['large', site.random.bytes(1_500_000)];
-  await soon(PATIENCE_MS, () => site.client('a').putObject({ Bucket: BUCKET, Key, Body }));
+  await soon(TIMEOUT_MS, () => site.client('a').putObject({ Bucket: BUCKET, Key, Body }));
   const [, blobId = ''] =
     /"blobId":"(\w+)"/.exec(await site.run('a', 'explain', '--json', `s3://${BUCKET}/${Key}`)) ??
     [];
@@ -130,10 +130,10 @@ async function rot({ site }: Stage): Promise<void> {
   );
   assert.equal(records.length, 1);
   flipByte(records[0]!, 'bytes');
-  const answer = await site.client('a').getObject({ Bucket: BUCKET, Key });
-  assert.ok(Body.equals(await answer.Body!.transformToByteArray()));
+  const response = await site.client('a').getObject({ Bucket: BUCKET, Key });
+  assert.ok(Body.equals(await response.Body!.transformToByteArray()));
   await site.run('a', 'repair', 'verify', '--wait').catch(() => undefined);
-  await soon(PATIENCE_MS, async () => {
+  await soon(TIMEOUT_MS, async () => {
     const metrics = await (
       await fetch(`http://127.0.0.1:${site.server('a').port + 4}/metrics`)
     ).text();
@@ -155,20 +155,20 @@ async function losePower({ site, disks }: Stage): Promise<void> {
 }
 
 async function play(site: Site, disks: readonly ImageDisk[]): Promise<void> {
-  await site.found();
+  await site.bootstrap();
   await site.client('a').createBucket({ Bucket: BUCKET });
   await site
     .client('a')
     .putObject({ Bucket: BUCKET, Key: 'large', Body: site.random.bytes(1_500_000) });
   const { accessKeyId: accessKey, secretAccessKey: secretKey } = credentials;
-  const door = { endpoint: `http://${site.server('a').address}`, accessKey, secretKey };
+  const gateway = { endpoint: `http://${site.server('a').address}`, accessKey, secretKey };
   const loads: Workload[] = [];
   for (const name of Array.from({ length: Number(values.rounds) }, () => values.scenario).flat()) {
-    const load = new Workload(door, BUCKET, site.random.below(2 ** 30));
+    const load = new Workload(gateway, BUCKET, site.random.below(2 ** 30));
     loads.push(load);
     process.stdout.write(name);
     load.start(CLIENTS);
-    await load.advance(10, PATIENCE_MS);
+    await load.advance(10, TIMEOUT_MS);
     await required(SCENARIOS.get(name), `a scenario ${name}`)({ site, load, disks });
     await load.stop();
     await site.waitUntilProtected();

@@ -47,7 +47,7 @@ export class WideAreaLink {
     this.#server.close();
   }
 
-  /** @param wire when the bytes that all connections have sent in this direction will have left. */
+  /** Forwards bytes. @param wire when this direction of the shared link will be idle again */
   #carry(from: Socket, to: Socket, wire: { freeMs: number }): void {
     let delivered = Promise.resolve();
     let underWayBytes = 0;

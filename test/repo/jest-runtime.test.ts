@@ -22,7 +22,7 @@ const FAILURES = {
   ],
 } as const;
 
-/** Fails if it sees what an earlier file has changed. */
+/** A test file that fails if it sees global state that an earlier file has changed. */
 const UNTIDY = `
   const helper = require('./helper');
   const seen = [helper.isUsed, process.env.UNTIDY, Date.now() === 0, jest.isMockFunction(Math.abs)];

@@ -1,4 +1,4 @@
-/** A planted bug that fits its file no more would be found only when it is planted, hours later. */
+/** Checks that each mutant still matches its source file. The mutation suite takes hours. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

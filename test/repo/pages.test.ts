@@ -1,4 +1,4 @@
-/** What our pages tell users to open or to install. */
+/** Checks the links and the installation commands in the documentation. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

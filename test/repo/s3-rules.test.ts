@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../..');
-/** `V-14`, `KC-3`; not the elliptic curve P-256. */
+/** Matches S3 rule labels such as `V-14` and `KC-3`, but not the elliptic curve P-256. */
 const LABEL = /\b(?:V|S|P|C|M|KC|K|G|Q|R|O|L|E|I|N)-\d{1,2}\b/g;
 
 it('defines every S3 rule that is cited, once', () => {

@@ -36,7 +36,7 @@ it.each(BROKERS)(
   '$tlsScheme gets events, but not with a wrong password, name or authority',
   async (broker) => {
     const isKafka = broker.scheme === 'kafka';
-    // NATS has one port for both.
+    // NATS serves TLS and plaintext on the same port.
     const port = service.port + (broker.scheme === 'nats' ? 0 : 2);
     const login = (password = LOGIN.password) => `${LOGIN.user}:${encodeURIComponent(password)}`;
     const plain = `${broker.scheme}://${broker.scheme === 'amqp' ? `${login()}@` : ''}127.0.0.1:${service.port}`;
@@ -62,7 +62,7 @@ it.each(BROKERS)(
       QueueArn = await set(`${login()}@127.0.0.1:${port}${query}`);
       await test();
     }
-    // The server sends the test event, so its authorities count, not those of the command.
+    // The server sends the test event, so its trusted CAs count, not those of the command.
     const untrusting = await SingleServer.start();
     try {
       await set(`${login()}@127.0.0.1:${port}`, untrusting);

@@ -1,4 +1,4 @@
-/** N-5 with real brokers. Each is killed under load, and so is the gateway that sends to it. */
+/** At-least-once delivery (N-5) while real brokers and the sending gateway are killed. */
 import { S3 } from '@aws-sdk/client-s3';
 import { freePort, startDevCluster } from '@azimuth/testkit';
 import type { DevCluster } from '@azimuth/testkit';

@@ -1,4 +1,4 @@
-/** Asks a real Prometheus each query of the Grafana dashboard. Grafana itself does not run. */
+/** Runs each query of the Grafana dashboard on a real Prometheus. Grafana itself does not run. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -40,8 +40,8 @@ afterAll(() => Promise.all([prometheus.remove(), cluster.stop()]));
 /** The legend of each line of a query, with all regions chosen. */
 async function legendsOf({ expr, legendFormat }: Query): Promise<string[]> {
   const query = encodeURIComponent(expr.replaceAll('$region', '.*'));
-  const answer = await fetch(`http://127.0.0.1:${prometheus.port}/api/v1/query?query=${query}`);
-  const { data } = (await answer.json()) as {
+  const response = await fetch(`http://127.0.0.1:${prometheus.port}/api/v1/query?query=${query}`);
+  const { data } = (await response.json()) as {
     data: { result: { metric: Record<string, string | undefined> }[] };
   };
   return data.result.map(({ metric }) =>

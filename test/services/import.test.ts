@@ -1,4 +1,4 @@
-/** A real MinIO moves in while it is written to, and both sides are killed. */
+/** Imports from a real MinIO while clients write to it, and both sides are killed. */
 import { execFileSync } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -188,7 +188,7 @@ async function contentsOf(s3: S3, Bucket: string): Promise<string[]> {
     async ({ Key, VersionId, IsLatest, LastModified, isMarker }) => {
       const place = places.get(`${isMarker} ${Key}`) ?? 0;
       places.set(`${isMarker} ${Key}`, place + 1);
-      // As those of AWS, our listings have whole seconds.
+      // Like AWS, Azimuth lists times in whole seconds.
       const facts = [Key, place, VersionId, IsLatest, LastModified?.toUTCString()];
       if (isMarker) return JSON.stringify(facts);
       const got = await s3.getObject({ Bucket, Key, VersionId });
@@ -331,7 +331,7 @@ it('brings back no key that was revoked here, unless the operator says so', asyn
 
   expect(await command('start', ...minio.sourceOptions)).toContain('some were changed here');
   expect(await stateOf()).toBe('Inactive');
-  // As long as they are not followed, a key that the source revokes would go on working here.
+  // Unless the import follows identities, a key that the source revokes would still work here.
   expect(await failureOf(command('verify', '--bucket', 'traps'))).toMatch(
     /^Error: the users: they are not followed.*^2 differences/ms,
   );

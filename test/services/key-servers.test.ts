@@ -15,7 +15,7 @@ let server: SingleServer;
 afterEach(() => service.remove().then(() => server.remove()));
 
 it.each(KEY_SERVERS)(
-  'loses nothing and stores nothing in clear while %s is away',
+  'loses nothing and stores no plaintext while %s is down',
   async (_name, open) => {
     service = new Service(await freePort(2));
     const { setting, env, outages } = await open(service);

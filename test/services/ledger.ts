@@ -12,7 +12,7 @@ interface Written {
   readonly versionId: string | undefined;
 }
 
-/** Writes to a bucket, and records what S3's rules say it then holds. It never lists that bucket. */
+/** Writes to a bucket, and records what it must then hold by S3's rules, without listing it. */
 export class Ledger {
   readonly bucket: string;
   readonly #s3: S3;
@@ -107,7 +107,7 @@ async function contentOf(s3: S3, version: { Bucket: string; Key: string; Version
   return `${digest} ${TagSet.map(({ Value }) => Value).join()}`;
 }
 
-/** The SDK separates delete markers from versions, so only a latest marker gets its true place. */
+/** Lists all versions. The SDK separates delete markers, so only a latest one is in order. */
 async function versionsIn(s3: S3, Bucket: string) {
   const keys = new Map<string, { VersionId: string; isMarker: boolean }[]>();
   for (let markers = {}; ;) {

@@ -58,7 +58,7 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => server.remove());
 
-it('ready and ping answer, also beside a bucket with the name minio', async () => {
+it('ready and ping succeed, also beside a bucket with the name minio', async () => {
   expect(await mc('ready az')).toContain('is ready');
   expect(await mc('ping az --count 1')).toContain('status=ok');
   await mc('cp files/small az/minio/health/live');

@@ -1,4 +1,4 @@
-/** The identities of a real MinIO may do after the import what they could do before. */
+/** Identities imported from a real MinIO must keep their permissions. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -32,7 +32,7 @@ const inAnHour = () => new Date(Date.now() + 3_600_000);
 const locked = () =>
   ({ ObjectLockMode: 'GOVERNANCE', ObjectLockRetainUntilDate: inAnHour() }) as const;
 
-/** A string in the result counts as a part of the outcome. */
+/** Requests by name. If one resolves to a string, that becomes part of its outcome. */
 type Requests = Readonly<Record<string, (s3: S3) => Promise<unknown>>>;
 
 async function objectRequests(root: S3, Bucket: string, Prefix: string): Promise<Requests> {
@@ -162,14 +162,14 @@ export function clientOf(endpoint: string, caller: string): S3 {
   });
 }
 
-/** `allowed`, `denied`, or the name of another error. Rejects when the store has not answered. */
+/** `allowed`, `denied`, or the name of another error. Rejects when the store has not responded. */
 export function outcomeOf(request: Promise<unknown>): Promise<string> {
   return request.then(
     (result) => (typeof result === 'string' ? `allowed ${result}` : 'allowed'),
     (error: unknown) => {
       const { name, $metadata } = error as Partial<S3ServiceException>;
       if ($metadata !== undefined && $metadata.httpStatusCode === undefined) throw error;
-      // DeleteObjects answers 200, with a code for each key.
+      // DeleteObjects returns 200, with a code for each key.
       const isRefused = name === 'AccessDenied' || name === 'InvalidAccessKeyId';
       return isRefused || $metadata?.httpStatusCode === 403 ? 'denied' : `${name}`;
     },

@@ -28,7 +28,7 @@ export class MinioServer {
     this.service = new Service(port);
     this.endpoint = `http://127.0.0.1:${port}`;
     this.root = new S3({ endpoint: this.endpoint, region, credentials: { ...MINIO_ROOT } });
-    const limits = { silentMsMax: WAIT_MS, socketsMax: 16 };
+    const limits = { idleTimeoutMs: WAIT_MS, socketsMax: 16 };
     this.#session = new S3Session(
       { url: this.endpoint, region, accessKey, secretKey },
       systemHost,
@@ -73,13 +73,13 @@ export class MinioServer {
 
   /** A PUT that costs a fraction of the SDK's. */
   async put(path: string, body: Buffer, headers: Record<string, string> = {}): Promise<void> {
-    const answer = await this.#session.send({
+    const response = await this.#session.send({
       method: 'PUT',
       path: encodeKey(`/${path}`),
       headers,
       body,
     });
-    if (answer.status !== 200) throw new Error(`PUT ${path}: ${answer.body.toString()}`);
+    if (response.status !== 200) throw new Error(`PUT ${path}: ${response.body.toString()}`);
   }
 
   async remove(): Promise<void> {

@@ -89,7 +89,7 @@ const GROUPS = {
   'former:staff': { policies: ['readonly'], members: ['in-disabled-group'] },
 };
 
-/** A parent of null is the root. */
+/** Service accounts by name. A null parent means the root user. */
 const SERVICE_ACCOUNTS: Readonly<Record<string, [parent: string | null, policy?: object[]]>> = {
   'svc.backup': ['alice'],
   'svc.of-ALICE': ['ALICE', [ALL]],

@@ -13,7 +13,7 @@ import { SingleServer } from '../integration/single-server';
 import { fromConda, outputOf, Service } from './service';
 
 const ROOT = { accessKeyId: 'minio-root', secretAccessKey: 'minio-root-secret' };
-/** A MinIO without a region of its own takes any name. */
+/** The target's region name. A MinIO without a configured region accepts any. */
 const REGION = 'elsewhere';
 const SECRET_KEY = 'secret-of-a-user';
 const DAY_MS = 86_400_000;
@@ -115,7 +115,7 @@ const remove = (Key: string) => server.s3.deleteObject({ Bucket, Key });
 const replication = (...args: string[]) => server.azimuth('replication', ...args, Bucket);
 const copied = () => soon(WAIT_MS, () => replication('verify'));
 
-/** What a client sees in a store: each key with the hash of its bytes, its metadata and its tags. */
+/** What a client sees in a store: each key with its content hash, metadata and tags. */
 async function contentOf(s3: S3): Promise<object[]> {
   const { Contents = [] } = await s3.listObjectsV2({ Bucket });
   return Promise.all(
@@ -323,7 +323,7 @@ describe('O-25: a change from GOVERNANCE to a longer COMPLIANCE', () => {
     expect((await minio.getObjectLegalHold({ Bucket, Key })).LegalHold).toEqual({ Status: 'ON' });
   });
 
-  it('`verify --repair` mends a lock that somebody has weakened there', async () => {
+  it('`verify --repair` restores a lock that somebody has weakened there', async () => {
     await prepare(LOCKED);
     await addRule();
     await put(Key, 'text', { ObjectLockLegalHoldStatus: 'ON' });

@@ -1,4 +1,4 @@
-/** Imports from real stores and replicates to them. A ledger of the writes is the source of truth. */
+/** Imports from real stores and replicates to them. Results are checked against a write ledger. */
 import { randomBytes } from 'node:crypto';
 
 import { mapLimited } from '@azimuth/common';
@@ -11,7 +11,7 @@ import type { StoreName } from './other-stores';
 
 const MIB = 1024 ** 2;
 const TEST_MS = 900_000;
-/** The first page of each listing ends among them, at a key that changes when it is decoded. */
+/** Keys that change when URL-decoded. The first page of each listing ends among them. */
 const PAGED_KEYS = Array.from(
   { length: Number(process.env['STORE_KEYS'] ?? 1_100) },
   (_, at) => `hour=10%3A00/part+${1e4 + at}`,
@@ -114,7 +114,7 @@ describe.each(STORES)('%s', (name, features) => {
     await writeObjects(ledger, hasTags);
     await writeHistory(ledger);
     await ledger.setVersioning('Suspended');
-    // Only its time, in whole seconds, tells the place of a null version in SeaweedFS.
+    // SeaweedFS orders a null version only by its timestamp, which has whole seconds.
     await pause(1_000);
     for (const key of ['null-between', 'null-latest']) await ledger.put(key);
     await ledger.setVersioning('Enabled');

@@ -10,7 +10,7 @@ import { freePort } from '@azimuth/testkit';
 import { soon } from '../chaos/eventually';
 import { fromConda, fromPypi, outputOf, Service, unpackedDebian } from './service';
 
-/** Garage prescribes the form of both. */
+/** The access key of all stores. Garage prescribes its format, and that of the secret. */
 const ACCESS_KEY = `GK${'1'.repeat(24)}`;
 export const SECRET_KEY = '0123456789abcdef'.repeat(4);
 const PORTS = 20;
@@ -33,9 +33,9 @@ export class OtherStore {
   readonly port: number;
   readonly directory: string;
   readonly s3: S3;
-  /** The options that name it in `azimuth import` and `azimuth replication target set`. */
+  /** The options that name this store in `azimuth import` and `azimuth replication target set`. */
   readonly options: readonly string[];
-  /** The environment of its programs. */
+  /** The environment of the store's processes. */
   env: Record<string, string> = {};
   readonly #services: Service[];
 
@@ -153,8 +153,8 @@ async function seaweedfs(store: OtherStore, prefix: string, ...more: string[]): 
   ];
   store.env = { AWS_ACCESS_KEY_ID: ACCESS_KEY, AWS_SECRET_ACCESS_KEY: SECRET_KEY };
   await store.serve(port, `${prefix}/bin/weed server ${options.join(' ')}`);
-  // It serves buckets before it can store objects. Version 4.18 creates one volume at once, and
-  // those of a second bucket only 15 s or more after its start.
+  // SeaweedFS serves buckets before it can store objects. Version 4.18 creates one volume at once,
+  // and those of a second bucket only 15 s or more after startup.
   for (const Bucket of ['probe-1', 'probe-2']) {
     const probe = { Bucket, Key: 'k' };
     await soon(WAIT_MS, () => store.s3.createBucket(probe));

@@ -38,7 +38,7 @@ async function install(name: string): Promise<string> {
   return project;
 }
 
-/** Three disks make it use the planner's thread and the erasure code, and two workers start. */
+/** Runs `program` with three disks and two workers, to cover the planner thread and the codec. */
 async function expectToServe(program: string): Promise<void> {
   const home = mkdtempSync(join(directory, 'server-'));
   const server = new ServerProcess(join(home, 'data'), await freePort(6));
@@ -78,7 +78,7 @@ describe('the packed files', () => {
       const { dependencies } = read(project, 'node_modules/@azimuth/cli/package.json') as {
         dependencies: object;
       };
-      // A server loads most of these only when it needs them.
+      // A server loads most dependencies lazily, so serving does not prove that they load.
       const names = Object.keys(dependencies);
       await shell(project, `node -e '${JSON.stringify(names)}.forEach((name) => require(name))'`);
       const { components } = read(release, `azimuth-${VERSION}.cdx.json`) as {

@@ -1,4 +1,4 @@
-/** Installs and runs the real servers of `npm run suite services` and `npm run bench peers`. Linux only. */
+/** Installs and runs third-party servers for the `services` suite and benchmarks. Linux only. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -37,7 +37,7 @@ export function fromPypi(requirement: string): string {
   return dirname(installed(`${name}/complete`, `${install}; touch ${name}/complete`));
 }
 
-/** Unpacks Debian packages and their missing dependencies, and installs nothing. Returns the root. */
+/** Unpacks Debian packages with missing dependencies, without installing. Returns the root. */
 export function unpackedDebian(...packages: readonly string[]): string {
   const name = packages.join('-');
   const plan = `apt-get install -s --reinstall --no-install-recommends ${packages.join(' ')}`;
@@ -74,7 +74,7 @@ export function outputOf(
   });
 }
 
-/** A test does not install packages of the system. It names the one that is missing. */
+/** Returns the path of a file from a Debian package. Throws with the package name if missing. */
 export function fromDebian(path: string, name: string): string {
   if (!existsSync(path)) throw new Error(`${path} is missing: apt-get install ${name}`);
   return path;

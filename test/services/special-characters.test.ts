@@ -13,7 +13,7 @@ import { javaScript, runClient } from './clients/run-client';
 import type { Driver } from './clients/run-client';
 import { fromConda, fromDebian, fromMaven, installed } from './service';
 
-/** In byte order. The first three collide if either side decodes once too often. */
+/** Names with special characters, in byte order. The first three collide if decoded twice. */
 const NAMES = ['a b', 'a%20b', 'a+b', 'k=100%'];
 const DRIVERS = join(__dirname, 'clients');
 const PYTHON_PACKAGES = [
@@ -56,7 +56,7 @@ function javaSdk(): Driver {
   return { command: ['java', '-cp', classes, join(DRIVERS, 'Sdk.java')] };
 }
 
-/** These store the key `NAME/NAME`. */
+/** The clients that store the key `NAME/NAME`. */
 const OBJECT_CLIENTS: Record<string, () => Driver> = {
   'aws-cli-1': awsCli1,
   'aws-cli-2': () => conda('aws', 'awscli=2.36.47'),
@@ -83,7 +83,7 @@ const OBJECT_CLIENTS: Record<string, () => Driver> = {
   tensorstore: () => python('tensorstore'),
 };
 
-/** These choose their own keys below `NAME/`. */
+/** The clients that choose their own keys below `NAME/`. */
 const PREFIX_CLIENTS: Record<string, () => Driver> = {
   deltalake: () => python('deltalake'),
   duplicity: () => debian('duplicity'),
@@ -99,10 +99,10 @@ const PREFIX_CLIENTS: Record<string, () => Driver> = {
   tus: () => javaScript('tus'),
 };
 
-/** All other clients get a server with the default settings. */
+/** The clients that need `--minio-compatibility`. All others get the default settings. */
 const NEED_MINIO_COMPATIBILITY = new Set(['bun', 'git-annex', 's3mini', 'tus']);
 
-/** These run with fewer names. See docs/clients.md. */
+/** The clients that support only some of the names. See docs/clients.md. */
 const WITH_FEWER_NAMES = new Set(['deltalake', 'icechunk', 'polars', 'slatedb']);
 
 function namesFor(client: string): string[] {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 const SCRIPT = join(__dirname, '..', '..', 'scripts', 'simulate.ts');
 
-// Many more: `npm run simulate`.
+// `npm run simulate` runs many more seeds.
 it('whole clusters pass their seeds, and a replay gives the same trace', () => {
   const args = '--seed 1 --seeds 4 --short --twice --jobs 1 --shrink-seconds 0'.split(' ');
   const { stdout, stderr } = spawnSync(process.execPath, ['--import', 'tsx', SCRIPT, ...args], {

@@ -11,7 +11,7 @@ import { BUCKET, documentOf, text, texts } from '../../packages/gateway/test/s3/
 import type { Harness } from '../../packages/gateway/test/s3/harness';
 import { LifecycleStory } from './lifecycle/lifecycle-story';
 
-/** Large enough for a transition, and random, because the data path here cannot decompress. */
+/** A body large enough for a transition. Random, because this data path cannot decompress. */
 const BODY = seededRandom(1).bytes(128 * 1024);
 const SECOND = 1 / 86_400;
 const NOW = { dateMs: 0 };
@@ -218,7 +218,7 @@ describe('lifecycle passes', () => {
     expect((await s3.metadata.queryIndex('index-0', 'GetCopyBacklog', { bucketId })).rules).toEqual(
       [],
     );
-    // R-7: nor does a backfill copy it, and `verify` can still read a list that has it.
+    // R-7: a backfill does not copy the version either, and `verify` can still list it.
     const current = { bucketId, key: 'a', versionId: null, withBody: false };
     const { head } = (await s3.metadata.queryIndex('index-0', 'GetVersion', current))!;
     expect(matchingRules(await story.bucket(), head)).toEqual([]);

@@ -3,7 +3,7 @@ import { checkLinearizable } from './raft/history';
 import { RaftSimulationError, runRaftSimulation } from './raft/raft-simulation';
 import type { RaftSimulationOptions } from './raft/raft-simulation';
 
-/** `npm run suite raft` runs thousands, each night. */
+/** Number of seeds to run here. The nightly `npm run suite raft` runs thousands. */
 const SEEDS = Number(process.env['AZIMUTH_SIMULATION_SEEDS'] ?? '12');
 
 describe('raft under faults of network, disk and process', () => {

@@ -14,7 +14,7 @@ const SEEDS = process.env['SEED'] ? [Number(process.env['SEED'])] : [...Array(32
 interface Version {
   readonly key: string;
   readonly versionId: string;
-  /** Null for a delete marker. */
+  /** The version's ETag, or null for a delete marker. */
   readonly etag: string | null;
   blobId: string | null;
   isHeld: boolean;
@@ -24,7 +24,7 @@ interface Version {
 
 class Model {
   readonly story: RewindStory;
-  /** Oldest first. */
+  /** All versions, oldest first. */
   readonly versions: Version[] = [];
   readonly blobIds: string[] = [];
   /** By time, the current version of each key. */
@@ -94,7 +94,7 @@ class Model {
     this.remove(key, versionId);
   }
 
-  /** A transition gives one version other bytes. A move of a blob concerns all that have it. */
+  /** Relocates bytes: a transition affects one version, and a blob move all that share the blob. */
   async moveBytes(version: Version): Promise<void> {
     const { key, versionId, blobId: oldBlobId } = version;
     if (oldBlobId === null) return;
@@ -217,7 +217,7 @@ class Model {
   }
 
   /** No blob is lost or leaked, and no version is there that the model does not have. */
-  async checkRoom(): Promise<void> {
+  async checkStorage(): Promise<void> {
     const { story } = this;
     const held = this.versions.filter(({ state }) => state !== 'gone').map(({ blobId }) => blobId);
     expect(await story.referenced(this.blobIds)).toEqual(
@@ -244,7 +244,7 @@ it.each(SEEDS)(
     await story.setWindow(model.windowDays);
     for (let step = 0; step < STEPS; step += 1) {
       await model.step();
-      await model.checkRoom();
+      await model.checkStorage();
     }
     for (const [timeMs, picture] of model.pictures) await model.checkReads(timeMs, picture);
   },

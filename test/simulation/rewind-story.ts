@@ -16,8 +16,8 @@ import { MemoryMetadataClient } from '@azimuth/testkit';
 
 import { accessTo } from '../../packages/admin/test/memory-cluster';
 import type { CuratorContext } from '../../packages/curator/src/curator-context';
-import { expireWindows } from '../../packages/curator/src/past/expire-windows';
-import { rewindBucket } from '../../packages/curator/src/past/rewind-bucket';
+import { expireWindows } from '../../packages/curator/src/rewind/expire-windows';
+import { rewindBucket } from '../../packages/curator/src/rewind/rewind-bucket';
 
 export const BUCKET = { name: 'photos', bucketId: 'b'.repeat(32) };
 export const DAY_MS = 86_400_000;
@@ -71,7 +71,7 @@ export class RewindStory {
     return callOperation(accessTo(this.metadata, this.#clock), name, input);
   }
 
-  /** Calls as the admin API does, for somebody who has only an access key. */
+  /** Calls an operation as the admin API does for a caller with only an access key. */
   callRemotely<Name extends OperationName>(name: Name, input: InputOf<Name>) {
     return callOperation(accessTo(this.metadata, this.#clock), name, input, { isRemote: true });
   }
@@ -140,7 +140,7 @@ export class RewindStory {
     return this.call('RewindBucket', { bucket: BUCKET.name, to, prefix });
   }
 
-  /** One owner of the job goes on with the rewind. */
+  /** Runs the rewind job as one owner, from its stored position. */
   async runRewind() {
     const scan = await findScan(this.metadata, { bucketId: BUCKET.bucketId, purpose: 'rewind' });
     await rewindBucket(this.#curator(), scan!);

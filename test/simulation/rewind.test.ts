@@ -40,7 +40,7 @@ describe('a rewind (V-30)', () => {
     expect(await story.call('GetRewind', { bucket })).toBeNull();
   });
 
-  it('refuses a bucket without a past, and a time before its window began', async () => {
+  it('refuses a bucket without history, and a time before its window began', async () => {
     const story = await RewindStory.begin('unversioned');
     await story.put('cat', 'first');
     const firstMs = story.mark();
@@ -119,7 +119,7 @@ describe('a rewind (V-30)', () => {
     expect(await story.rewind(goodMs)).toMatchObject({ keep: 2, restore: 0 });
   });
 
-  it('goes by the arrival of a replica, so a backdated one does not become the past', async () => {
+  it('goes by the arrival of a replica, so a backdated one does not change history', async () => {
     const story = await RewindStory.begin('enabled');
     await story.put('cat', 'good');
     story.nowMs += 10;

@@ -6,7 +6,7 @@ import { pause } from '../chaos/eventually';
 import { Bucket } from './uploads';
 
 const PAUSE_MS = 50;
-/** Stored as an erasure-coded blob. */
+/** A body that is large enough to be erasure-coded. */
 const Body = randomBytes(300_000);
 
 export interface ProbeResult {
@@ -32,8 +32,8 @@ export async function probe(client: S3, work: () => Promise<void>): Promise<Prob
   const loops = Promise.all([
     repeat('write', () => client.putObject({ Bucket, Key: 'written', Body })),
     repeat('read', async () => {
-      const answer = await client.getObject({ Bucket, Key: 'read' });
-      if (!Body.equals(await answer.Body!.transformToByteArray())) throw new Error('other bytes');
+      const response = await client.getObject({ Bucket, Key: 'read' });
+      if (!Body.equals(await response.Body!.transformToByteArray())) throw new Error('other bytes');
     }),
   ]);
   try {

@@ -24,14 +24,14 @@ import type { Uploads } from './uploads';
 /** The bytes that the client has sent reach the storage nodes in this time. */
 const SETTLE_MS = 1_000;
 
-/** The server of `victim` leads the root group. The client uses the server of `door`. */
+/** A scenario's setup. `victim` leads the root group, and the client connects to `entry`. */
 interface Stage {
   readonly site: Site;
   readonly victim: Zone;
-  readonly door: Zone;
+  readonly entry: Zone;
 }
 
-/** Returns what it has seen. Rejects when a request has failed. */
+/** Runs a scenario, and returns its observations. Rejects when a request has failed. */
 type Play = (stage: Stage) => Promise<string>;
 
 const SCENARIOS: readonly { readonly name: string; readonly play: Play }[] = [
@@ -81,17 +81,17 @@ const SCENARIOS: readonly { readonly name: string; readonly play: Play }[] = [
 /** Injects a fault while uploads are half done. It must leave the victim stopped. */
 function withUploads(fault: (stage: Stage, uploads: Uploads) => Promise<void>): Play {
   return async (stage) => {
-    const { site, victim, door } = stage;
-    const uploads = await beginUploads(site.client(door), systemRandom.bytes(4).toString('hex'));
-    site.server(door).output = '';
+    const { site, victim, entry } = stage;
+    const uploads = await beginUploads(site.client(entry), systemRandom.bytes(4).toString('hex'));
+    site.server(entry).output = '';
     await pause(SETTLE_MS);
     await fault(stage, uploads);
     uploads.resume();
     const outcomes = await uploads.ended;
     const errors = outcomes.filter((error) => error !== null);
     assert.deepEqual(errors, [], `${errors.length} of ${outcomes.length} uploads failed`);
-    const moves = site.server(door).output.split('write moved to another').length - 1;
-    const other = ZONES.find((zone) => zone !== victim && zone !== door)!;
+    const moves = site.server(entry).output.split('write moved to another').length - 1;
+    const other = ZONES.find((zone) => zone !== victim && zone !== entry)!;
     assert.deepEqual(await uploads.verify(site.client(other)), []);
     await site.start(victim);
     await maintain(stage, 'end');
@@ -109,7 +109,7 @@ async function mustWait(work: Promise<void>, uploads: Uploads, waitMs = SETTLE_M
 
 function withProbe(work: (stage: Stage) => Promise<void>): Play {
   return async (stage) => {
-    const { requests, errors, longestMs } = await probe(stage.site.client(stage.door), () =>
+    const { requests, errors, longestMs } = await probe(stage.site.client(stage.entry), () =>
       work(stage).then(() => pause(2 * SETTLE_MS)),
     );
     assert.deepEqual(errors, []);
@@ -123,8 +123,8 @@ async function restart({ site, victim }: Stage): Promise<void> {
   await site.start(victim);
 }
 
-async function maintain({ site, victim, door }: Stage, verb: string, ...more: string[]) {
-  const args = ['zone', 'maintenance', verb, victim, '--data', site.server(door).data, ...more];
+async function maintain({ site, victim, entry }: Stage, verb: string, ...more: string[]) {
+  const args = ['zone', 'maintenance', verb, victim, '--data', site.server(entry).data, ...more];
   await runProgram(args, site.env);
 }
 
@@ -132,7 +132,7 @@ async function stageOf(site: Site): Promise<Stage> {
   await site.waitUntilProtected();
   const { metadata } = await site.server('a').status();
   const victim = metadata.find(({ leads }) => leads.includes('root'))!.zone as Zone;
-  return { site, victim, door: site.pick(ZONES.filter((zone) => zone !== victim)) };
+  return { site, victim, entry: site.pick(ZONES.filter((zone) => zone !== victim)) };
 }
 
 async function main(): Promise<void> {
@@ -148,7 +148,7 @@ async function main(): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'azimuth-uploads-'));
   const site = new Site(directory, systemRandom, wholeNumberOption('disks', values.disks, 1));
   try {
-    await site.found();
+    await site.bootstrap();
     await site.client('a').createBucket({ Bucket });
     for (let round = 0; round < rounds; round += 1) {
       for (const { name, play } of scenarios) {

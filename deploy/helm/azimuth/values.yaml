@@ -5,47 +5,47 @@ zones:
   - { name: zone-a, replicas: 1 }
   - { name: zone-b, replicas: 1 }
   - { name: zone-c, replicas: 1 }
-# The S3 region. Fixed at the installation.
+# The S3 region. Fixed at installation.
 region: us-east-1
-# Data shards + parity shards. Fixed at the installation. 4+2 needs two disks in each of three zones.
+# Data shards + parity shards. Fixed at installation. 4+2 needs two disks in each of three zones.
 profile: 2+1
 
 image:
-  # Build it from deploy/Dockerfile and push it to your registry.
+  # The image repository. Build the image from deploy/Dockerfile and push it to your registry.
   repository: localhost/azimuth
-  # Default: the appVersion of the chart.
+  # The image tag. Default: the appVersion of the chart.
   tag: ''
-  # As in a container.
+  # The `imagePullPolicy` of the containers.
   pullPolicy: IfNotPresent
-  # As `imagePullSecrets` of a pod.
+  # The `imagePullSecrets` of the pods.
   pullSecrets: []
 
 # A Secret with the key `clusterSecret`, and optionally `rootKey`, `accessKey` and `secretKey`. Without it, the chart creates one. Argo CD and `helm template` need your own.
 existingSecret: ''
-# A Secret with the root credentials in `accessKey` and `secretKey`. Default: the Secret above.
+# A Secret with the root credentials in `accessKey` and `secretKey`. Default: the Secret that holds `clusterSecret`.
 rootCredentialsSecret: ''
 
-# For zones without their own. It should have `volumeBindingMode: WaitForFirstConsumer`.
+# The storage class of zones without their own. It should have `volumeBindingMode: WaitForFirstConsumer`.
 storageClassName: ''
 disks:
-  # Volumes for shards in each pod. Fixed at the installation.
+  # Volumes for shards in each pod. Fixed at installation.
   count: 1
-  # Size of each. When you raise it, the controller expands the claims.
+  # Size of each shard volume. When you raise it, the controller expands the claims.
   size: 100Gi
 metadata:
-  # The volume for metadata and for objects of up to 8 KiB, in each pod. It can grow too.
+  # Size of each pod's volume for metadata and objects of up to 8 KiB. It can be expanded.
   size: 20Gi
-  # Runs the metadata nodes in pods of their own. Fixed at the installation.
+  # Runs the metadata nodes in pods of their own. Fixed at installation.
   separate: false
 gateways:
   # Serves S3 from one Deployment in each zone, instead of the servers.
   separate: false
-  # Pods in each zone.
+  # Separate gateway pods in each zone.
   replicas: 2
   # Leaves `replicas` out of the Deployments, so that an autoscaler can own that field.
   autoscaled: false
 
-# Of each server, gateway and metadata pod.
+# Resource requests and limits of each server, gateway and metadata pod.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 4Gi }
@@ -53,17 +53,17 @@ resources:
 minioCompatibility: false
 # Further settings of `azimuth server`, as in its `--config` file.
 settings: {}
-# Further variables, as `env` of a container. Use them for settings with secrets.
+# Extra environment variables, as `env` of a container. Use them for settings with secrets.
 extraEnv: []
-# As `volumes` of a pod.
+# Extra volumes, as `volumes` of a pod.
 extraVolumes: []
-# As `volumeMounts` of a container.
+# Extra mounts, as `volumeMounts` of a container.
 extraVolumeMounts: []
-# A change restarts the pods, zone by zone.
+# Pod annotations. A change restarts the pods, zone by zone.
 podAnnotations: {}
 # Further tolerations of all pods.
 tolerations: []
-# Of all pods.
+# The priority class of all pods.
 priorityClassName: ''
 # How long a pod may take to replay its log.
 startupSeconds: 1800
@@ -75,15 +75,15 @@ service:
   type: ClusterIP
   # `SingleStack` keeps the Service to the primary IP family of a dual-stack cluster.
   ipFamilyPolicy: PreferDualStack
-  # For a load balancer.
+  # Annotations of the S3 Service, for example to configure a load balancer.
   annotations: {}
 
 tls:
   # A `kubernetes.io/tls` Secret for HTTPS. Pods load a renewed certificate without a restart.
   existingSecret: ''
-  # An `issuerRef` of cert-manager, which then creates that Secret.
+  # An `issuerRef` of cert-manager, which then creates the TLS Secret.
   issuerRef: {}
-  # Names in that certificate, besides those of the Service.
+  # DNS names in the cert-manager certificate, besides those of the Service.
   dnsNames: []
   # Keeps plain HTTP at port 9000 open beside HTTPS.
   keepPlainPort: false
@@ -91,7 +91,7 @@ tls:
 controller:
   # Upgrades one zone at a time. Without it, an upgrade restarts all zones at once. A cluster with one zone has none.
   enabled: true
-  # Of the controller and the COSI driver.
+  # Resource requests and limits of the controller and the COSI driver.
   resources:
     requests: { cpu: 50m, memory: 128Mi }
     limits: { memory: 1Gi }
@@ -122,7 +122,7 @@ networkPolicy:
 monitoring:
   # Creates a ServiceMonitor, a PrometheusRule and a ConfigMap with the Grafana dashboard.
   enabled: false
-  # Labels by which your Prometheus selects them.
+  # Labels by which your Prometheus selects the monitoring resources.
   labels: {}
   # Where you publish the directory docs/. The alerts link to their runbooks there.
   docsUrl: docs

@@ -18,7 +18,7 @@ export const CLOCK_OPERATIONS = {
   }),
 };
 
-/** Retries the copies that release 1.0 may have failed as future-dated: it has no reason for that. */
+/** Retries replication that release 1.0 may have failed as future-dated, under a generic reason. */
 async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
   const indexGroups = indexGroupsOf(view.map());
   const buckets = (await listBuckets({ metadata })).filter((each) => replicationOf(each) !== null);

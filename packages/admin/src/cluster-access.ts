@@ -11,9 +11,9 @@ import type { ClusterMap } from '@azimuth/placement';
 import type { StorageInspector } from './storage-inspector';
 
 export const VIEW_POLL_MS = 200;
-/** How long we wait for a part of the cluster before it counts as out. */
-export const ANSWER_TIMEOUT_MS = 5_000;
-export const IN_TIME = { timeoutMs: ANSWER_TIMEOUT_MS };
+/** How long to wait for a node's response before treating the node as unavailable. */
+export const RESPONSE_TIMEOUT_MS = 5_000;
+export const IN_TIME = { timeoutMs: RESPONSE_TIMEOUT_MS };
 /** Queries that one operation has in flight. */
 export const PARALLEL_MAX = 8;
 
@@ -21,14 +21,14 @@ export const PARALLEL_MAX = 8;
 export interface ClusterAccess {
   readonly metadata: MetadataAdministration;
   readonly view: ClusterView;
-  /** Present when the view has the identities, so that no operation needs a copy of them. */
+  /** Returns the view's cached identities, if it has them, so that operations need no copy. */
   readonly identities?: () => IdentitySnapshot;
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];
-  /** Not verified; see `requireRootKey`. Null when the admin settings do not have it. */
+  /** The configured root key, or null. Unverified; see `requireRootKey`. */
   readonly rootKey: Buffer | null;
   /** The access key of the root. Absent when the admin settings do not have it. */
   readonly rootAccessKeyId?: string | undefined;
@@ -38,33 +38,33 @@ export interface ClusterAccess {
   readonly region: string | null;
   /** The faults that only the data directory of this server shows, one sentence for each. */
   readonly serverFaults: () => readonly string[];
-  /** True for a path among the files of this server. Absent outside `azimuth server`. */
+  /** True for a path reserved for this server's data. Absent outside `azimuth server`. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
-  /** Where the launcher of a development cluster takes orders. Absent in any other cluster. */
+  /** Control URL of a development cluster's launcher. Absent in any other cluster. */
   readonly gameDayUrl?: string | undefined;
-  /** Returns null when no root leader answers in time. */
+  /** Returns the cluster map, or null if no root leader responds in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
   close(): Promise<void>;
 }
 
-/** @throws StoreError UNAVAILABLE when no root leader answers. */
+/** Returns the cluster map. @throws StoreError UNAVAILABLE if no root leader responds */
 export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<ClusterMap> {
-  const map = await cluster.map(ANSWER_TIMEOUT_MS);
+  const map = await cluster.map(RESPONSE_TIMEOUT_MS);
   if (map !== null) return map;
   throw new StoreError('UNAVAILABLE', {
     reason: 'no metadata node leads the root group',
-    hint: 'run `azimuth metadata list` to see which metadata nodes answer; see docs/operations/recovery.md',
+    hint: 'run `azimuth metadata list` to see which metadata nodes respond; see docs/operations/recovery.md',
   });
 }
 
 /**
- * Verifies the root key of the admin settings against the cluster. Returns the keys that the
- * cluster needs; the one that seals comes first.
+ * Verifies the configured root key against the cluster. Returns the keys that the cluster needs,
+ * with the current encryption key first.
  *
- * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE without a record of it
+ * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE if none is recorded
  */
 export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
-  return (await recordedRootKey(cluster)).sealing();
+  return (await recordedRootKey(cluster)).encryptionKeys();
 }
 
 /** Waits for the record of the root key. @throws StoreError UNAVAILABLE */
@@ -72,7 +72,7 @@ export async function recordedRootKey(cluster: ClusterAccess): Promise<RootKey> 
   await requireMap(cluster);
   const rootKey = new RootKey(cluster, cluster.rootKey);
   for (let waitedMs = 0; rootKey.record === null; waitedMs += VIEW_POLL_MS) {
-    if (waitedMs >= ANSWER_TIMEOUT_MS)
+    if (waitedMs >= RESPONSE_TIMEOUT_MS)
       throw new StoreError('UNAVAILABLE', { reason: 'no gateway has recorded the root key yet' });
     await cluster.view.waitForChange(VIEW_POLL_MS);
   }

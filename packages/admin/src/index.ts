@@ -1,6 +1,6 @@
 export { AdminApi } from './api/admin-api';
-export { AdminClient } from './api/admin-client';
 export type { AdminCaller } from './api/admin-caller';
+export { AdminClient } from './api/admin-client';
 export { PrivilegedSession } from './api/privileged-session';
 export { verifyTrailCopy } from './audit/verify-trail-copy';
 export type { BackupStatus } from './backups/backup-operations';
@@ -13,6 +13,7 @@ export type { BlobExplanation, Explanation } from './explain/object-explanation'
 export type { TraceStep } from './gateways/gateway-operations';
 export { listGatewayJob } from './gateways/gateway-peers';
 export { ADMISSION_LIMITS, RequestLog } from './gateways/request-log';
+export type { HaltedGroup } from './metadata-status';
 export { callOperation, OPERATIONS } from './operations';
 export type { InputOf, OperationName, ResultOf, StepOf } from './operations';
 export type { Verdict } from './regions/compare-versions';
@@ -27,6 +28,7 @@ export type {
   SwitchReport,
 } from './regions/region-switch';
 export type { ReplicationReport } from './regions/replication-status';
+export { downtimeNotice } from './status/clock-status';
 export { servesAllData } from './status/cluster-status';
 export type { ClusterStatus, SlotWork } from './status/cluster-status';
 export { collectStatus } from './status/collect-status';
@@ -51,5 +53,3 @@ export { DEFAULT_POOL } from './topology/storage-class-operations';
 export type { TopologyProgress } from './topology/topology-change';
 export type { TopologyStep } from './topology/topology-operations';
 export type { LeaderMove } from './topology/zone-leaders';
-export type { HaltedGroup } from './metadata-answers';
-export { downtimeNotice } from './status/clock-status';

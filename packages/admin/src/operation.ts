@@ -5,17 +5,17 @@ import type { ClusterAccess } from './cluster-access';
 
 /** A name, an id or a URL in an input. The operation checks what it means. */
 export const text = z.string().max(4_096);
-/** A switch in an input. It is off when it is absent. */
+/** A boolean input field. Default: false. */
 export const flag = z.boolean().default(false);
 /** How long an operation waits for background work. The work continues afterwards. */
 export const timeLimitSeconds = z.number().nonnegative().default(86_400);
 
-/** The input that a shape of schemas has checked. */
+/** The validated input type for a shape of zod schemas. */
 export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
-/** One call of an operation: the cluster, and the way back to the caller. */
+/** The context of one admin call: cluster access, cancellation and progress reporting. */
 export interface Call<Step = never> extends ClusterAccess {
-  /** A place on the caller's side, which the caller reads and writes for this call. */
+  /** A backup store on the caller's side. The caller performs its I/O for this call. */
   readonly callerStore: Omit<BackupStore, 'name'> | undefined;
   /** True on the S3 port: the caller has proven an access key, but not the cluster secret. */
   readonly isRemote: boolean;
@@ -26,17 +26,17 @@ export interface Call<Step = never> extends ClusterAccess {
 }
 
 /**
- * One thing that an operator can ask or do. Its input, its result and the steps of its progress are
- * JSON values. It reads no local file and prints nothing, so that a server can offer it.
+ * An admin operation. Its input, result and progress steps are JSON values. It reads no local file
+ * and prints nothing, so that a server can offer it.
  */
 export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
-  /** Refuses fields that it does not know. */
+  /** The input schema. It rejects unknown fields. */
   readonly input: z.ZodType<unknown, Input>;
-  /** True when it changes nothing and returns no key material. */
+  /** True if the operation changes nothing and returns no key material. */
   readonly isReadOnly: boolean;
-  /** True when it begins only after the cluster map has arrived, so that it can use `view`. */
+  /** True if the operation first waits for the cluster map, so that it can use `view`. */
   readonly needsQuorum: boolean;
-  /** True when the S3 port refuses it: it needs the cluster secret, or must not lose a step. */
+  /** True if barred from the S3 port: it needs the cluster secret, or lossless progress steps. */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;
 }

@@ -4,8 +4,8 @@ import type { Clock } from '@azimuth/common';
 import { ACCESS_OPERATIONS } from './access/access-operations';
 import { AUDIT_OPERATIONS } from './audit/audit-operations';
 import { TRAIL_OPERATIONS } from './audit/trail-operations';
-import { EXPORT_OPERATIONS } from './backups/back-up-elsewhere';
 import { BACKUP_OPERATIONS } from './backups/backup-operations';
+import { EXPORT_OPERATIONS } from './backups/export-backup';
 import { BUCKET_OPERATIONS } from './buckets/bucket-operations';
 import { INVENTORY_OPERATIONS } from './buckets/inventory-operations';
 import { LIMIT_OPERATIONS } from './buckets/limit-operations';
@@ -20,12 +20,12 @@ import { JOB_OPERATIONS } from './job-operations';
 import { KEY_OPERATIONS } from './keys/key-operations';
 import { LOSS_OPERATIONS } from './loss/loss-operations';
 import type { Call, Operation } from './operation';
-import { REWIND_OPERATIONS } from './past/rewind-operations';
-import { WINDOW_OPERATIONS } from './past/window-operations';
 import { RECOVERY_OPERATIONS } from './recovery/recovery-operations';
 import { REGION_OPERATIONS } from './regions/region-operations';
 import { REPLICATION_OPERATIONS } from './regions/replication-operations';
 import { TARGET_OPERATIONS } from './regions/target-operations';
+import { REWIND_OPERATIONS } from './rewind/rewind-operations';
+import { WINDOW_OPERATIONS } from './rewind/window-operations';
 import { STATUS_OPERATIONS } from './status/status-operations';
 import { METADATA_OPERATIONS } from './topology/metadata-operations';
 import { PLAN_OPERATIONS } from './topology/plan-operations';
@@ -74,15 +74,15 @@ export type InputOf<Name extends OperationName> = TypesOf<Name>['input'];
 export type ResultOf<Name extends OperationName> = TypesOf<Name>['result'];
 export type StepOf<Name extends OperationName> = TypesOf<Name>['step'];
 
-/** All that an operator can ask or do, by name. `action` is the permission, as IAM names it. */
+/** All admin operations by name. `action` is the IAM permission that each requires. */
 export const OPERATIONS: ReadonlyMap<string, Operation & { readonly action: string }> = new Map(
   Object.entries(TABLE).map(([name, each]) => [name, { ...each, action: `admin:${name}` }]),
 );
 
 export interface CallOptions<Step> {
-  /** Ends the waits and scans of the operation. What it has committed stays. */
+  /** Cancels the operation's waits and scans. Committed changes stay. */
   readonly signal?: AbortSignal;
-  /** The operation waits for it, so a slow caller needs no queue. Its error ends the operation. */
+  /** Receives progress steps. The operation awaits it (backpressure), and fails if it throws. */
   readonly onProgress?: (steps: readonly Step[]) => Promise<void> | void;
   /** True for a caller without the cluster secret. */
   readonly isRemote?: boolean;

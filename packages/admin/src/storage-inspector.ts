@@ -12,15 +12,15 @@ import type {
   storageService,
 } from '@azimuth/rpc';
 
-import type { ScrubAnswer } from './status/scrub-status';
+import type { DiskScrubProgress } from './status/scrub-status';
 
-/** A node that takes longer counts as one that does not answer. */
+/** Call timeout, after which a storage node counts as unresponsive. */
 const IN_TIME = { timeoutMs: 5_000 };
 const LIST_PAGE_MAX = 1_000;
 
 const PRESENCE_OF = { INTACT: 'intact', ABSENT: 'absent', CORRUPT: 'corrupt' } as const;
 
-/** A shard that a scrub or a read found corrupt. `pgId` is 0 when the group is unknown. */
+/** A shard that a scrub or a read found corrupt. `pgId` is 0 if it is unknown. */
 export interface ShardFinding {
   readonly pgId: number;
   readonly blobId: string;
@@ -43,56 +43,55 @@ export class StorageInspector {
     diskId: string,
     shard: Omit<ShardFinding, 'pgId'>,
   ): Promise<'intact' | 'absent' | 'corrupt' | 'unreachable'> {
-    const answer = await this.#ask(node, 'VerifyShards', { diskId, shards: [shard] });
-    return lookUp(PRESENCE_OF, answer?.verdicts[0] ?? '') ?? 'unreachable';
+    const response = await this.#call(node, 'VerifyShards', { diskId, shards: [shard] });
+    return lookUp(PRESENCE_OF, response?.verdicts[0] ?? '') ?? 'unreachable';
   }
 
-  /** The placement groups of which a disk has shards; null when the node does not answer. */
+  /** The placement groups of which a disk has shards; null when the node does not respond. */
   async listGroups(node: StorageNodeEntry, diskId: string): Promise<readonly number[] | null> {
     const counts = await this.countShards(node, diskId);
     return counts && [...counts.keys()];
   }
 
-  /** The number of shards of each placement group on a disk; null when the node does not answer. */
+  /** A disk's shard count by placement group; null if the node does not respond. */
   async countShards(
     node: StorageNodeEntry,
     diskId: string,
   ): Promise<ReadonlyMap<number, number> | null> {
-    const answer = await this.usageOf(node, diskId);
-    return answer && new Map(answer.pgIds.map((pgId, at) => [pgId, answer.shardCounts[at] ?? 0]));
+    const response = await this.usageOf(node, diskId);
+    return (
+      response && new Map(response.pgIds.map((pgId, at) => [pgId, response.shardCounts[at] ?? 0]))
+    );
   }
 
-  /** The shards and bytes of each placement group on a disk; null when the node does not answer. */
+  /** A disk's shards and bytes by placement group; null if the node does not respond. */
   usageOf(node: StorageNodeEntry, diskId: string): Promise<ListGroupsResponse | null> {
-    return this.#ask(node, 'ListGroups', { diskId });
+    return this.#call(node, 'ListGroups', { diskId });
   }
 
-  /** One page of the shards of a group on a disk; null when the node does not answer. */
+  /** One page of a placement group's shards on a disk; null if the node does not respond. */
   listShards(
     node: StorageNodeEntry,
     query: { readonly diskId: string; readonly pgId: number; readonly afterBlobId: string },
   ): Promise<ListShardsResponse | null> {
-    return this.#ask(node, 'ListShards', { ...query, limit: LIST_PAGE_MAX });
+    return this.#call(node, 'ListShards', { ...query, limit: LIST_PAGE_MAX });
   }
 
-  /**
-   * The shards that the disk should hold but that are not intact, at most `limit`. Null when the
-   * node does not answer.
-   */
+  /** Up to `limit` of a disk's shards that are not intact; null if the node does not respond. */
   async findingsOf(
     node: StorageNodeEntry,
     diskId: string,
     limit: number,
   ): Promise<readonly ShardFinding[] | null> {
-    const page = await this.#ask(node, 'ListFindings', { diskId, limit });
+    const page = await this.#call(node, 'ListFindings', { diskId, limit });
     const findings = page?.findings.map(({ pgId, shard }) => shard && { pgId, ...shard });
     return findings?.every((finding) => finding !== null) === true ? findings : null;
   }
 
-  /** Scrub progress of the node's disks; empty when the node does not answer. */
-  async scrubsOf(node: StorageNodeEntry): Promise<readonly ScrubAnswer[]> {
-    const answer = await this.#ask(node, 'GetStatistics', {});
-    return (answer?.disks ?? []).map((disk) => ({
+  /** Scrub progress of the node's disks; empty when the node does not respond. */
+  async scrubsOf(node: StorageNodeEntry): Promise<readonly DiskScrubProgress[]> {
+    const response = await this.#call(node, 'GetStatistics', {});
+    return (response?.disks ?? []).map((disk) => ({
       diskId: disk.diskId,
       share: disk.scrubShare,
       totalBytes: disk.scrubTotalBytes,
@@ -103,15 +102,13 @@ export class StorageInspector {
     }));
   }
 
-  /**
-   * The number of shards that the node is receiving; null when it, or a worker, does not answer.
-   */
+  /** Counts the node's shard uploads in progress; null if it or a worker does not respond. */
   async countUploads(node: StorageNodeEntry): Promise<number | null> {
-    const answer = await this.#ask(node, 'GetStatistics', {});
-    return answer === null || answer.isPartial ? null : answer.openUploads;
+    const response = await this.#call(node, 'GetStatistics', {});
+    return response === null || response.isPartial ? null : response.openUploads;
   }
 
-  /** The backups on the node's disks. @throws StoreError when the node does not answer */
+  /** The backups on the node's disks. @throws StoreError when the node does not respond */
   backupsOf(
     node: StorageNodeEntry,
     clock: Clock,
@@ -124,8 +121,8 @@ export class StorageInspector {
     this.#stubs.close();
   }
 
-  /** Returns null when the call fails. */
-  #ask<Name extends keyof Service>(
+  /** Calls an RPC method on a storage node. Returns null if the call fails. */
+  #call<Name extends keyof Service>(
     node: StorageNodeEntry,
     name: Name,
     request: RequestOf<Service[Name]>,

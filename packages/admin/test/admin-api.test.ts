@@ -48,7 +48,7 @@ async function call(
   return client.call(name, input).finally(() => client.close());
 }
 
-/** The error code. No operation takes this input, so a call with the permission is invalid. */
+/** Calls an operation with invalid input. The error code shows whether it was authorized. */
 function attempt(keys: Keys, name: OperationName): Promise<unknown> {
   return call(keys, name, { unknown: true }).catch((error: unknown) => (error as StoreError).code);
 }
@@ -142,8 +142,8 @@ it('tells nobody about requests without the root key', async () => {
 });
 
 it('describes each operation in its OpenAPI document', async () => {
-  const answer = await fetch(`${gateway.url}/_azimuth/admin/openapi.json`);
-  const { paths } = (await answer.json()) as { paths: object };
+  const response = await fetch(`${gateway.url}/_azimuth/admin/openapi.json`);
+  const { paths } = (await response.json()) as { paths: object };
   const described = Object.keys(paths).map((path) => path.split('/').at(-1));
   expect(described).toEqual(NAMES.filter((name) => !OPERATIONS.get(name)!.needsLocalCaller));
 });

@@ -1,7 +1,7 @@
 import { collectStatus } from '../src/status/collect-status';
 import { makeCluster } from './memory-cluster';
 
-it('does not wait for an answer of root when root gives no map', async () => {
+it('does not wait for a response from root when root gives no map', async () => {
   const { cluster } = await makeCluster();
   const queryRoot = jest.spyOn(cluster.metadata, 'queryRoot');
   const status = await collectStatus({ ...cluster, map: () => Promise.resolve(null) });

@@ -6,7 +6,7 @@ import { compareContents, compareVersions } from '../src/regions/compare-version
 import type { VersionVerdict } from '../src/regions/compare-versions';
 import type { RemoteVersion } from '../src/regions/remote-versions';
 
-const PLACES = { region: 'one', destination: 'copy', rules: [] };
+const SIDES = { region: 'one', destination: 'copy', rules: [] };
 
 type Status = ReplicationState['status'] | null;
 
@@ -43,7 +43,7 @@ async function compare(
   there: Iterable<RemoteVersion>,
 ): Promise<readonly VersionVerdict[]> {
   const found: VersionVerdict[] = [];
-  for await (const verdict of compareVersions(listOf(here), listOf(there), PLACES)) {
+  for await (const verdict of compareVersions(listOf(here), listOf(there), SIDES)) {
     found.push(verdict);
   }
   return found;
@@ -137,16 +137,16 @@ describe('the comparison of two regions', () => {
   it('R-15: the rule may change the storage class and the owner', async () => {
     const destination = { bucket: 'copy', storageClass: 'GLACIER', overridesOwner: true };
     const rule = { id: 'r', isEnabled: true, priority: 1, prefix: '', tags: {}, destination };
-    const rules = [rule] as unknown as (typeof PLACES)['rules'];
+    const rules = [rule] as unknown as (typeof SIDES)['rules'];
     const there = copyOf({ ...version('a 1'), storageClass: 'GLACIER', owner: 'you' });
-    const found = compareVersions(listOf([version('a 1')]), listOf([there]), { ...PLACES, rules });
+    const found = compareVersions(listOf([version('a 1')]), listOf([there]), { ...SIDES, rules });
     expect(await found.next()).toMatchObject({ value: { verdict: 'equal' } });
   });
 
   it('needs little memory for a key with many versions that are not there', async () => {
     const all = Array.from({ length: 10_002 }, (_, index) => version(`a ${index}`));
     const found = await compare(all, [copyOf(version('a 10001'))]);
-    // The oldest is given up before the end of the list.
+    // The first unpaired version is reported before the end of the list.
     expect(found[0]).toMatchObject({ versionId: '0', verdict: 'missing' });
     expect(found[1]).toMatchObject({ versionId: '10001', verdict: 'equal' });
     expect(found).toHaveLength(all.length);
@@ -164,7 +164,7 @@ async function comparePlain(
     hasTagsOf: () => Promise.resolve(hasTags),
   };
   const found: VersionVerdict[] = [];
-  for await (const each of compareContents(listOf(here), listOf(there), PLACES, store))
+  for await (const each of compareContents(listOf(here), listOf(there), SIDES, store))
     found.push(each);
   return found;
 }
@@ -180,7 +180,7 @@ it.each([
   expect(await comparePlain(here, there, hasTags)).toMatchObject([expected, expected]);
 });
 
-// MinIO 2025-01-20 answers a DELETE of a key that it does not have with 204, and makes no marker.
+// MinIO 2025-01-20 returns 204 for a DELETE of a missing key, and creates no delete marker.
 describe('a delete marker that a plain S3 store does not have', () => {
   const marker = { ...version('a 2'), isDeleteMarker: true };
   const copy = { ...version('a x'), isLatest: true };

@@ -7,7 +7,7 @@ import { followIdentities } from '../src/imports/follow-identities';
 import type { Call } from '../src/operation';
 import { makeCluster } from './memory-cluster';
 
-/** With their keys, they need two commands. */
+/** Enough users that importing them and their keys takes two commands. */
 const NAMES = Array.from({ length: 600 }, (_, at) => `user${at}`);
 
 interface Run {
@@ -29,7 +29,7 @@ async function open() {
       () => ({ name, takesIdentities: true, accessKey: 'root' }) as SourceRecord,
     );
   await begin('first');
-  /** Returns the differences. */
+  /** Synchronizes the identities from a source with these users, and returns the differences. */
   const follow = async (names: readonly string[], { before, svcaccts = {}, mode }: Run = {}) => {
     const body = zipExport({
       svcaccts,

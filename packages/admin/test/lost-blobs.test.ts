@@ -9,7 +9,7 @@ const idOf = (slot: number, timeMs: number): string =>
   `${blobIdBefore(slot, timeMs).slice(0, -1)}1`;
 const OLD = Array.from({ length: 300 }, (_, n) => idOf(n % 256, n));
 const REFERENCED = idOf(7, 1_001);
-/** By placement group. The map knows only the first. */
+/** The blobs on disk, by placement group. Only the first group is in the cluster map. */
 const BLOBS = new Map([
   [1, [...OLD, idOf(0, 1_000), REFERENCED, idOf(7, 1_500), idOf(255, 1_999), idOf(7, 2_000)]],
   [2, [idOf(3, 1_200)]],

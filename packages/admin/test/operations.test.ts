@@ -82,11 +82,14 @@ describe('a refused call changes nothing', () => {
     expect(story.commands).toEqual([]);
   });
 
-  it.each([null, Buffer.alloc(32, 99)])('seals a secret without the root key', async (rootKey) => {
-    const sealing = callOperation({ ...story.cluster, rootKey }, 'SetReplicationTarget', TARGET);
-    await expect(sealing).rejects.toThrow('KMS_UNAVAILABLE');
-    expect(story.commands).toEqual([]);
-  });
+  it.each([null, Buffer.alloc(32, 99)])(
+    'encrypts a secret without the root key',
+    async (rootKey) => {
+      const sealing = callOperation({ ...story.cluster, rootKey }, 'SetReplicationTarget', TARGET);
+      await expect(sealing).rejects.toThrow('KMS_UNAVAILABLE');
+      expect(story.commands).toEqual([]);
+    },
+  );
 
   it('accepts the clock without a confirmation', async () => {
     expect(await call('AcceptClock', {})).toMatchObject({ isAccepted: false });
@@ -177,13 +180,13 @@ it('returns JSON values without secrets, and a read-only operation commits nothi
   for (const [name, input] of samples) {
     story.commands.length = 0;
     const steps: unknown[] = [];
-    const answer = { name, result: await call(name, input, steps), steps };
-    expect(answer.result).toBeDefined();
-    expect(JSON.parse(JSON.stringify(answer))).toEqual(answer);
-    expect(JSON.stringify(answer)).not.toMatch(/secret|etag|userMetadata|wrappedKey/i);
+    const response = { name, result: await call(name, input, steps), steps };
+    expect(response.result).toBeDefined();
+    expect(JSON.parse(JSON.stringify(response))).toEqual(response);
+    expect(JSON.stringify(response)).not.toMatch(/secret|etag|userMetadata|wrappedKey/i);
     if (OPERATIONS.get(name)!.isReadOnly) expect([name, ...story.commands]).toEqual([name]);
   }
-  // These need gateways, disks and another region.
+  // The operations without a sample need gateways, disks or another region.
   const unsampled = NAMES.filter((name) => !samples.some(([sampled]) => sampled === name));
   expect(unsampled.filter((name) => OPERATIONS.get(name)!.isReadOnly)).toEqual([
     'TraceRequests',

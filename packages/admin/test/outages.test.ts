@@ -92,7 +92,7 @@ describe('what is out, and what ends that', () => {
     ]);
   });
 
-  it('a zone that answers is held down until the last of its nodes is taken back', () => {
+  it('a zone that responds is held down until the last of its nodes is taken back', () => {
     const [first, second] = [
       { leftMs: 31_000, downs: 6 },
       { leftMs: 29_000, downs: 5 },

@@ -1,4 +1,4 @@
-import { openSealedText, StoreError } from '@azimuth/common';
+import { decryptText, StoreError } from '@azimuth/common';
 import { bucketConfiguration, targetSecretPurpose } from '@azimuth/s3-protocol';
 import { TEST_ROOT_KEY as rootKey } from '@azimuth/testkit';
 
@@ -46,7 +46,7 @@ describe('the replication targets of a bucket', () => {
     expect(JSON.stringify(record)).not.toContain(stated.secretKey);
     const { sealedSecretKey } = bucketConfiguration(record, 'replication-targets')!['photos']!;
     const purpose = targetSecretPurpose(bucketId, 'photos');
-    expect(openSealedText(rootKey, purpose, sealedSecretKey)).toBe(stated.secretKey);
+    expect(decryptText(rootKey, purpose, sealedSecretKey)).toBe(stated.secretKey);
   });
 
   it('can be replaced and removed', async () => {

@@ -2,10 +2,10 @@ import { makeSiblings, VirtualClock } from '@azimuth/testkit';
 
 import { describeRejections } from '../src/gateways/admission-faults';
 import { seriesOf } from '../src/gateways/gateway-operations';
+import { shareRequestLog } from '../src/gateways/peer-queries';
+import type { TraceCursor } from '../src/gateways/peer-queries';
 import { RequestLog, SLOT_MS, SLOTS_KEPT } from '../src/gateways/request-log';
 import type { ActivitySlot, TracedRequest } from '../src/gateways/request-log';
-import { shareRequestLog } from '../src/gateways/request-questions';
-import type { TraceCursor } from '../src/gateways/request-questions';
 
 const ALL = { errors: false, slowerThanMs: 0 };
 const REQUEST: TracedRequest = {
@@ -73,7 +73,7 @@ it('adds up the gateways, and keeps an hour', async () => {
   expect(fast.slotsFrom(0)).toHaveLength(1);
 });
 
-it('answers for all workers of a gateway, each from its own cursor', async () => {
+it('responds for all workers of a gateway, each from its own cursor', async () => {
   const clock = new VirtualClock();
   const logs = [new RequestLog(clock), new RequestLog(clock)];
   const [ask] = makeSiblings(2).map((siblings, at) => shareRequestLog(logs[at]!, siblings));

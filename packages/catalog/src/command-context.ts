@@ -4,28 +4,25 @@ import type { Actor, EventRequest, MetadataBudget, Tracking } from '@azimuth/rec
 
 import type { LogTime } from './log-time';
 
-/**
- * Log index and time of the entry of a command. The time comes from the log, never from the
- * machine.
- */
+/** The log index and log time of a command's entry. Handlers never read the machine's clock. */
 export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
-  /** The log index of the entry, with a jump at each recovery. See `serialOf`. */
+  /** The entry's log index, plus an offset for each recovery epoch. See `serialOf`. */
   readonly index: number;
-  /** The author that the command names. */
+  /** The principal that issued the command. */
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
   readonly tracking?: Tracking | undefined;
   /** Set when the replaced version may exist only at the source of an import. */
   readonly mayReplaceUncopied?: true | undefined;
   readonly budget?: MetadataBudget | undefined;
-  /** Set for the changes of a rewind: the time at which it began. */
+  /** Start time of the bucket rewind that makes this change, if any. */
   readonly rewindMs?: number | undefined;
 }
 
-/** The author of lifecycle actions. It can bypass no lock (O-24). */
+/** The actor of lifecycle actions. It cannot bypass Object Lock (O-24). */
 export const LIFECYCLE: Actor = { name: 'lifecycle', bypassesGovernance: false };
 
-/** The function that applies each command. It does all its checks before its first change. */
+/** One handler per command. A handler validates everything before its first write. */
 export type CommandHandlers<State, Commands> = {
   readonly [Name in keyof Commands]: Commands[Name] extends {
     args: infer Args;
@@ -53,14 +50,14 @@ export function handlerOf<Handlers extends object, Name extends keyof Handlers &
 }
 
 /**
- * Halts a replica before an entry that it cannot apply as the others do. A StoreError would be the
- * answer to the entry, and the replica would go on with another state.
+ * Returns the error that halts a replica at an entry from a newer release. It is not a StoreError,
+ * which would become the entry's result and let this replica's state diverge.
  */
 export function needsUpgrade(): Error {
   return new Error('the entry is from a newer release of Azimuth; upgrade this server');
 }
 
-/** The refusal of a command that the state does not allow. */
+/** Returns the error that rejects a command which the current state does not allow. */
 export function refused(reason: string, detail?: ErrorDetail): StoreError {
   return new StoreError('INVALID_ARGUMENT', { reason, ...detail });
 }

@@ -1,7 +1,4 @@
-/**
- * Counters of a group that change with every command. Kept in memory, written with the applied
- * index.
- */
+/** A Raft group's hot counters. They live in memory and are persisted with the applied index. */
 export const COUNTER_NAMES = [
   'tombstoneHead',
   'tombstoneTail',

@@ -4,7 +4,7 @@ import type { Command, FailedEntry } from '@azimuth/records';
 
 import type { ClockReading } from './log-time';
 
-/** A log entry is `[time, command, reading?]` in MessagePack. These mark the array and the time. */
+/** MessagePack type bytes for a log entry, which is `[time, command, reading?]`. */
 const ARRAY_OF_2 = 0x92;
 const ARRAY_OF_3 = 0x93;
 const FLOAT64 = 0xcb;
@@ -14,13 +14,13 @@ const ERROR_LENGTH_MAX = 500;
 type ReadingFields = [wallMs: number, steadyMs: number, epoch: number, isStarting: boolean];
 
 export interface DecodedEntry {
-  /** The leader's time. */
+  /** The leader's clock when it proposed the entry. */
   readonly nowMs: number;
   readonly command: Command;
   readonly reading?: ClockReading;
 }
 
-/** Returns a copy, because the log keeps many entries in memory. */
+/** Encodes a log entry into a buffer of its own, because the log caches many entries. */
 export function encodeEntry(nowMs: number, command: Command, reading?: ClockReading): Buffer {
   return Buffer.from(
     encodeRecord(reading === undefined ? [nowMs, command] : [nowMs, command, fieldsOf(reading)]),
@@ -56,7 +56,7 @@ export function decodeEntry(data: Uint8Array): DecodedEntry {
   return { nowMs, command, reading: { wallMs, steadyMs, epoch, isStarting } };
 }
 
-/** Describes an entry that could not be applied. It shows no other argument: some are secret. */
+/** Describes an entry that failed to apply. Shows only bucket and key: other args may be secret. */
 export function describeFailure(
   { index, term, data }: CommittedEntry,
   cause: unknown,
@@ -72,14 +72,14 @@ export function describeFailure(
   }
 }
 
-/** Finds the encoded command in the requests that propose to one group. */
+/** Extracts the still-encoded command from a `propose` request to one Raft group. */
 export class CommandFinder {
   readonly #head: Buffer;
 
   constructor(group: string) {
     const request = { kind: 'propose', group, command: null };
     const bytes = encodeRecord(request);
-    // Without the last byte, the nil in the place of the command.
+    // Drop the last byte, the nil that stands in for the command.
     this.#head = bytes.subarray(0, -1);
   }
 

@@ -26,9 +26,9 @@ import type {
 } from '@azimuth/records';
 
 import type { CommandContext } from './command-context';
-import { CommandLedger } from './command-ledger';
 import { countersOf, counterValues } from './counters';
 import type { Counters } from './counters';
+import { DeduplicationTable } from './deduplication-table';
 import { CheckedStore } from './engine/checked-store';
 import type { KeyValueStore, StoreFiles } from './engine/key-value-store';
 import { ALL_RECORDS, StateScan } from './engine/state-scan';
@@ -58,7 +58,7 @@ const ENTRIES_PER_CHAIN = 100_000;
 const ENTRIES_PER_DIGEST = 1_000;
 const DIGESTS_MAX = 16;
 
-/** The commands and queries of one kind of group. */
+/** The commands and apply hooks of one kind of Raft group: root or index. */
 export interface CommandSet {
   /**
    * Computes and records the effect of a command, synchronously, from records and context alone.
@@ -68,7 +68,7 @@ export interface CommandSet {
   execute(command: Command, context: CommandContext): unknown;
   /** Called for every entry before its command, if it has one. */
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
-  /** Called after a refusal, because the data of the command is not needed any more. */
+  /** Releases the data of a rejected command, such as its uploaded blobs. */
   abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
   /** Applies the first entry of a recovery epoch. The counters still have the epoch before. */
   recover?(args: RecoverArgs, nowMs: number): void;
@@ -82,9 +82,9 @@ export interface CommandSet {
   load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
-  /** True when answers may leave before the write, because no proposer relies on `afterApply`. */
-  readonly answersEarly?: boolean;
-  /** See `StateMachine`. */
+  /** True if responses may precede the store write, because no proposer relies on `afterApply`. */
+  readonly respondsEarly?: boolean;
+  /** The Raft groups that were split off from this one. See `StateMachine`. */
   readonly children?: readonly ChildGroup[];
 }
 
@@ -103,7 +103,7 @@ type Meta = [
   /** The version that applied all entries of the digest chain. */
   chainVersion: number,
   openPage: Uint8Array,
-  /** Absent until an entry has carried a clock reading. */
+  /** The full log time. Absent until an entry has carried a clock reading. */
   time?: LogTime,
 ];
 
@@ -121,7 +121,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   readonly #store: KeyValueStore;
   readonly #records: CheckedStore;
   readonly #counters: Counters;
-  readonly #ledger: CommandLedger;
+  readonly #deduplication: DeduplicationTable;
   readonly commands: T;
   readonly stateScan: StateScan;
   /** The version of this code, see {@link APPLY_VERSION}. */
@@ -131,7 +131,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   #lastApplied = 0;
   #visibleIndex = 0;
   #time = plainLogTime(0);
-  #isDamaged = false;
+  #isCorrupt = false;
   #isRollingBack = false;
 
   private constructor(
@@ -145,7 +145,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#store = store;
     this.#records = new CheckedStore(store);
     this.#counters = countersOf([]);
-    this.#ledger = new CommandLedger(this.#records, this.#counters);
+    this.#deduplication = new DeduplicationTable(this.#records, this.#counters);
     this.commands = create(this.#records, this.#counters);
     this.stateScan = new StateScan(this.#records, {
       metaKey: META_KEY,
@@ -155,9 +155,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * Opens the state machine. A damaged store is emptied: a snapshot and the log restore its
-   * content. With a `scanPeriodMs`, the caller must read each scan that begins, because it holds a
-   * view of the store open.
+   * Opens the state machine. A corrupt store is emptied, to be restored from a snapshot and the
+   * log. With `scanPeriodMs`, the caller must read every scan, since each pins a store view.
    */
   static async open<T extends CommandSet>(
     store: KeyValueStore,
@@ -181,9 +180,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return this.#lastApplied;
   }
 
-  /**
-   * The last entry that reads see. It is ahead of `lastApplied` while its batch is being written.
-   */
+  /** The last entry that reads see. It leads `lastApplied` while a batch is being written. */
   get visibleIndex(): number {
     return this.#visibleIndex;
   }
@@ -201,28 +198,28 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return this.#counters;
   }
 
-  /** True while the state in memory is loaded again (A3). Nobody may answer a read from it then. */
+  /** True while a failed batch is rolled back (A3). Reads must not be served meanwhile. */
   get isRollingBack(): boolean {
     return this.#isRollingBack;
   }
 
   /**
-   * @throws ApplyError; StoreError STATE_CORRUPT: the store is marked as damaged, and this replica
-   *   must be opened again
+   * Applies committed entries and returns their encoded responses.
+   * @throws ApplyError; StoreError STATE_CORRUPT, after which the replica must be reopened
    */
   async apply(
     entries: readonly CommittedEntry[],
     onResult?: ResultListener,
   ): Promise<readonly (Buffer | null)[]> {
-    const answers: (Buffer | null)[] = [];
+    const responses: (Buffer | null)[] = [];
     const lateRefusals = new Map<number, StoreError>();
-    const onEarlyResult = this.commands.answersEarly === true ? onResult : undefined;
+    const onEarlyResult = this.commands.respondsEarly === true ? onResult : undefined;
     let failure: EntryThrew | null = null;
     let endIndex = Infinity;
     let rest = entries;
     do {
       try {
-        answers.push(...(await this.#applyBatch(rest, lateRefusals, onEarlyResult)));
+        responses.push(...(await this.#applyBatch(rest, lateRefusals, onEarlyResult)));
       } catch (error) {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
@@ -234,11 +231,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           [failure, endIndex] = [error, entry.index];
         }
       }
-      if (answers.length > 0 && this.#isSplitAt(this.#lastApplied)) return answers;
-      rest = entries.slice(answers.length).filter(({ index }) => index < endIndex);
+      if (responses.length > 0 && this.#isSplitAt(this.#lastApplied)) return responses;
+      rest = entries.slice(responses.length).filter(({ index }) => index < endIndex);
     } while (rest.length > 0);
-    if (failure === null) return answers;
-    throw new ApplyError(describeFailure(failure.entry, failure.cause), answers, failure.cause);
+    if (failure === null) return responses;
+    throw new ApplyError(describeFailure(failure.entry, failure.cause), responses, failure.cause);
   }
 
   get children(): readonly ChildGroup[] | undefined {
@@ -251,7 +248,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   async #rollBack(): Promise<void> {
     this.#isRollingBack = true;
-    await this.#markingDamage(this.#load());
+    await this.#markingCorruption(this.#load());
     this.#isRollingBack = false;
   }
 
@@ -275,7 +272,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     refusals: ReadonlyMap<number, StoreError>,
     onResult: ResultListener | undefined,
   ): Promise<(Buffer | null)[]> {
-    const answers: (Buffer | null)[] = [];
+    const responses: (Buffer | null)[] = [];
     let index = this.#lastApplied;
     this.#records.beginBatch();
     try {
@@ -285,11 +282,11 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
           const decoded = entry.data.length === 0 ? null : decodeEntry(entry.data);
           const time = this.#timeAfter(decoded);
           const isScanDue = this.stateScan.isDue(this.nowMs, time.nowMs);
-          if (isScanDue && answers.length > 0) break;
+          if (isScanDue && responses.length > 0) break;
           if (isScanDue) this.stateScan.begin();
           index = entry.index;
           this.#enter(entry, decoded, time);
-          answers.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
+          responses.push(decoded && this.#applyCommand(entry, decoded, refusals.get(index)));
         } catch (error) {
           throw isLocalFault(error) ? error : new EntryThrew(entry, error);
         }
@@ -298,37 +295,37 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       }
       this.#putMeta(index);
       this.#visibleIndex = index;
-      answers.forEach((answer, at) => onResult?.(required(entries[at], 'entry'), answer));
+      responses.forEach((response, at) => onResult?.(required(entries[at], 'entry'), response));
       await this.#records.write();
     } catch (error) {
       throw this.#markIfCorrupt(error);
     }
     this.#lastApplied = index;
     this.commands.afterApply?.(index);
-    return answers;
+    return responses;
   }
 
   listFiles(): Promise<readonly StateFile[]> {
-    if (this.#isDamaged) return Promise.reject(new StoreError('STATE_CORRUPT'));
-    return this.#markingDamage(this.#files.list());
+    if (this.#isCorrupt) return Promise.reject(new StoreError('STATE_CORRUPT'));
+    return this.#markingCorruption(this.#files.list());
   }
 
   async restore(files: readonly KeptFile[]): Promise<void> {
     // The time is unknown until the new content is loaded.
     this.#time = plainLogTime(0);
     await this.stateScan.discard();
-    await this.#markingDamage(this.#files.restore(files).then(() => this.#load()));
-    // A flipped byte in its key hides the record of the applied index.
+    await this.#markingCorruption(this.#files.restore(files).then(() => this.#load()));
+    // A corrupt key byte can hide the applied-index record.
     if (this.#lastApplied === 0) throw new StoreError('STATE_CORRUPT', { record: 'm' });
   }
 
   async verify(): Promise<void> {
-    await this.#markingDamage(this.#files.verify());
-    await this.#markingDamage(this.#records.readAll(ALL_RECORDS, () => undefined));
+    await this.#markingCorruption(this.#files.verify());
+    await this.#markingCorruption(this.#records.readAll(ALL_RECORDS, () => undefined));
   }
 
   flush(): Promise<void> {
-    return this.#markingDamage(this.#files.flush());
+    return this.#markingCorruption(this.#files.flush());
   }
 
   rewrittenBytes(files: readonly SnapshotFile[]): number {
@@ -348,7 +345,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#time = plainLogTime(0);
     await this.stateScan.discard();
     await this.#store.clear();
-    this.#isDamaged = false;
+    this.#isCorrupt = false;
     await this.#load();
   }
 
@@ -356,10 +353,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return Promise.resolve(this.#hash());
   }
 
-  /** Marks the content as damaged. After a restart it is rebuilt from a peer. */
-  markDamaged(): void {
-    this.#isDamaged = true;
-    this.#store.markDamaged();
+  /** Marks the state as corrupt. After a restart it is rebuilt from a peer. */
+  markCorrupt(): void {
+    this.#isCorrupt = true;
+    this.#store.markCorrupt();
   }
 
   async close(): Promise<void> {
@@ -397,15 +394,15 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return bytes.toString('hex');
   }
 
-  /** Without the mark, each start would find the same damage again. */
-  #markingDamage<Result>(work: Promise<Result>): Promise<Result> {
+  /** Marks the store corrupt if `work` finds corruption, which would else recur at each startup. */
+  #markingCorruption<Result>(work: Promise<Result>): Promise<Result> {
     return work.catch((error: unknown) => {
       throw this.#markIfCorrupt(error);
     });
   }
 
   #markIfCorrupt(error: unknown): unknown {
-    if (hasCode(error, 'STATE_CORRUPT')) this.markDamaged();
+    if (hasCode(error, 'STATE_CORRUPT')) this.markCorrupt();
     return error;
   }
 
@@ -415,7 +412,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     refusal: StoreError | undefined,
   ): Buffer | null {
     if (command.name === RECOVER) {
-      // Nobody retries it, and it must not expire when the clock of its author was behind.
+      // Recovery skips deduplication: it is never retried, and a slow clock must not expire it.
       const args = command.args as RecoverArgs;
       this.commands.recover?.(args, this.nowMs);
       this.#counters.recoveryEpoch = args.recovery.epoch;
@@ -423,21 +420,21 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     }
     const { nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs } = this.#time;
     const context = { index: serialOf(entry), nowMs, trustedMs, orderMs, blobFenceMs, elapsedMs };
-    this.#ledger.evict(elapsedMs);
+    this.#deduplication.evict(elapsedMs);
     this.commands.evict?.(this.#time);
-    const recalled = this.#ledger.find(command.commandId);
+    const recalled = this.#deduplication.find(command.commandId);
     if (recalled !== null) return recalled;
-    // An acceptance moves the very time against which it would be checked.
-    if (command.name !== 'AcceptClock' && this.#ledger.isExpired(command, context)) {
+    // AcceptClock never expires: it changes the very time that it would be checked against.
+    if (command.name !== 'AcceptClock' && this.#deduplication.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
     }
     this.commands.prepare?.(command);
-    const answer =
+    const response =
       refusal === undefined
         ? this.#execute(command, context)
         : this.#refuse(command, context, refusal);
-    this.#ledger.add(command.commandId, answer, elapsedMs);
-    return answer;
+    this.#deduplication.add(command.commandId, response, elapsedMs);
+    return response;
   }
 
   #execute(command: Command, context: CommandContext): Buffer {
@@ -446,7 +443,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       const result = this.commands.execute(command, context) ?? null;
       return encodeRecord({ ok: true, result } satisfies SessionResponse);
     } catch (error) {
-      // A corrupt record or a bug is not an answer to the command.
+      // Corruption or a bug must not become the command's result.
       if (!(error instanceof StoreError) || error.code === 'STATE_CORRUPT') throw error;
       const after = this.#records.digest;
       // The changes before the refusal must be rolled back first (A3).
@@ -456,7 +453,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
-    // After these, the gateway may commit the same data again, so the data must stay.
+    // After these two errors the gateway may commit the same data again, so it must stay.
     const isFinal = refusal.code !== 'VERSION_CHANGED' && refusal.code !== 'WRONG_GROUP';
     if (isFinal) this.commands.abandon?.(command, context, refusal);
     return refusalOf(refusal);
@@ -472,7 +469,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       low,
       counterValues(this.#counters),
       this.#chainVersion,
-      this.#ledger.open,
+      this.#deduplication.open,
     ];
     if (this.#time.epoch > 0) meta.push(this.#time);
     this.#records.putUnchained(META_KEY, encodeRecord(meta));
@@ -493,12 +490,12 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#records.digest = { high, low };
     this.#chainVersion = chainVersion === this.applyVersion ? chainVersion : MIXED_VERSIONS;
     Object.assign(this.#counters, countersOf(counters));
-    this.#ledger.load(openPage);
+    this.#deduplication.load(openPage);
     await this.commands.load(index, nowMs);
   }
 }
 
-/** Leaves a batch at the entry that threw. */
+/** Aborts a batch and identifies the entry whose apply threw. */
 class EntryThrew extends Error {
   readonly entry: CommittedEntry;
 

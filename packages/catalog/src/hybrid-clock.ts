@@ -18,7 +18,7 @@ const SLEW = 0.5;
  */
 export class HybridClock {
   readonly #clock: TimeSource;
-  /** Not rounded, so that many short steps add up. */
+  /** The last time read or observed. Not rounded, so that many short steps add up. */
   #lastMs = 0;
   /** The monotonic time at which `#lastMs` was set. */
   #readMs: number;
@@ -28,7 +28,7 @@ export class HybridClock {
     this.#readMs = clock.monotonicMs();
   }
 
-  /** Whole milliseconds since 1970. */
+  /** Returns the timestamp for a new entry, in integer milliseconds since 1970. */
   now(reading?: ClockReading): number {
     const readMs = this.#clock.monotonicMs();
     const slewedMs = this.#lastMs + (readMs - this.#readMs) * SLEW;

@@ -1,5 +1,5 @@
 export type { Counters } from './counters';
-export { DiskKeyValueStore, markStoreDamaged } from './engine/disk-key-value-store';
+export { DiskKeyValueStore, markStoreCorrupt } from './engine/disk-key-value-store';
 export type { KeyValueStore } from './engine/key-value-store';
 export { MemoryKeyValueStore } from './engine/memory-key-value-store';
 export { SeparatedStore } from './engine/separated-store';

@@ -12,13 +12,13 @@ export const CLOCK_READINGS_SINCE = 28;
 
 /** The leader's clocks when it proposed an entry, in ms since 1970. */
 export interface ClockReading {
-  /** The wall clock of the majority. */
+  /** The wall time that a majority of metadata nodes agree on. */
   readonly wallMs: number;
   /** The last accepted wall time, carried forward by monotonic clocks. */
   readonly steadyMs: number;
-  /** Counts the acceptances, from 1. Steady time never decreases within an epoch. */
+  /** Counts the accepted clock changes, from 1. Steady time never decreases within an epoch. */
   readonly epoch: number;
-  /** True when a lead of the wall clock dates from the leader's startup, and is probably right. */
+  /** True if the wall clock has led the steady clock since startup, and so is probably right. */
   readonly isStarting: boolean;
 }
 
@@ -28,14 +28,14 @@ export interface LogTime {
   readonly nowMs: number;
   /** The time that has certainly been reached. Whatever destroys data compares with this. */
   readonly trustedMs: number;
-  /** The time for version ids. Later ids inherit it, so it follows no jump of a running clock. */
+  /** The time for version ids. It ignores runtime clock jumps, which later ids would inherit. */
   readonly orderMs: number;
   /** A clock for ages, not a date. It never decreases, and an entry adds at most a minute. */
   readonly elapsedMs: number;
   /** A blob that was created before this time may have been collected, and cannot be committed. */
   readonly blobFenceMs: number;
   readonly steadyMs: number;
-  /** 0 until an entry has carried a reading. */
+  /** The latest `ClockReading.epoch`; 0 until an entry has carried a clock reading. */
   readonly epoch: number;
 }
 
@@ -58,7 +58,7 @@ export function jumpMsOf({ wallMs, steadyMs }: ClockReading): number {
   return Math.abs(wallMs - steadyMs) > CLOCK_TOLERANCE_MS ? wallMs - steadyMs : 0;
 }
 
-/** Returns the time for timestamps (T1). */
+/** Returns the time for timestamps: wall time, or steady time after a backward jump (T1). */
 export function latestMsOf(reading: ClockReading): number {
   return jumpMsOf(reading) < 0 ? reading.steadyMs : reading.wallMs;
 }
@@ -67,10 +67,10 @@ export function latestMsOf(reading: ClockReading): number {
 export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockReading): LogTime {
   if (reading === undefined) {
     const nowMs = Math.max(last.nowMs, entryMs);
-    // An offline recovery writes such an entry. No monotonic clock confirms its time.
+    // Offline recovery writes entries without a reading. Their time is not trusted for expiry.
     return last.epoch === 0 ? plainLogTime(nowMs) : { ...last, nowMs };
   }
-  // A leader that is still replaying `root` knows less than the log does.
+  // Never go below the log's steady time: a leader that is still replaying `root` may lag it.
   const reachedMs = reading.epoch === last.epoch ? last.steadyMs : 0;
   const steadyMs = Math.max(reading.steadyMs, reachedMs);
   const isStepBack = isFutureDated(last.nowMs, Math.max(entryMs, reachedMs));
@@ -82,7 +82,7 @@ export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockRe
     trustedMs,
     orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
     elapsedMs: last.elapsedMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
-    // The fence retreats only as far as new uploads need: their blob ids have the wall time.
+    // The blob fence moves back only as far as new uploads need: their ids carry the wall time.
     blobFenceMs: Math.min(
       Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),
       reading.wallMs - CLOCK_TOLERANCE_MS,

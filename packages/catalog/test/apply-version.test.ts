@@ -26,7 +26,7 @@ function entriesUpTo(last: number, after: number): CommittedEntry[] {
   });
 }
 
-/** A node that applies everything up to `last` and becomes of the next version at `upgradedAt`. */
+/** Returns a replica that applied entries up to `last`, and was upgraded at `upgradedAt`. */
 async function upgraded(upgradedAt: number, last: number) {
   const store = new MemoryKeyValueStore();
   const before = await open(store, OLD);
@@ -64,8 +64,8 @@ describe('a replica that has not been upgraded', () => {
   it.each([
     ['a command that it does not know', { ...raise, name: 'OfTheNextRelease' }],
     ['the end of an upgrade', raise],
-    ['the founding by a newer build', { ...raise, name: 'InitializeCluster', args: { settings } }],
-  ])('halts before %s, and does not answer it with a refusal', async (_what, command) => {
+    ['a bootstrap by a newer build', { ...raise, name: 'InitializeCluster', args: { settings } }],
+  ])('halts before %s, and does not respond to it with a refusal', async (_what, command) => {
     const machine = await open(new MemoryKeyValueStore(), APPLY_VERSION);
     await expect(machine.apply([entryOf(1, START_MS, command)])).rejects.toMatchObject({
       cause: { message: expect.stringContaining('upgrade this server') as string },

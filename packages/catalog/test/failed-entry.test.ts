@@ -80,12 +80,12 @@ describe('A3: an entry that throws leaves nothing behind', () => {
     ).rejects.toMatchObject({ entry: { index: 1, command: 'unreadable command' } });
   });
 
-  it('answers a refusal that comes after a change, however the entries are batched', async () => {
+  it('returns a refusal that comes after a change, however the entries are batched', async () => {
     const refusal = new StoreError('PRECONDITION_FAILED');
     const [together, apart] = [await replicaThrowing(refusal), await replicaThrowing(refusal)];
-    const answers = await together.machine.apply(ENTRIES);
+    const responses = await together.machine.apply(ENTRIES);
     for (const entry of ENTRIES) await apart.machine.apply([entry]);
-    expect(answers.map((answer) => decodeRecord(answer!))).toMatchObject([
+    expect(responses.map((response) => decodeRecord(response!))).toMatchObject([
       { ok: true },
       { code: 'PRECONDITION_FAILED' },
       { ok: true },

@@ -5,7 +5,7 @@ import { HybridClock } from '../src/hybrid-clock';
 
 const HOUR_MS = 3_600_000;
 
-/** A node of which the wall clock is set by hand. */
+/** A clock whose wall time the test sets by hand. */
 function handClock(wallMs: number): Clock & { offsetMs: number; pass(durationMs: number): void } {
   let passedMs = 0;
   return {

@@ -64,8 +64,8 @@ export class IndexDriver {
 
   async send(command: Command): Promise<SessionResponse> {
     const index = this.machine.lastApplied() + 1;
-    const [answer] = await this.machine.apply([entryOf(index, this.nowMs, command)]);
-    return decodeRecord(answer!) as SessionResponse;
+    const [response] = await this.machine.apply([entryOf(index, this.nowMs, command)]);
+    return decodeRecord(response!) as SessionResponse;
   }
 
   run(name: string, args: unknown): Promise<SessionResponse> {

@@ -49,12 +49,9 @@ class Refusal extends Error {
   }
 }
 
-/**
- * What an index group means, in plain maps and lists, with no thought of speed. Each rule is
- * written once here and once in the state machine; the tests compare the two.
- */
+/** A naive reference model of an index group, against which tests compare the state machine. */
 export class IndexModel {
-  /** Newest first. */
+  /** Each key's versions, newest first. */
   readonly versions = new Map<string, ModelVersion[]>();
   readonly uploads = new Map<string, ModelPart[]>();
   readonly ended = new Map<string, unknown>();
@@ -63,13 +60,13 @@ export class IndexModel {
   readonly restripes = new Set<string>();
   /** Marks for which the bucket is fenced. */
   readonly fences = new Set<number>();
-  /** The latest order of a version that was deleted by its id (O2). */
+  /** The latest ordering timestamp among versions that were deleted by id (O2). */
   deletedMs = 0;
 
   /** The open uploads during which nobody wrote or deleted their key, with that key (C-11). */
   readonly #undisturbed = new Map<string, string>();
 
-  /** The result, or `{ code }` of the refusal. */
+  /** Applies a command. Returns its result, or `{ code }` if it is rejected. */
   apply({ name, args }: ModelCommand, index: number, nowMs: number): unknown {
     const { key = '' } = args as { key?: string };
     const current = (): number | undefined => this.versions.get(key)?.[0]?.head.sequence;
@@ -376,7 +373,7 @@ export class IndexModel {
     else this.versions.set(key, left);
   }
 
-  /** A fence for an earlier mark ends with the later one's. */
+  /** Sets or lifts a bucket fence. Lifting one also lifts those with earlier marks. */
   #fence({ isFenced, mark }: Args<'FenceBucket'>): void {
     if (isFenced) this.fences.add(mark);
     else if (Math.max(...this.fences) <= mark) this.fences.clear();

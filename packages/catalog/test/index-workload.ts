@@ -38,7 +38,7 @@ const condition = fc.option(
   }),
   { nil: null, freq: 4 },
 );
-/** The version that a permission depended on; absent: on none. */
+/** Whether a request was authorized against the current or a stale version. */
 const decided = fc.constantFrom('as it is', 'as it was');
 export const body = fc.record({
   isInline: fc.boolean(),
@@ -52,7 +52,7 @@ interface BodyChoice {
   readonly missing: readonly number[];
 }
 
-/** What a step says; ids that depend on earlier steps are filled in when it runs. */
+/** Generates one workload step. Ids that depend on earlier steps are filled in at run time. */
 export const step = fc.oneof(
   {
     weight: 8,
@@ -70,7 +70,7 @@ export const step = fc.oneof(
         versioning,
         condition,
         decided,
-        /** null: the key; -1: `null`; else the n-th version there is. */
+        /** The target. null: no version id; -1: the `null` version; else the n-th version. */
         version: fc.option(fc.integer({ min: -1, max: 3 }), { nil: null }),
       },
       { requiredKeys: ['kind', 'key', 'versioning', 'condition', 'version'] },
@@ -281,13 +281,13 @@ function comparable(response: SessionResponse): unknown {
   return response.ok ? response.result : { code: response.code };
 }
 
-/** Runs the steps on machine and model, comparing every answer; returns the log. */
+/** Runs the steps on machine and model, comparing every response; returns the log. */
 export async function runBoth(steps: readonly Step[]) {
   const driver = await IndexDriver.open();
   const model = new IndexModel();
   const generator = new Generator(model);
   const log: { command: Command; nowMs: number }[] = [];
-  const answers = new Map<string, unknown>();
+  const responses = new Map<string, unknown>();
   for (const one of steps) {
     driver.nowMs += 7;
     const command =
@@ -298,10 +298,10 @@ export async function runBoth(steps: readonly Step[]) {
     checkCommand('index', command);
     log.push({ command, nowMs: driver.nowMs });
     const index = driver.machine.lastApplied() + 1;
-    if (!answers.has(command.commandId)) {
-      answers.set(command.commandId, model.apply(command as never, index, driver.nowMs));
+    if (!responses.has(command.commandId)) {
+      responses.set(command.commandId, model.apply(command as never, index, driver.nowMs));
     }
-    expect(comparable(await driver.send(command))).toEqual(answers.get(command.commandId));
+    expect(comparable(await driver.send(command))).toEqual(responses.get(command.commandId));
   }
   return { driver, model, log };
 }

@@ -1,6 +1,6 @@
 import type { AttributeChange, VersionAttributes } from '@azimuth/records';
 
-/** A version as the region that wrote it answered it. */
+/** A version as its origin region acknowledged it. */
 export interface WrittenVersion {
   readonly key: string;
   readonly versionId: string;
@@ -80,12 +80,12 @@ export class MergeModel {
   }
 }
 
-/** Several versions can have the id `null`, one after the other. */
+/** Returns a unique name for a version. Its id is not enough, because `null` is reused. */
 function nameOf({ key, versionId, sequence, etag }: WrittenVersion): string {
   return versionId === 'null' ? `${key}/null/${sequence}/${etag}` : `${key}/${versionId}`;
 }
 
-/** Versions of two regions from the same moment have the order of their ids. */
+/** Orders versions newest first. Ids break ties between regions. */
 export function newestFirst(a: WrittenVersion, b: WrittenVersion): number {
   if (a.sequence !== b.sequence) return b.sequence - a.sequence;
   if (a.versionId === b.versionId) return a.etag > b.etag ? -1 : 1;

@@ -26,7 +26,7 @@ import {
   START_MS,
 } from './index-fixture';
 
-/** All of them: `OPERATIONS=100000 npx jest partition`, which takes some minutes. */
+/** Workload size. The full run takes minutes: `OPERATIONS=100000 npx jest partition`. */
 const OPERATIONS = Number(process.env['OPERATIONS'] ?? 2_000);
 const HOUR_MS = 3_600_000;
 /** Fewer events than operations, so that some are lost. */
@@ -70,11 +70,11 @@ class Side {
     const commandAt = ([name, args]: Call): Command =>
       commandOf(name, { bucketId: this.bucketId, ...args }, nowMs);
     this.#store.reads = 0;
-    const answers = await machine.apply(
+    const responses = await machine.apply(
       calls.map((call, position) => entryOf(first + position, nowMs, commandAt(call))),
     );
     this.mostReads = Math.max(this.mostReads, this.#store.reads / calls.length);
-    return answers.map((answer) => decodeRecord(answer!) as SessionResponse);
+    return responses.map((response) => decodeRecord(response!) as SessionResponse);
   }
 
   async log(): Promise<{ first: number; next: number; position: number }> {
@@ -106,7 +106,7 @@ class Side {
   }
 }
 
-/** What clients do during the hour: new versions, markers, changed tags. */
+/** A random client request during the partition: a version, a delete marker or a tag change. */
 function operation(number: number, random: Random): Call {
   const key = `key ${random.below(OPERATIONS / 4)}`;
   const kind = random.next();
@@ -157,8 +157,8 @@ async function copyNext(east: Side, west: Side, nowMs: number, random: Random): 
   const found = await Promise.all(events.map((event) => east.head(event)));
   const open = found.filter((head) => head !== null && isPending(head)) as VersionHead[];
   const sent = mixed([...open, ...open.slice(0, open.length / 10)], random);
-  const answers = sent.length === 0 ? [] : await west.run(nowMs, sent.map(copyOf));
-  expect(answers.filter(({ ok }) => !ok)).toEqual([]);
+  const responses = sent.length === 0 ? [] : await west.run(nowMs, sent.map(copyOf));
+  expect(responses.filter(({ ok }) => !ok)).toEqual([]);
   const advance = { consumer: DESTINATION, position: last.position + 1 };
   const done = sent.map((head) => updateOf(head, COMPLETED));
   await east.run(nowMs, [...done, ['AdvanceEventConsumer', advance]]);

@@ -19,7 +19,7 @@ const CUT_STEPS_MAX = 60;
 const EVENTS_MAX = 20;
 const ROUNDS_MAX = 1_000;
 
-/** A copy on its way. Its content is what the worker read, which can be old when it arrives. */
+/** An in-flight copy of a version. Its content can be stale when it arrives. */
 interface Copy {
   readonly from: ReplicatingRegion;
   readonly to: ReplicatingRegion;
@@ -156,7 +156,7 @@ export class RegionSimulation {
       if (head?.replication?.[destination]?.status !== 'PENDING') continue;
       this.#copies.push({ from: region, to, head });
     }
-    // A worker that stops before this begins with the same events again.
+    // A replication worker that crashes before this checkpoint reads the same events again.
     const last = chosen.at(-1);
     const isHandled = this.#copies.every((copy) => copy.from !== region || copy.to !== to);
     if (last === undefined || !isHandled) return;
@@ -180,7 +180,7 @@ export class RegionSimulation {
     await this.#checkKey(to, head.key);
     this.#sent.push(copy);
     if (this.#chance(0.9)) await from.acknowledge(head, to.name);
-    // The answer was lost.
+    // The response was lost.
     else this.#copies.push(copy);
   }
 
@@ -208,7 +208,7 @@ export class RegionSimulation {
     throw new Error('copies stay PENDING');
   }
 
-  /** What is true at all times: the order, and nothing deleted comes back. */
+  /** Checks a key's invariants: version order, and that no deleted version returns. */
   async #checkKey(region: ReplicatingRegion, key: string): Promise<void> {
     const heads = await region.heads(key);
     for (const head of heads) this.#note(region, head);

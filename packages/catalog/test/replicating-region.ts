@@ -12,7 +12,7 @@ import { lockOf } from '@azimuth/s3-protocol';
 import { draftOf, IndexDriver, inlineData } from './index-fixture';
 
 const READ_MAX = 1_000;
-/** More parts are not needed to make a multipart upload. */
+/** The part numbers of a minimal multipart upload. */
 const PART_NUMBERS = [1, 2];
 const PART_BYTES = 1;
 
@@ -137,7 +137,7 @@ export class ReplicatingRegion {
     }
   }
 
-  /** What the worker says when `destination` has the copy of `head`. */
+  /** Records, as the replication worker would, that `destination` has the copy of `head`. */
   async acknowledge(head: VersionHead, destination: string): Promise<void> {
     const { key, versionId, sequence } = head;
     const states = { [destination]: { rule: 'all', status: 'COMPLETED' } };

@@ -50,8 +50,8 @@ export class RootDriver {
       this.nowMs,
       commandOf(name, args, this.nowMs),
     );
-    const [answer] = await this.machine.apply([entry]);
-    return decodeRecord(answer!) as SessionResponse;
+    const [response] = await this.machine.apply([entry]);
+    return decodeRecord(response!) as SessionResponse;
   }
 
   async register(nodeId: string, disks: readonly string[], incarnation = 'i1') {
@@ -73,7 +73,7 @@ export class RootDriver {
   }
 }
 
-/** A cluster of two storage nodes a zone; the same again over a store that has one. */
+/** Opens a cluster with two storage nodes per zone, or reopens the one in `store`. */
 export async function openCluster(store?: MemoryKeyValueStore): Promise<RootDriver> {
   const driver = await RootDriver.open(store);
   await driver.run('InitializeCluster', { settings: SETTINGS });

@@ -22,14 +22,14 @@ class Refusal extends Error {
  */
 export class RootModel {
   readonly buckets = new Map<string, BucketRecord>();
-  /** By `kind/name`. */
+  /** All identities, keyed by `kind/name`. */
   readonly identities = new Map<string, IdentityEntry>();
   readonly #leases = new Map<string, LeaseRecord>();
   identityRevision = 0;
   /** The last change of an identity, by account. Token keys have the account ''. */
   readonly #revisions = new Map<string, number>();
 
-  /** The result, or `{ code }` of the refusal. */
+  /** Applies a command. Returns its result, or `{ code }` if it is rejected. */
   apply(
     { name, args }: { readonly name: string; readonly args: unknown },
     index: number,

@@ -22,8 +22,8 @@ const LISTS_PER_TABLE = 4;
 const CONFIGURATION = { voters: ['n1'], outgoing: null, learners: [] };
 
 /**
- * A twin of LevelDB for disks that are not real. It has a table and a log that grows, syncs
- * neither, and replaces both from time to time. Reads come from `content`.
+ * A LevelDB stand-in for simulated disks. It has a table and a growing log, syncs neither, and
+ * replaces both from time to time. Reads come from `content`.
  */
 export class TableStore implements KeyValueStore {
   readonly content: KeyValueStore;
@@ -67,8 +67,8 @@ export class TableStore implements KeyValueStore {
     return this.content.clear();
   }
 
-  markDamaged(): void {
-    this.content.markDamaged();
+  markCorrupt(): void {
+    this.content.markCorrupt();
   }
 
   close(): Promise<void> {

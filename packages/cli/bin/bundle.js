@@ -1,6 +1,6 @@
 'use strict';
 
-// Runs the bundled program. Compiling it takes half of a start, so the build keeps V8's bytecode.
+// Runs the bundled program. Compiling it takes half of a startup, so the build keeps V8's bytecode.
 // V8 ignores the bytecode of another version. Node 22 has `module.enableCompileCache` for this.
 
 const { existsSync, readFileSync, renameSync, writeFileSync } = require('node:fs');

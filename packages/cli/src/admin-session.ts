@@ -17,18 +17,18 @@ import { ProgressBar } from './output/progress-bar';
 
 export type Lines = string | readonly string[];
 
-/** What a command makes of an operation. It prints only the parts that are named here. */
+/** How a command prints an admin operation's result and progress. Omitted parts print nothing. */
 export interface Output<Name extends OperationName> {
   /** Renders the result. */
   readonly text?: (result: ResultOf<Name>, input: InputOf<Name>) => Lines;
   /** The documents that `--json` prints instead of `text`, one a line. Default: the result. */
   readonly json?: (result: ResultOf<Name>, input: InputOf<Name>) => readonly unknown[];
-  /** Renders a step of the progress. `--json` prints the step itself. */
+  /** Renders one progress step. `--json` prints the step itself. */
   readonly progress?: (step: StepOf<Name>, input: InputOf<Name>) => Lines;
-  /** How much is done at a step, from 0 to 1, for the bar in a terminal. */
+  /** The completed fraction at a step, from 0 to 1, for the progress bar. */
   readonly share?: (step: StepOf<Name>) => number | undefined;
   readonly exitCode?: (result: ResultOf<Name>) => number;
-  /** True for data whose loss matters: the command then fails when the output does not take it. */
+  /** True when the command must fail if its output cannot be written. */
   readonly mustArrive?: boolean;
 }
 
@@ -40,7 +40,7 @@ export class AdminSession {
   readonly #bar: ProgressBar;
   readonly #connections = new Map<ClusterLocation, Promise<AdminCaller>>();
 
-  /** @param locations the region that the operations are for, and then the other regions */
+  /** @param locations the target region of the operations, followed by any other regions */
   constructor(context: CliContext, locations: readonly ClusterLocation[], isJson = false) {
     this.context = context;
     this.#locations = locations;
@@ -53,7 +53,7 @@ export class AdminSession {
     return this.#apiAt(required(this.#locations[0], 'location'));
   }
 
-  /** The root keys of the local settings, by fingerprint; none for an endpoint. Not proven. */
+  /** The unverified root keys of the local settings, by fingerprint; none for an endpoint. */
   rootKeys(): ReadonlyMap<string, Buffer> {
     const location = required(this.#locations[0], 'location');
     return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);
@@ -112,7 +112,7 @@ export class AdminSession {
     return { call: async (...args) => (await this.#connection(location)).call(...args) };
   }
 
-  /** A connection that has failed or broken is replaced at the next call. */
+  /** Returns the cached connection to a location, or reconnects if it has failed or broken. */
   async #connection(location: ClusterLocation): Promise<AdminCaller> {
     const open = () => getOrAdd(this.#connections, location, () => connect(location, this.context));
     const known = this.#connections.get(location);

@@ -8,7 +8,7 @@ import type { S3Endpoint } from '@azimuth/s3-protocol';
 import type { CliContext } from './cli-context';
 
 export interface RemoteLocation {
-  /** Default: that of the AWS variables, or of the profile. */
+  /** The endpoint URL. Default: from the AWS environment variables or the profile. */
   readonly endpoint?: string | undefined;
   readonly profile?: string | undefined;
 }
@@ -37,7 +37,7 @@ export async function readAwsSettings(
   };
 }
 
-/** The AWS SDK does its own I/O, so it runs only on a host that has one of these files. */
+/** Parses the AWS profile files, if any exist. The check keeps SDK I/O off simulated hosts. */
 async function readProfiles({ env, files }: CliContext) {
   const pathOf = (variable: string, usual: string): string =>
     (lookUp(env, variable) || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());
@@ -49,7 +49,7 @@ async function readProfiles({ env, files }: CliContext) {
   return (await import('@smithy/core/config')).parseKnownFiles(paths);
 }
 
-/** The profile of a variable may be meant for other tools, unless it has to give the endpoint. */
+/** Throws for a missing AWS profile. `AWS_PROFILE` counts only if no endpoint is known. */
 function refuseMissingProfile(
   profile: string | undefined,
   url: string | undefined,
@@ -63,7 +63,7 @@ export function awsEndpointOf(env: CliContext['env']): string | undefined {
   return env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'];
 }
 
-/** @throws StoreError INVALID_ARGUMENT, so that no command retries */
+/** Resolves the AWS credential chain. @throws StoreError INVALID_ARGUMENT, which is not retried */
 function readCredentials(profile: string | undefined, env: CliContext['env']) {
   const credentials = awsCredentialChain(env, profile);
   return credentials().catch(() => {

@@ -10,7 +10,7 @@ import type { CliContext } from './cli-context';
 import { DEFAULT_DATA, regionsIn } from './cluster-location';
 import type { ClusterLocation } from './cluster-location';
 
-/** These options choose the cluster and the format. They are no input of an operation. */
+/** Options that select the cluster and the output format, and are not passed to an operation. */
 const SESSION_OPTIONS = ['data', 'region', 'config', 'json'];
 
 export const REMOTE_OPTIONS = {
@@ -22,15 +22,15 @@ export const REMOTE_OPTIONS = {
 } as const;
 
 interface Binding<Name extends OperationName> extends Output<Name> {
-  /** The input field for each argument or option that has another name. */
+  /** Maps argument and option names to the operation's input fields, where they differ. */
   readonly fields?: Readonly<Record<string, keyof InputOf<Name>>>;
 }
 
-/** A command of `azimuth`. One for operators ends its declaration with `calls` or `runs`. */
+/** An `azimuth` command. Admin commands define their action with `calls` or `runs`. */
 export class CliCommand extends Command {
   readonly context: CliContext;
   #isForAllRegions = false;
-  /** Those of `REMOTE_OPTIONS` whose names this command does not use for something else. */
+  /** The `REMOTE_OPTIONS` that this command accepts: those not shadowed by its own options. */
   #remoteOptions: readonly string[] = [];
 
   constructor(name: string, context: CliContext) {
@@ -50,18 +50,18 @@ export class CliCommand extends Command {
     return this.option('--json', description, false);
   }
 
-  /** As `AdminSession.show`, for a command with `json` that calls no operation. */
+  /** Prints the documents with `--json`, and otherwise the text. Needs no cluster connection. */
   show(documents: readonly unknown[], text: () => Lines, mustArrive = false): Promise<void> {
     const { json } = this.opts<{ json: boolean }>();
     return new AdminSession(this.context, [], json).show(documents, text, mustArrive);
   }
 
-  /** Adds an option that takes one of some words. */
+  /** Adds an option whose value must be one of `words`. */
   choice(flags: string, description: string, words: readonly string[], usual?: string): this {
     return this.addOption(new Option(flags, description).choices(words).default(usual));
   }
 
-  /** Adds an option that a variable can set too. `Option.env` would read `process.env`. */
+  /** Adds an option that an environment variable can set. `Option.env` would bypass the context. */
   optionOrVariable(option: Option, variable: string): this {
     const value = lookUp(this.context.env, variable);
     option.description += ` (env: ${variable})`;
@@ -85,8 +85,8 @@ export class CliCommand extends Command {
   }
 
   /**
-   * Makes the command call an operation. Its arguments and options are the input, by their names.
-   * The operation refuses one that it does not know, so none is lost unnoticed.
+   * Makes the command call an admin operation, with its arguments and options as input fields. The
+   * operation rejects unknown fields, so none is unresponsively dropped.
    */
   calls<Name extends OperationName>(name: Name, { fields, ...output }: Binding<Name>): this {
     return this.runs((admin, values: object) => {
@@ -98,7 +98,7 @@ export class CliCommand extends Command {
     });
   }
 
-  /** As `calls`, for a command that chooses among operations or uses local files. */
+  /** Makes the command run `work` in an admin session, for more than a single operation call. */
   runs(work: (admin: AdminSession, values: never) => Promise<unknown>): this {
     if (!this.#has('data')) this.#addLocation();
     if (!this.#has('json')) this.json();
@@ -121,7 +121,7 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** Undefined when the command is for a data directory. Flags win over variables. */
+  /** The target endpoint, or undefined for a data directory. Flags override the environment. */
   remote(): RemoteLocation | undefined {
     const { env } = this.context;
     const valueOf = (name: string): string | undefined => {
@@ -144,7 +144,7 @@ export class CliCommand extends Command {
     return isAwsSet && !this.context.files.existsSync(DEFAULT_DATA) ? {} : undefined;
   }
 
-  /** The arguments and the own options, by their names. */
+  /** The command's arguments and options by name, without the session and endpoint options. */
   values(): object {
     const args: readonly unknown[] = this.processedArgs;
     const others = [...SESSION_OPTIONS, ...this.#remoteOptions];
@@ -179,7 +179,7 @@ export class CliCommand extends Command {
     const data = new Option('--data <dir>', 'directory of a server or a development cluster');
     this.optionOrVariable(data.default(DEFAULT_DATA), 'AZIMUTH_DATA');
     this.option('--region <name>', 'region of the development cluster (default: the first)');
-    // The command of a role has `--config` already, also for its subcommands.
+    // A role command such as `azimuth metadata` already defines `--config` for its subcommands.
     for (let above = this.parent; above !== null; above = above.parent)
       if (above.options.some(({ long }) => long === '--config')) return;
     this.option('--config <file>', 'settings of a server or an admin identity, instead of --data');

@@ -23,17 +23,20 @@ export const DEFAULT_DATA = '.azimuth';
 export interface ClusterLocation {
   /** The directory of a server or a development cluster. */
   readonly data?: string | undefined;
-  /** Of a development cluster. */
+  /** The region to use when `data` is a development cluster. */
   readonly region?: string | undefined;
   /** A settings file, instead of `data`. */
   readonly config?: string | undefined;
   /** The settings of a server, instead of `data`. */
   readonly server?: ConfigSources;
-  /** An endpoint, instead of all the others. */
+  /** A remote endpoint. Takes precedence over all other fields. */
   readonly remote?: RemoteLocation | undefined;
 }
 
-/** @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED, UNAVAILABLE */
+/**
+ * Connects to a location's admin API.
+ * @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED, UNAVAILABLE
+ */
 export async function connect(
   location: ClusterLocation,
   context: CliContext,
@@ -52,7 +55,7 @@ export function settingsAt(location: ClusterLocation, context: CliContext): Admi
   return required(candidatesAt(location, context)[0], 'admin settings');
 }
 
-/** Only a development cluster has several servers to choose from. */
+/** The admin settings of each server to try. Only a development cluster has several. */
 function candidatesAt(location: ClusterLocation, context: CliContext): AdminSettings[] {
   const { config: file, data = DEFAULT_DATA, region, server } = location;
   const { env } = context;

@@ -10,20 +10,20 @@ const EXIT_MS_MAX = 5_000;
  * @param code default: `process.exitCode`
  */
 export async function exitAfterOutput(code = process.exitCode): Promise<never> {
-  // A reader that has left is no failure.
+  // Ignore write errors: the reader may have closed the pipe.
   for (const stream of [process.stdout, process.stderr])
     await new Promise((resolve) => stream.write('', resolve));
   process.exit(code);
 }
 
-/** Never resolves. A command that runs a service returns it, because its end exits the process. */
+/** Returns a promise that never settles, which keeps a service command's process running. */
 export function untilExit(): Promise<never> {
   return new Promise(() => undefined);
 }
 
 /**
- * Has this process killed when its exit takes longer than `waitMs`. Node waits for its I/O threads
- * then, and a disk that hangs never gives one back. No timer runs any more, so a child watches.
+ * Kills this process if exiting takes longer than `waitMs`. At exit Node.js joins its I/O threads,
+ * which a hung disk blocks forever. Timers no longer run then, so the watchdog is a child process.
  */
 export function limitExit(waitMs = EXIT_MS_MAX): void {
   const watch = `process.stdin.resume().on('end', () => process.exit());
@@ -32,7 +32,7 @@ export function limitExit(waitMs = EXIT_MS_MAX): void {
     try {
       spawn(process.execPath, ['--eval', watch], { env: {}, stdio: ['pipe', 'ignore', 'ignore'] });
     } catch {
-      // Without memory for a child, the exit goes on unwatched.
+      // If the watchdog cannot be spawned, for example for lack of memory, exit without it.
     }
   });
 }

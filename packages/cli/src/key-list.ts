@@ -4,7 +4,7 @@ import { invalidArgument } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 import { KEY_BYTES_MAX } from '@azimuth/s3-protocol';
 
-/** No key with its bucket is this long. */
+/** Maximum line length in a key list. It exceeds that of any valid BUCKET/KEY. */
 const LINE_LENGTH_MAX = 2 * KEY_BYTES_MAX;
 
 /**
@@ -44,7 +44,7 @@ async function* linesOf(chunks: AsyncIterable<string>): AsyncGenerator<string> {
   const split = (): string[] => rest.split((lineEnd ??= rest.includes('\0') ? /\0/ : /\r?\n/));
   for await (const chunk of chunks) {
     rest += chunk;
-    // A pipe may have delivered only a part of the first line, which does not show its end.
+    // Buffer at least one full line before detecting the separator; a pipe may deliver less.
     if (rest.length <= LINE_LENGTH_MAX) continue;
     const lines = split();
     rest = lines.pop() ?? '';

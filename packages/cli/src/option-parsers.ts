@@ -29,7 +29,7 @@ export const TIME_LIMIT = [
   86_400,
 ] as const;
 
-/** `1.5KiB` → `1536`. NaN for a text that is no size. */
+/** Parses a size: `1.5KiB` → `1536`. Returns NaN for invalid text. */
 export function bytesOf(text: string): number {
   const [, number, unit = '', binary] = /^(\d+(?:\.\d+)?) ?(?:([KMGTP])(i)?)?B?$/.exec(text) ?? [];
   return Number(number) * (binary === undefined ? 1_000 : 1_024) ** ' KMGTP'.indexOf(unit);

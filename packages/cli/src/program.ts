@@ -70,7 +70,7 @@ export function createProgram(context: CliContext): Command {
   return program;
 }
 
-/** A command that would act on this machine must not look as if it acted on another. */
+/** Rejects a global `--endpoint` or `--profile` on a command that only acts locally. */
 function refuseIgnoredEndpoint(program: Command, command: Command): void {
   if (Object.keys(program.opts()).length === 0) return;
   if (command instanceof CliCommand && command.takesEndpoint) return;
@@ -89,8 +89,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
     .option('--config <file>', 'JSON file with the settings; AZIMUTH_* variables override it')
     .option('--exit-with-parent', 'stop when standard input ends', false);
   if (role === 'gateway') addGatewayOptions(command);
-  // Do not make `--config` a required option: the subcommands of the role would then require it
-  // too.
+  // `--config` is not a required option, because the role's subcommands would inherit that.
   if (role === 'metadata') {
     addMetadataCommands(command);
     addRecoverCommand(command);
@@ -99,7 +98,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)
       throw invalidArgument(`a ${role} needs its settings`, 'pass them with --config FILE');
-    // Null hides AZIMUTH_DATA, which these commands have never read.
+    // `data: null` masks AZIMUTH_DATA, which the role commands do not read.
     const settings = { ...settingsOf(flags), roles: [role], data: null };
     const sources = { file: config, flags: settings, env: context.env };
     return runServerProcess(context, sources, exitWithParent);

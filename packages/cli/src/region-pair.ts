@@ -4,10 +4,10 @@ import { Provisioner } from '@azimuth/s3-protocol';
 
 import type { AdminSession } from './admin-session';
 
-/** The bucket that a development cluster with two regions has in both. */
+/** The bucket that a two-region development cluster replicates in both directions. */
 export const PAIRED_BUCKET = 'mirrored';
 
-/** The gateways learn of a new target within about a second. */
+/** Attempts to put a replication rule. Gateways see a new target within about a second. */
 const RULE_ATTEMPTS_MAX = 20;
 const RULE_PAUSE_MS = 500;
 
@@ -17,8 +17,8 @@ export interface PairedRegion {
 }
 
 /**
- * Makes a bucket in both regions, with rules that copy every change to the other one. What exists
- * already stays as it is, so this may run at every start.
+ * Creates a bucket in both regions with two-way replication. Idempotent, so it runs at every
+ * startup.
  *
  * @throws StoreError UNAVAILABLE, TIMEOUT; INVALID_ARGUMENT when a region refuses a request.
  */
@@ -48,7 +48,7 @@ function inRegion<T>(
   return use(store).finally(() => store.close());
 }
 
-/** Lets the bucket of `from` copy to that of `to`. */
+/** Sets up the paired bucket's replication from region `from` to region `to`. */
 async function connect(
   from: PairedRegion,
   to: PairedRegion,
@@ -57,7 +57,7 @@ async function connect(
   const { endpoint, name: region } = to.document;
   const targets = await from.admin.call('ListReplicationTargets', { bucket: PAIRED_BUCKET });
   const target = targets.find(({ destination }) => destination === PAIRED_BUCKET);
-  // The port of the other region may have changed since the last start.
+  // The port of the other region may have changed since the last startup.
   if (target?.endpoint !== endpoint) {
     const sender = {
       name: `from-${from.document.name}`,
@@ -66,8 +66,8 @@ async function connect(
       actions: ['s3:*', 'kms:GenerateDataKey', 'kms:Decrypt'],
     };
     const credentials = await inRegion(to, context, (store) => store.createUser(sender));
-    const place = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET, endpoint, region };
-    await from.admin.call('SetReplicationTarget', { ...place, kind: 'azimuth', ...credentials });
+    const route = { bucket: PAIRED_BUCKET, destination: PAIRED_BUCKET, endpoint, region };
+    await from.admin.call('SetReplicationTarget', { ...route, kind: 'azimuth', ...credentials });
   }
   await inRegion(from, context, async (store) => {
     if (await store.isConfigured(PAIRED_BUCKET, 'replication')) return;

@@ -11,10 +11,10 @@ import { createProgram } from './program';
 
 const EXIT_BY_SIGPIPE = 141;
 
-/** The machine, the variables and the standard streams of one command. */
+/** The host, environment variables and standard streams of one command. */
 export interface CommandOptions extends Pick<CliContext, 'env' | 'terminal'> {
   readonly host: Host;
-  /** May return a promise that settles when the text is written, for backpressure. */
+  /** Writes to standard output. May return a promise, for backpressure. */
   readonly stdout: (text: string) => unknown;
   readonly stderr: (text: string) => unknown;
   /** Path of this program. Only commands that start processes need it. */
@@ -32,8 +32,8 @@ export async function runCommand(
 ): Promise<number> {
   const { host, env, stdout, stderr, terminal, main = 'azimuth' } = options;
   let exitCode = 0;
-  // All that commands print passes here, so none can forget to escape what a tenant has chosen.
-  // A pipe or a file may end in a terminal too.
+  // All command output is escaped here, because it may contain tenant-supplied text. That includes
+  // pipes and files, which may end up in a terminal.
   const write = async (text: string): Promise<void> => {
     await stdout(visibleText(text));
   };
@@ -55,7 +55,7 @@ export async function runCommand(
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
-    // The reader has left, as `head` does. Other programs die of SIGPIPE then, without a word.
+    // The reader, such as `head`, has closed the pipe. Exit silently, as if killed by SIGPIPE.
     if (isSystemError(error, 'EPIPE')) return EXIT_BY_SIGPIPE;
     const lines =
       error instanceof StoreError
@@ -66,7 +66,7 @@ export async function runCommand(
   }
 }
 
-/** Keeps Commander from exiting and from printing by itself. Added commands inherit no settings. */
+/** Stops Commander from exiting or printing directly. Recursive: subcommands inherit nothing. */
 function detachFromProcess(command: Command, output: OutputConfiguration): void {
   command.exitOverride().configureOutput(output);
   for (const subcommand of command.commands) detachFromProcess(subcommand, output);

@@ -7,7 +7,7 @@ export const SECRET_KEY_FILE = [
   'file that contains only the secret key',
 ] as const;
 
-/** Arguments are visible to every user of the machine, so a secret key never is one. */
+/** Reads a secret key from a file or an environment variable. Arguments would show in `ps`. */
 export function readSecretKey(
   file: string | undefined,
   variable: string,

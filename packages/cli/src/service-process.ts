@@ -12,8 +12,8 @@ import { tuneV8 } from './tune-v8';
 const CLOSE_TIMEOUT_MS = 60_000;
 
 /**
- * From now on, an unhandled error ends the process at once with code 1, because a process with
- * possibly wrong state must not acknowledge any request.
+ * Tunes V8 and installs a service's crash handlers. An unhandled error exits at once with code 1,
+ * because a process with possibly inconsistent state must not acknowledge any request.
  */
 export function prepareServiceProcess(): void {
   tuneV8();
@@ -22,10 +22,10 @@ export function prepareServiceProcess(): void {
 }
 
 /**
- * Runs a service until SIGTERM or SIGINT, then closes it and ends the process.
+ * Runs a service until SIGTERM or SIGINT, then closes it and exits.
  *
- * @param exitWithParent close when standard input ends, because the parent process has then ended.
- *   The parent also handles Ctrl-C.
+ * @param exitWithParent close when standard input ends, which means that the parent process has
+ *   exited. The parent also handles Ctrl-C.
  */
 export async function runServiceProcess(
   { clock }: CliContext,
@@ -49,8 +49,7 @@ export async function runServiceProcess(
   process.on('SIGINT', () => {
     if (!exitWithParent) close('SIGINT');
   });
-  // Without a listener, SIGHUP would end the process. A role that has no files to reload ignores
-  // it.
+  // Always handle SIGHUP, even with nothing to reload: by default it terminates the process.
   process.on('SIGHUP', () => service?.reload?.());
   if (exitWithParent) {
     process.stdin.on('error', () => close('parent is gone'));
@@ -72,10 +71,7 @@ function crash(what: string, error: unknown): never {
   process.exit(1);
 }
 
-/**
- * The log before the role's own logger exists and after it is closed. It writes synchronously, so
- * that the last lines are not lost.
- */
+/** Logs process events outside the role logger's lifetime. Synchronous, so an exit loses none. */
 const log: LogEvent = (level, fields, msg) => {
   const time = new Date().toISOString();
   process.stdout.write(`${JSON.stringify({ level, time, pid: process.pid, ...fields, msg })}\n`);

@@ -4,7 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 /** The garbage that may accumulate between two full collections, within `GROWTH_PERCENT`. */
 const GROWTH_BYTES = 64 * 1024 * 1024;
-/** 300 is the most that V8 itself would choose. */
+/** Bounds of V8's `--heap-growing-percent`. V8 itself never chooses more than 300. */
 const GROWTH_PERCENT = { min: 60, max: 300 };
 
 /**
@@ -16,7 +16,7 @@ export function tuneV8(): void {
     // Large transfers outlive young collections. V8 would conclude that all requests do, and create
     // the objects of small ones in the old generation from then on.
     '--no-allocation-site-pretenuring',
-    // Little survives a young collection, and the other cores have work of their own.
+    // Parallel scavenging does not pay: few young objects survive, and the other cores are busy.
     '--no-parallel-scavenge',
   ];
   for (const flag of flags) setFlagsFromString(flag);

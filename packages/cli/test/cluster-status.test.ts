@@ -4,9 +4,9 @@ import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 import type { MetadataStatus, VolumeStatus } from '@azimuth/records';
 import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 
-import type { KnownMetadataNode } from '../../admin/src/metadata-answers';
+import type { KnownMetadataNode } from '../../admin/src/metadata-status';
 import { summarizeCluster, unreadableSlots } from '../../admin/src/status/cluster-status';
-import type { ClusterAnswers } from '../../admin/src/status/cluster-status';
+import type { ClusterResponses } from '../../admin/src/status/cluster-status';
 import { healthOf } from '../../admin/src/status/health';
 import type { CheckedStatus } from '../../admin/src/status/health';
 import { afterLoss } from '../../admin/src/status/loss-preview';
@@ -76,7 +76,7 @@ function voterOf(zone: string): KnownMetadataNode {
   return { nodeId: `${zone}-metadata-1`, zone, state: 'voter', mayLead: true };
 }
 
-function answers(more: Partial<ClusterAnswers> = {}): ClusterAnswers {
+function responses(more: Partial<ClusterResponses> = {}): ClusterResponses {
   return {
     map: makeMap(),
     metadataNodes: ZONES.map((zone) => voterOf(zone)),
@@ -92,7 +92,7 @@ function answers(more: Partial<ClusterAnswers> = {}): ClusterAnswers {
   };
 }
 
-const ALL_ANSWER = ZONES.map((zone) => makeStatus(zone, zone === 'a' ? 'leader' : 'follower', 3));
+const ALL_RESPOND = ZONES.map((zone) => makeStatus(zone, zone === 'a' ? 'leader' : 'follower', 3));
 const IN_ZONE_B: PlacementGroup = {
   ...makeMap().groups.get(1)!,
   pgId: 2,
@@ -102,11 +102,11 @@ const IN_ZONE_B: PlacementGroup = {
 };
 
 describe('the first line of azimuth status', () => {
-  const linesOf = (more: Partial<ClusterAnswers>, faults: Partial<CheckedStatus> = {}) => {
+  const linesOf = (more: Partial<ClusterResponses>, faults: Partial<CheckedStatus> = {}) => {
     const counts = { ...OUTBOX, missingShards: 0, restripeEntries: 0 };
-    const calm = { statuses: ALL_ANSWER, outboxes: [{ group: 'index-0', counts }] };
+    const calm = { statuses: ALL_RESPOND, outboxes: [{ group: 'index-0', counts }] };
     const status = {
-      ...summarizeCluster(answers({ ...calm, ...more })),
+      ...summarizeCluster(responses({ ...calm, ...more })),
       isDeletionHeld: false,
       pausedJobs: [],
       keyFaults: [],
@@ -117,7 +117,7 @@ describe('the first line of azimuth status', () => {
     return renderSummary({ ...status, health: healthOf(status), lifecycle: [] } as never, 0, false);
   };
 
-  it.each<[string, Partial<ClusterAnswers>, Partial<CheckedStatus>?]>([
+  it.each<[string, Partial<ClusterResponses>, Partial<CheckedStatus>?]>([
     ['healthy: the cluster can survive the loss of any one zone; nothing to do', {}],
     [
       'degraded: the cluster cannot survive another failure (zone b is down); start it again, ' +
@@ -125,8 +125,8 @@ describe('the first line of azimuth status', () => {
       { map: makeMap('b') },
     ],
     [
-      '(the metadata node c-metadata-1 does not answer); start its server',
-      { statuses: ALL_ANSWER.slice(0, 2) },
+      '(the metadata node c-metadata-1 does not respond); start its server',
+      { statuses: ALL_RESPOND.slice(0, 2) },
     ],
     ['any one zone (3 shards missing); wait for the repair', { unreadableShards: 3 }],
     [
@@ -136,8 +136,8 @@ describe('the first line of azimuth status', () => {
     ],
     ['(repair is paused); run `azimuth jobs resume repair`', {}, { pausedJobs: ['repair'] }],
     [
-      'unavailable: reads and writes fail (no quorum: 1 of 3 metadata nodes answer); start',
-      { map: null, statuses: ALL_ANSWER.slice(2) },
+      'unavailable: reads and writes fail (no quorum: 1 of 3 metadata nodes respond); start',
+      { map: null, statuses: ALL_RESPOND.slice(2) },
     ],
     ['unavailable: reads and writes fail (root has no leader)', { map: null }],
     [
@@ -170,14 +170,14 @@ describe('the first line of azimuth status', () => {
 
   it('does not wait for a re-striping that the layout rules out', () => {
     const map = makeMap(null);
-    const { backlog, zones } = summarizeCluster(answers({ map }));
+    const { backlog, zones } = summarizeCluster(responses({ map }));
     const waiting = { backlog: { ...backlog, restripeEntries: 3 } };
     expect(linesOf({ map }, waiting)[0]).toMatch(/^degraded.*add disks/);
     expect(linesOf({ map }, { ...waiting, zones: zones.slice(1) })[0]).toMatch(/^healthy.*2 zones/);
   });
 
   it('is not healthy while one of three zones has half of the voters', () => {
-    const { metadata } = summarizeCluster(answers({ statuses: ALL_ANSWER }));
+    const { metadata } = summarizeCluster(responses({ statuses: ALL_RESPOND }));
     const [line] = linesOf({}, { metadata: [...metadata, { ...metadata[1]!, nodeId: 'b-2' }] });
     expect(line).toMatch(/^degraded.*no quorum without zone b.*`azimuth metadata remove b-2`/);
   });
@@ -191,7 +191,7 @@ describe('the first line of azimuth status', () => {
 
   it('advises to start the only server, once, and names no others', () => {
     const [first, second] = linesOf({ map: null, metadataNodes: [voterOf('a')], statuses: [] });
-    expect(first).toContain('does not answer); start its server, and read what it prints if it');
+    expect(first).toContain('does not respond); start its server, and read what it prints if it');
     expect(second).not.toContain('also:');
   });
 
@@ -224,20 +224,20 @@ describe('the preview of a loss', () => {
     ['disk', 'disk-a', 'c', { hasQuorum: true, losses: [], groupsUnreadable: 1 }],
     ['zone', 'a', 'c', { hasQuorum: false, losses: [] }],
   ] as const)('%s %s, while zone %s is down', (scope, name, down, expected) => {
-    const statuses = ALL_ANSWER.filter(({ zone }) => zone !== down);
-    const now = { ...answers({ statuses }), map: makeMap(down, [IN_ZONE_B]) };
+    const statuses = ALL_RESPOND.filter(({ zone }) => zone !== down);
+    const now = { ...responses({ statuses }), map: makeMap(down, [IN_ZONE_B]) };
     expect(afterLoss(now, { scope, name }, new Set())).toMatchObject(expected);
   });
 
   it('does not count a group without shards', () => {
-    const now = { ...answers({ statuses: ALL_ANSWER }), map: makeMap(null, [IN_ZONE_B]) };
+    const now = { ...responses({ statuses: ALL_RESPOND }), map: makeMap(null, [IN_ZONE_B]) };
     expect(afterLoss(now, { scope: 'zone', name: 'b' }, new Set([2])).groupsUnreadable).toBe(0);
   });
 });
 
 describe('azimuth status', () => {
   it('adds up what waits for repair and what lies on disks that cannot be read', () => {
-    const status = summarizeCluster(answers({ unreadableShards: 40 }));
+    const status = summarizeCluster(responses({ unreadableShards: 40 }));
     expect(status.shardsMissing).toBe(42);
     expect(renderStatus(status, 0).at(-1)).toBe('42 shards missing');
   });
@@ -251,24 +251,24 @@ describe('azimuth status', () => {
       disks: [{ ...disk, shardCount: 9, corruptShards: 5 }],
     };
     const statuses = [{ ...makeStatus('a', 'leader', 3), storage: [heartbeat] }];
-    expect(summarizeCluster(answers({ statuses })).shardsMissing).toBe(7);
+    expect(summarizeCluster(responses({ statuses })).shardsMissing).toBe(7);
     const corruptShards = new Map([['disk-a', 1]]);
-    expect(summarizeCluster(answers({ statuses, corruptShards })).shardsMissing).toBe(3);
+    expect(summarizeCluster(responses({ statuses, corruptShards })).shardsMissing).toBe(3);
   });
 
   it.each([
     ['no map', { map: null }],
-    ['an index group that does not answer', { outboxes: [{ group: 'index-0', counts: null }] }],
+    ['an index group that does not respond', { outboxes: [{ group: 'index-0', counts: null }] }],
     ['a group that nobody was asked about', { outboxes: [] }],
     ['a placement group that cannot be listed anywhere', { unreadableShards: null }],
   ])('never says zero when it cannot know: %s', (_what, more) => {
-    const status = summarizeCluster(answers(more));
+    const status = summarizeCluster(responses(more));
     expect(status.shardsMissing).toBeNull();
     expect(renderStatus(status, 0).at(-1)).toContain('unknown');
   });
 
-  it('shows no zone as up when nobody answers', () => {
-    const { zones } = summarizeCluster(answers({ map: null, statuses: [] }));
+  it('shows no zone as up when nobody responds', () => {
+    const { zones } = summarizeCluster(responses({ map: null, statuses: [] }));
     expect(zones.map(({ state }) => state)).toEqual(['down', 'down', 'down']);
   });
 
@@ -281,8 +281,8 @@ describe('azimuth status', () => {
     const stuckMoves = [{ pgId: 1, blobs: 14 }];
     const report = { holder: 'c', ...counts, blobsAtRisk: [], verification: null, stuckMoves };
     const repair = { reportedMs: 0, verificationRequestedMs: 0, report };
-    const status = summarizeCluster(answers({ map: { ...one, nodes: new Map(nodes) }, repair }));
-    expect(servesAllData(summarizeCluster(answers({ map: one })))).toBe(true);
+    const status = summarizeCluster(responses({ map: { ...one, nodes: new Map(nodes) }, repair }));
+    expect(servesAllData(summarizeCluster(responses({ map: one })))).toBe(true);
     expect(servesAllData(status)).toBe(false);
     expect(renderStatus(status, 0).join('\n')).toMatch(
       /repair: 2 slots on disks that cannot be read\n.*group 1 is stuck: 14 blobs.*\n.*1 placement group cannot/,
@@ -291,14 +291,14 @@ describe('azimuth status', () => {
 
   it('takes a leader of an old term for none', () => {
     const statuses = [makeStatus('a', 'leader', 3), makeStatus('b', 'candidate', 4)];
-    expect(summarizeCluster(answers({ statuses })).raftGroups).toMatchObject([
+    expect(summarizeCluster(responses({ statuses })).raftGroups).toMatchObject([
       { group: 'root', leader: null, term: 4, commitIndex: 10, applyLag: 2 },
     ]);
   });
 
   it('shows a zone that is out, and its slots as unreadable', () => {
     const map = makeMap('b');
-    expect(summarizeCluster(answers({ map })).zones[1]).toEqual({
+    expect(summarizeCluster(responses({ map })).zones[1]).toEqual({
       zone: 'b',
       state: 'down',
       intent: null,
@@ -308,7 +308,7 @@ describe('azimuth status', () => {
       metadataNodes: 1,
     });
     expect(unreadableSlots(map)).toMatchObject([{ group: { pgId: 1 }, slots: [1] }]);
-    expect(summarizeCluster(answers({ map })).placementGroups).toEqual({
+    expect(summarizeCluster(responses({ map })).placementGroups).toEqual({
       whole: 0,
       degraded: 1,
       reduced: 0,
@@ -320,7 +320,7 @@ describe('azimuth status', () => {
     const map = { ...makeMap('b'), intents: new Map([[intentKey('zone', 'b'), intent]]) };
     const joining = { ...voterOf('c'), nodeId: 'c-metadata-2', state: 'joining' as const };
     const metadataNodes = [voterOf('a'), { ...voterOf('b'), mayLead: false }, joining];
-    const status = summarizeCluster(answers({ map, metadataNodes }));
+    const status = summarizeCluster(responses({ map, metadataNodes }));
     expect(status.metadata).toMatchObject([
       { nodeId: 'a-metadata-1', isReachable: true, leads: ['root'] },
       { nodeId: 'b-metadata-1', isReachable: true, leads: [], mayLead: false },
@@ -333,13 +333,13 @@ describe('azimuth status', () => {
     expect(text).toMatch(/^c-metadata-2 +c +joining, unreachable +\? +\? +yes +-$/m);
   });
 
-  it('shows the room of metadata volumes, and says what helps when it is short', () => {
+  it('shows the free space of metadata volumes, and says what helps when it is short', () => {
     const gib = 1024 ** 3;
     const space = { capacityBytes: 9 * gib, freeBytes: 4 * gib, neededBytes: gib };
     const ample: VolumeStatus = { room: 'ample', ...space };
     const linesWith = (volume: VolumeStatus): string => {
       const statuses = [{ ...makeStatus('a', 'leader', 3), volume }];
-      return renderStatus(summarizeCluster(answers({ statuses })), 0).join('\n');
+      return renderStatus(summarizeCluster(responses({ statuses })), 0).join('\n');
     };
     expect(linesWith(ample)).toMatch(/^a-metadata-1 .* 4.0 GiB +9.0 GiB /m);
     expect(linesWith(ample)).not.toContain('too little free space');
@@ -351,12 +351,12 @@ describe('azimuth status', () => {
     const intent = { scope: 'zone', name: 'b', kind: 'drain', sinceMs: 0 } as const;
     const map = { ...makeMap(), intents: new Map([['zone/b', intent]]) };
     const intents = (at: typeof map): unknown[] =>
-      summarizeCluster(answers({ map: at })).storage.map(({ disks }) => disks[0]?.intent);
+      summarizeCluster(responses({ map: at })).storage.map(({ disks }) => disks[0]?.intent);
     expect(intents(map)).toEqual([null, 'drain', null]);
     const disk = { ...map.disks.get('disk-b')!, drainedMs: 1 };
     const drained = { ...map, disks: new Map([...map.disks, ['disk-b', disk]]) };
     expect(intents(drained)).toEqual([null, 'drained', null]);
-    const lines = renderStatus(summarizeCluster(answers({ map: drained })), 0);
+    const lines = renderStatus(summarizeCluster(responses({ map: drained })), 0);
     expect(lines.join()).toContain('online, drained');
   });
 
@@ -364,11 +364,11 @@ describe('azimuth status', () => {
     const finding = { group: 'root', problem: 'state', remedy: 'local', foundMs: 0 } as const;
     const findings = [finding, { ...finding, isPrecaution: true }];
     const status = summarizeCluster(
-      answers({ statuses: [{ ...makeStatus('a', 'leader', 3), findings }] }),
+      responses({ statuses: [{ ...makeStatus('a', 'leader', 3), findings }] }),
     );
     const lines = renderStatus(status, 0).filter((line) => line.includes('state of root'));
     expect(lines).toEqual([
-      expect.stringContaining('found a damaged state of root and rebuilt it from its own disk'),
+      expect.stringContaining('found a corrupt state of root and rebuilt it from its own disk'),
       expect.stringContaining('rebuilt state of root as a precaution'),
     ]);
     expect(lines[1]).not.toContain('damage');
@@ -380,7 +380,7 @@ describe('azimuth status', () => {
       { ...base, pgId: 2, isReduced: true },
       { ...base, pgId: 3, state: 'sealed', backfill: { slot: 0, targetDiskId: 'disk-b' } },
     ]);
-    expect(summarizeCluster(answers({ map })).placementGroups).toEqual({
+    expect(summarizeCluster(responses({ map })).placementGroups).toEqual({
       whole: 1,
       degraded: 1,
       reduced: 1,

@@ -6,7 +6,7 @@ import { makeMetadataStatus, makeReplicaStatus } from '@azimuth/testkit';
 import { evenlySpaced, summarizeBucket } from '../../admin/src/explain/bucket-explanation';
 import type { BucketSample } from '../../admin/src/explain/bucket-explanation';
 import { durabilityStatement } from '../../admin/src/status/durability-statement';
-import type { DurabilityAnswers, RepairAnswers } from '../../admin/src/status/durability-statement';
+import type { DurabilityInputs, RepairSample } from '../../admin/src/status/durability-statement';
 import { renderDurability } from '../src/output/durability-text';
 import { renderBucket, renderExplanation, renderVersions } from '../src/output/explanation-text';
 
@@ -84,9 +84,9 @@ function repair(blobId: string, pgId: number, shardIndexes: readonly number[]): 
   return { id: blobId, kind: 'repair', blob, shardIndexes, createdMs: 0 };
 }
 
-const NO_REPAIRS: RepairAnswers = { entries: [], total: 0, objects: new Map() };
+const NO_REPAIRS: RepairSample = { entries: [], total: 0, objects: new Map() };
 
-function answers(more: Partial<DurabilityAnswers> = {}): DurabilityAnswers {
+function responses(more: Partial<DurabilityInputs> = {}): DurabilityInputs {
   return {
     map: makeMap(),
     metadataNodes: VOTERS,
@@ -98,7 +98,7 @@ function answers(more: Partial<DurabilityAnswers> = {}): DurabilityAnswers {
 
 describe('the durability statement of a cluster', () => {
   it('says of a healthy cluster what its weakest part survives', () => {
-    const statement = durabilityStatement(answers());
+    const statement = durabilityStatement(responses());
     expect(renderDurability(statement)).toEqual([
       'the cluster can survive the loss of any one zone',
       '',
@@ -122,7 +122,7 @@ describe('the durability statement of a cluster', () => {
       backfill: null,
     };
     const map = makeMap(['b1', 'b2'], [reduced]);
-    const statement = durabilityStatement(answers({ map, statuses: statusesOf(['a', 'c']) }));
+    const statement = durabilityStatement(responses({ map, statuses: statusesOf(['a', 'c']) }));
     expect(renderDurability(statement)).toEqual([
       'the cluster cannot survive another failure',
       '',
@@ -151,9 +151,9 @@ describe('the durability statement of a cluster', () => {
       isReduced: true,
       backfill: null,
     };
-    const atRest = durabilityStatement(answers({ map: makeMap([], [reduced]) }));
+    const atRest = durabilityStatement(responses({ map: makeMap([], [reduced]) }));
     expect(atRest.groupsAtRiskTotal).toBe(0);
-    const again = durabilityStatement(answers({ map: makeMap(['b1'], [reduced]) }));
+    const again = durabilityStatement(responses({ map: makeMap(['b1'], [reduced]) }));
     expect(again.groupsAtRisk.map(({ pgId }) => pgId)).toContain(3);
   });
 
@@ -166,7 +166,7 @@ describe('the durability statement of a cluster', () => {
       isReduced: false,
       backfill: null,
     }));
-    const lines = renderDurability(durabilityStatement(answers({ map: makeMap(['b1'], more) })));
+    const lines = renderDurability(durabilityStatement(responses({ map: makeMap(['b1'], more) })));
     expect(lines.slice(-3)).toEqual([
       '5 placement groups below normal protection:',
       '  group 1, 4+2: can survive the loss of any one node (node b1 is down with 1 shard)',
@@ -176,7 +176,7 @@ describe('the durability statement of a cluster', () => {
 
   it('names the objects that lack shards, weakest first, and counts them in', () => {
     const statement = durabilityStatement(
-      answers({
+      responses({
         repairs: {
           entries: [
             repair('blob-1', 1, [5]),
@@ -198,11 +198,13 @@ describe('the durability statement of a cluster', () => {
   });
 
   it('never calls unknown repair work none, nor a group without a majority safe', () => {
-    const statement = durabilityStatement(answers({ repairs: null, statuses: statusesOf(['a']) }));
+    const statement = durabilityStatement(
+      responses({ repairs: null, statuses: statusesOf(['a']) }),
+    );
     const lines = renderDurability(statement);
     expect(lines[0]).toBe('the cluster cannot serve all data now; the tables show why');
     expect(lines.at(-1)).toBe(
-      'blobs with missing shards: unknown, because an index group does not answer',
+      'blobs with missing shards: unknown, because an index group does not respond',
     );
     expect(lines).toContain(
       'root      a 1, b 0 of 1, c 0 of 1  no majority: reads and writes fail',
@@ -219,14 +221,14 @@ describe('the durability statement of a cluster', () => {
       backfill: null,
       zone: 'a',
     };
-    const text = renderDurability(durabilityStatement(answers({ map: makeMap([], [pair]) })));
+    const text = renderDurability(durabilityStatement(responses({ map: makeMap([], [pair]) })));
     expect(text.slice(0, 2)).toEqual([
       'the cluster can survive the loss of any one zone',
       'objects in one zone (ONEZONE_IA) can survive the loss of any one node; they are lost with ' +
         'their zone',
     ]);
     expect(text).toContain('1+1 in one zone       1  a 2             any one node');
-    const out = durabilityStatement(answers({ map: makeMap(['a1', 'a2'], [pair]) }));
+    const out = durabilityStatement(responses({ map: makeMap(['a1', 'a2'], [pair]) }));
     expect(renderDurability(out)[1]).toBe(
       'a zone is out; if it has objects of the class ONEZONE_IA, they cannot be read now',
     );
@@ -235,7 +237,7 @@ describe('the durability statement of a cluster', () => {
   it('has the fields that docs/operations/status.md documents', () => {
     const map = makeMap(['b1']);
     const repairs = { entries: [repair('blob-1', 2, [0])], total: 1, objects: new Map() };
-    expect(JSON.parse(JSON.stringify(durabilityStatement(answers({ map, repairs }))))).toEqual({
+    expect(JSON.parse(JSON.stringify(durabilityStatement(responses({ map, repairs }))))).toEqual({
       losses: [0],
       survives: 'nothing more',
       oneZone: null,
@@ -334,7 +336,7 @@ describe('the explanation of a bucket', () => {
 
   it('speaks of the groups that hold it, the metadata, and of all there is', () => {
     const map = makeMap(['b1']);
-    expect(renderBucket(summarizeBucket(record, sample, answers({ map })))).toEqual([
+    expect(renderBucket(summarizeBucket(record, sample, responses({ map })))).toEqual([
       's3://photos',
       '  versioning: enabled; outage policy: reduced',
       '  inspected all 3 versions: 1 in 2 blobs, 1 stored with the metadata, 1 delete marker',
@@ -352,12 +354,12 @@ describe('the explanation of a bucket', () => {
 
   it('says what writes do in an outage', () => {
     const strict = { ...record, configurations: { 'outage-policy': '"strict"' } };
-    const lines = renderBucket(summarizeBucket(strict, sample, answers()));
+    const lines = renderBucket(summarizeBucket(strict, sample, responses()));
     expect(lines[1]).toBe('  versioning: enabled; outage policy: strict');
   });
 
   it('says that a sample is one, and lists only its own repair work', () => {
-    const repairs: RepairAnswers = {
+    const repairs: RepairSample = {
       entries: [repair('blob-1', 1, [0, 1]), repair('blob-2', 2, [0])],
       total: 9,
       objects: new Map([
@@ -366,7 +368,7 @@ describe('the explanation of a bucket', () => {
       ]),
     };
     const some = { ...sample, isListComplete: false, versionsListed: 1000 };
-    const lines = renderBucket(summarizeBucket(record, some, answers({ repairs })));
+    const lines = renderBucket(summarizeBucket(record, some, responses({ repairs })));
     expect(lines[2]).toContain('a sample of 3 versions from the first 1000: 1 in 2 blobs');
     expect(lines[3]).toBe('  the sample can survive the loss of any one zone');
     expect(lines[4]).toBe(
@@ -386,7 +388,7 @@ describe('the explanation of a bucket', () => {
 });
 
 describe('the explanation of an object', () => {
-  const [root] = durabilityStatement(answers()).metadata;
+  const [root] = durabilityStatement(responses()).metadata;
   const inline: Explanation = {
     bucket: 'photos',
     head: {
@@ -474,10 +476,10 @@ describe('the explanation of an object', () => {
 
 it('reads no disk again while the topology stays the same', () => {
   const map = makeMap(['a1']);
-  const first = durabilityStatement(answers({ map }));
+  const first = durabilityStatement(responses({ map }));
   const reads = jest.spyOn(map.disks, 'get');
-  expect(durabilityStatement(answers({ map: { ...map, version: 2 } }))).toEqual(first);
+  expect(durabilityStatement(responses({ map: { ...map, version: 2 } }))).toEqual(first);
   expect(reads.mock.calls.length).toBe(0);
   const { nodes } = makeMap();
-  expect(durabilityStatement(answers({ map: { ...map, nodes } })).groupsAtRiskTotal).toBe(0);
+  expect(durabilityStatement(responses({ map: { ...map, nodes } })).groupsAtRiskTotal).toBe(0);
 });

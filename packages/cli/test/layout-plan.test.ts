@@ -40,7 +40,7 @@ describe('azimuth cluster plan', () => {
     expect(renderPlan(only).join()).not.toContain('ONEZONE_IA');
   });
 
-  it('says why a profile that was asked for does not fit', () => {
+  it('says why a profile that was requested does not fit', () => {
     const plan = planLayouts({ ...request, profiles: [parseProfile('4+2'), parseProfile('6+2')] });
     expect(plan.layouts.map(({ profile }) => profile)).toEqual(['4+2']);
     expect(renderPlan(plan)).toContain(
@@ -126,7 +126,7 @@ describe('measureRepairSpeed', () => {
   it.each([
     ['an idle cluster', { a: [rebuilt(7), rebuilt(7)] }],
     ['a curator that started anew', { a: [rebuilt(900), rebuilt(10)] }],
-    ['a curator that does not answer', { a: [null, rebuilt(10)] }],
+    ['a curator that does not respond', { a: [null, rebuilt(10)] }],
   ])('knows nothing from %s', async (_what, pages) => {
     expect(await measure(pages)).toBeNull();
   });

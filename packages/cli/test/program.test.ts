@@ -88,7 +88,7 @@ it.each([
 
 describe('the command lines of 1.0', () => {
   const program = makeProgram();
-  // Each line has a command of that release, and all its options.
+  // Each line has a command of release 1.0, and all its options.
   const lines = readFileSync(join(__dirname, 'commands-1.0.txt'), 'utf8').trim().split('\n');
 
   it.each(lines)('still has %s', (line) => {

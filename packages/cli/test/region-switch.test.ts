@@ -19,7 +19,7 @@ function late(versions: number, ageMs: number): Backlog {
   return { ...NOTHING, versions, bytes: 10 * versions, sinceMs: NOW_MS - ageMs };
 }
 
-/** Every change of a mode and every look at a backlog, in order. */
+/** Every region mode change and backlog query, in order. */
 let story: string[];
 
 class FakeRegion implements RegionAccess {
@@ -27,7 +27,7 @@ class FakeRegion implements RegionAccess {
   readonly replicas: RecoveryPoint[] = [];
   mode: RegionState['mode'];
   isOut = false;
-  /** One for each look. The last one stays. */
+  /** The results of successive backlog queries. The last one repeats. */
   backlogs: readonly Backlog[] = [NOTHING];
 
   constructor(name: string, mode: RegionState['mode']) {
@@ -101,7 +101,7 @@ describe('azimuth region failover', () => {
     );
     const lines = renderSwitch(await failOver([east, west], 'west')).join('\n');
     expect(story).toEqual(['west active']);
-    expect(lines).toContain('east does not answer');
+    expect(lines).toContain('east does not respond');
     expect(lines).toContain('photos  east  2026-12-24T00:00:00.000Z');
     expect(lines).toContain('new     east  unknown');
   });
@@ -194,6 +194,6 @@ describe('azimuth region status', () => {
       renderRegions(states.map((state, i) => ({ name: String(i), state, backlogs: [] }))).at(-1);
     expect(of(active, active)).toBe('2 regions take writes');
     expect(of(passive, passive)).toContain('no region takes writes');
-    expect(of(passive, null)).toContain('no answer');
+    expect(of(passive, null)).toContain('no response');
   });
 });

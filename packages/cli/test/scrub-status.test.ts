@@ -1,7 +1,7 @@
 import type { ClusterMap } from '@azimuth/placement';
 
 import { summarizeScrub } from '../../admin/src/status/scrub-status';
-import type { ScrubAnswer } from '../../admin/src/status/scrub-status';
+import type { DiskScrubProgress } from '../../admin/src/status/scrub-status';
 import { renderScrub } from '../src/output/scrub-text';
 
 const END_MS = Date.UTC(2026, 10, 20);
@@ -21,7 +21,7 @@ const MAP = {
   ),
 } as unknown as ClusterMap;
 
-function answer(diskId: string, changes: Partial<ScrubAnswer> = {}): ScrubAnswer {
+function response(diskId: string, changes: Partial<DiskScrubProgress> = {}): DiskScrubProgress {
   return {
     diskId,
     share: 0.5,
@@ -36,17 +36,17 @@ function answer(diskId: string, changes: Partial<ScrubAnswer> = {}): ScrubAnswer
 
 describe('scrub in the status', () => {
   it('a zone is as far as its bytes are, and ends with its last disk', () => {
-    const answers = [
-      answer('a1', { share: 1, totalBytes: 300, lastCompleteMs: END_MS - 5_000 }),
-      answer('a2', { expectedEndMs: END_MS + 1_000 }),
+    const responses = [
+      response('a1', { share: 1, totalBytes: 300, lastCompleteMs: END_MS - 5_000 }),
+      response('a2', { expectedEndMs: END_MS + 1_000 }),
     ];
-    const [a] = summarizeScrub(MAP, answers);
+    const [a] = summarizeScrub(MAP, responses);
     expect(a).toMatchObject({ disks: 2, disksUnknown: 0, share: 0.875, totalBytes: 400 });
     expect(a).toMatchObject({ expectedEndMs: END_MS + 1_000, lastCompleteMs: END_MS - 9_000 });
   });
 
   it('a disk of which nobody says anything is unknown, not done; a lost one is not waited for', () => {
-    const [a, b] = summarizeScrub(MAP, [answer('b1', { share: 1 })]);
+    const [a, b] = summarizeScrub(MAP, [response('b1', { share: 1 })]);
     expect(a).toMatchObject({
       disks: 2,
       disksUnknown: 2,
@@ -62,12 +62,12 @@ describe('scrub in the status', () => {
   });
 
   it('warns of disks that are late or hold damage, and of no other', () => {
-    const answers = [
-      answer('a1', { isLate: true }),
-      answer('a2', { corruptShards: 3 }),
-      answer('b1'),
+    const responses = [
+      response('a1', { isLate: true }),
+      response('a2', { corruptShards: 3 }),
+      response('b1'),
     ];
-    const lines = renderScrub(summarizeScrub(MAP, answers));
+    const lines = renderScrub(summarizeScrub(MAP, responses));
     expect(lines.filter((line) => line.startsWith('  disk'))).toEqual([
       '  disk a1 of node-a1: late: 50 % done, expected end 2026-11-20T00:00:00.000Z',
       '  disk a2 of node-a2: 3 corrupt shards to repair',

@@ -19,7 +19,7 @@ export function fillTables(): void {
   }
 }
 
-/** `crc` is the result for the bytes before these; 0 at first. */
+/** Extends `crc`, the CRC of the preceding bytes (0 at first), over a range of the memory. */
 export function update(from: usize, lengthBytes: usize, crc: u64): u64 {
   const end = from + lengthBytes;
   crc = ~crc;

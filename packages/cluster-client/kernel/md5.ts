@@ -1,11 +1,11 @@
 /**
  * The block function of MD5 (RFC 1321, 3.4) for 1, 4 or 8 streams at once. Each step of one stream
- * waits for the step before it, so one stream leaves most of a core unused.
+ * depends on the step before it, so one stream leaves most of a core unused.
  *
- * A word `T` is `u32` for one stream, or `v128` for four. Two sets of words advance in turns.
+ * A word `T` is `u32` for one stream, or `v128` for four. Two sets of words are interleaved.
  */
 
-/** The table T of the RFC, which the caller fills. */
+/** Address of the sine table T of RFC 1321, which the caller fills. */
 const SINES: usize = 0;
 /** The registers A, B, C and D. Each has one u32 for each of 8 lanes. */
 const STATES: usize = 256;
@@ -27,7 +27,7 @@ export function md5x8(lengthBytes: usize): void {
   inline.always(advance<v128>(lengthBytes, true));
 }
 
-/** a to d belong to the first set, e to h to the second. The compiler drops an unused set. */
+/** Hashes `lengthBytes` per lane. a to d are the first lane set; e to h need `isPair`. */
 function advance<T>(lengthBytes: usize, isPair: bool): void {
   const size = sizeof<T>();
   const second = STATES + size;

@@ -10,9 +10,9 @@ export {
 } from './backup/backup-catalog';
 export type { BackupEntry, BackupSettings, Catalog, CompleteBackup } from './backup/backup-catalog';
 export { backupTimeOf, OBJECT_BYTES_MAX } from './backup/backup-format';
-export { stateHashOf } from './backup/borrow-snapshots';
-export type { BackupContext } from './backup/borrow-snapshots';
 export { isSignedKeyring, restoreKeyring, signKeyring } from './backup/keyring-backup';
+export { stateHashOf } from './backup/pin-snapshots';
+export type { BackupContext } from './backup/pin-snapshots';
 export { pruneStore } from './backup/prune-store';
 export { findBackups, StoredBackup } from './backup/stored-backup';
 export type { Verification } from './backup/stored-backup';

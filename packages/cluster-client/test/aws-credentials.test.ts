@@ -15,7 +15,7 @@ let issuedCount: number;
 /** The access key and the session token of each signed request. */
 let signers: string[];
 
-/** The credential endpoint of a container, S3 and KMS in one. */
+/** A fake server that acts as container credential endpoint, S3 and KMS. */
 const aws = createServer(({ url: path, headers }, response) => {
   if (path === '/credentials') {
     issuedCount += 1;

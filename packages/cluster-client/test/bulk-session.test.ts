@@ -49,7 +49,7 @@ describe('keys of storage nodes whose clocks are wrong', () => {
       const expires = /x-azimuth-expires: (\d+)/.exec(
         sessionHeaders(session, REQUEST, monotonicMs),
       );
-      // In the node's time: not over, and not beyond what the node gives a request.
+      // By the node's clock, the signature expires after exactly one request lifetime.
       expect(Number(expires?.[1]) - nodeNowMs()).toBe(60_000);
       expect(issued).toBe(1);
     },

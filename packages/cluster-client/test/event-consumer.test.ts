@@ -103,14 +103,14 @@ describe('a consumer of events', () => {
   });
 
   it.each(Array.from({ length: 20 }, (_, seed) => seed))(
-    'misses nothing when calls fail or their answers are lost, seed %i',
+    'misses nothing when calls fail or their responses are lost, seed %i',
     async (seed) => {
       const random = seededRandom(seed);
       const failing = through(async (call, ...args) => {
         if (random.below(6) === 0) throw new StoreError('UNAVAILABLE');
-        const answer = await call(...args);
+        const response = await call(...args);
         if (random.below(6) === 0) throw new StoreError('OUTCOME_UNKNOWN');
-        return answer;
+        return response;
       });
       await new EventConsumer(metadata, OF).register();
       const copy = new KeyCopy();

@@ -29,7 +29,7 @@ async function put(...keys: readonly string[]): Promise<void> {
     await commit(metadata, indexGroupOfKey({ bucketId, key }, 2), { bucketId, key });
 }
 
-/** A listener that has begun. While `stall` is set, it reads nothing. */
+/** Starts a listener. While `stall` is set, it reads nothing. */
 async function listen(tails = gateway()) {
   const listener = { keys: [] as string[], stall: Promise.resolve(), error: null as unknown };
   void (async () => {
@@ -95,7 +95,7 @@ it('T3: the sweep leaves a live listener alone, and nothing of a dead one', asyn
   await sweepTwice();
   expect([await logOf('index-0'), await logOf('index-1')]).toEqual([null, null]);
 
-  // T2: its positions mean nothing in the next log.
+  // A new listener starts a new log, in which the stalled one's positions are invalid (T2).
   await listen();
   await put(...KEYS, ...KEYS);
   const revived = await listen();

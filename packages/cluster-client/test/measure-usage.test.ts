@@ -19,12 +19,12 @@ const map = {
   },
 } as unknown as ClusterMap;
 
-it('measureUsage takes the largest slot, no strays, and the old bytes of a silent disk', async () => {
-  const answers = new Map<string, DiskUsage>([
+it('measureUsage takes the largest slot, no strays, and the old bytes of an unresponsive disk', async () => {
+  const responses = new Map<string, DiskUsage>([
     ['a', { pgIds: [1, 3], groupBytes: [10, 90], usedBytes: 100 }],
     ['b', { pgIds: [1], groupBytes: [20], usedBytes: 20 }],
   ]);
-  const usage = await measureUsage(map, (_node, id) => Promise.resolve(answers.get(id) ?? null));
+  const usage = await measureUsage(map, (_node, id) => Promise.resolve(responses.get(id) ?? null));
   expect(Object.fromEntries(usage.slotBytes)).toEqual({ 1: 20, 2: 5 });
   expect(Object.fromEntries(usage.diskBytes)).toEqual({ a: 100, b: 20, c: 7 });
 });

@@ -37,12 +37,12 @@ export class ReferenceShardServer {
 
   /** With `tls` it asks for a certificate of the same authority, as in mode `secure`. */
   constructor(tls: TlsMaterial | null = null) {
-    const answer = (request: IncomingMessage, response: ServerResponse): void => {
-      this.#answer(request, response).catch(() => response.destroy());
+    const response = (request: IncomingMessage, response: ServerResponse): void => {
+      this.#response(request, response).catch(() => response.destroy());
     };
     this.#server =
       tls === null
-        ? createServer(answer)
+        ? createServer(response)
         : createSecureServer(
             {
               ca: tls.caPem,
@@ -51,7 +51,7 @@ export class ReferenceShardServer {
               requestCert: true,
               rejectUnauthorized: true,
             },
-            answer,
+            response,
           );
     this.#server.on('connection', () => (this.connectionCount += 1));
   }
@@ -82,7 +82,7 @@ export class ReferenceShardServer {
     this.#server.closeIdleConnections();
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #response(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const target = request.url ?? '';
     const method = request.method ?? '';
     this.targets.push(`${method} ${target}`);

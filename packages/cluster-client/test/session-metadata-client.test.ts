@@ -6,10 +6,10 @@ import type { SessionRequest, SessionResponse } from '@azimuth/records';
 import { SessionMetadataClient } from '../src/metadata/session-metadata-client';
 import type { MetadataSession } from '../src/metadata/session-table';
 
-type Answer = SessionResponse | StoreError | 'silence';
+type Outcome = SessionResponse | StoreError | 'silence';
 type Propose = Extract<SessionRequest, { kind: 'propose' }>;
 
-/** Time passes only in sleeps and time-outs. */
+/** A clock that advances only in sleeps and timeouts. */
 class StepClock implements Clock {
   readonly defer: Clock['defer'] = (callback) => void setImmediate(callback);
   readonly idleMs = (): number => this.monotonicMs();
@@ -23,37 +23,39 @@ class StepClock implements Clock {
   };
 }
 
-/** A node that answers by a function, and keeps what it was asked. */
+/** A metadata node that responds through a function, and records its requests. */
 class FakeNode implements MetadataSession {
   readonly requests: SessionRequest[] = [];
-  readonly #answer: (request: SessionRequest) => Answer;
+  readonly #response: (request: SessionRequest) => Outcome;
 
-  constructor(answer: (request: SessionRequest) => Answer) {
-    this.#answer = answer;
+  constructor(response: (request: SessionRequest) => Outcome) {
+    this.#response = response;
   }
 
   call(body: Buffer): Promise<Buffer> {
     const request = decodeRecord(body) as SessionRequest;
     this.requests.push(request);
-    const answer = this.#answer(request);
-    if (answer === 'silence') return new Promise(() => undefined);
-    if (answer instanceof StoreError) return Promise.reject(answer);
-    return Promise.resolve(encodeRecord(answer));
+    const response = this.#response(request);
+    if (response === 'silence') return new Promise(() => undefined);
+    if (response instanceof StoreError) return Promise.reject(response);
+    return Promise.resolve(encodeRecord(response));
   }
 
   close(): void {
-    // Nothing is open.
+    // A fake node has nothing to close.
   }
 }
 
-const OK: Answer = { ok: true, result: null };
-const failure = (code: string, detail = {}): Answer => ({ ok: false, code, detail });
-const gone = (sent: boolean): Answer => new StoreError('UNAVAILABLE', { sent });
-const notLeader = (leader: string): Answer => failure('NOT_LEADER', { leader });
+const OK: Outcome = { ok: true, result: null };
+const failure = (code: string, detail = {}): Outcome => ({ ok: false, code, detail });
+const gone = (sent: boolean): Outcome => new StoreError('UNAVAILABLE', { sent });
+const notLeader = (leader: string): Outcome => failure('NOT_LEADER', { leader });
 
-function connect(answers: Readonly<Record<string, (request: SessionRequest) => Answer>>) {
+function connect(responses: Readonly<Record<string, (request: SessionRequest) => Outcome>>) {
   const clock = new StepClock();
-  const nodes = new Map(Object.entries(answers).map(([id, answer]) => [id, new FakeNode(answer)]));
+  const nodes = new Map(
+    Object.entries(responses).map(([id, response]) => [id, new FakeNode(response)]),
+  );
   const client = new SessionMetadataClient(nodes, { clock, random: seededRandom(7) });
   const proposed = (): Propose[] =>
     [...nodes.values()]
@@ -130,8 +132,8 @@ describe('SessionMetadataClient', () => {
   });
 
   it('lets no request wait for an index group that has just proved to have no leader', async () => {
-    let answer: Answer = failure('NOT_LEADER');
-    const { client, clock, proposed } = connect({ a: () => gone(false), b: () => answer });
+    let response: Outcome = failure('NOT_LEADER');
+    const { client, clock, proposed } = connect({ a: () => gone(false), b: () => response });
     const waitedMs = async (): Promise<number> => {
       const startMs = clock.nowMs;
       await expect(fence(client)).rejects.toMatchObject({ code: 'UNAVAILABLE' });
@@ -140,10 +142,10 @@ describe('SessionMetadataClient', () => {
     expect(await waitedMs()).toBeGreaterThan(9_000);
     const asked = proposed().length;
     expect([await waitedMs(), proposed().length - asked]).toEqual([0, 2]);
-    // After the return of a leader, or a long silence, a request outlasts an election again.
-    answer = OK;
+    // Once a leader returns or the outage record expires, requests wait out elections again.
+    response = OK;
     await fence(client);
-    answer = failure('NOT_LEADER');
+    response = failure('NOT_LEADER');
     expect(await waitedMs()).toBeGreaterThan(9_000);
     clock.nowMs += 60_000;
     expect(await waitedMs()).toBeGreaterThan(9_000);
@@ -216,19 +218,19 @@ describe('SessionMetadataClient', () => {
     expect(proposed()).toHaveLength(1);
   });
 
-  it('tells at which index an answer holds, but not after an attempt that may have been applied', async () => {
+  it('tells at which index a result holds, but not after an attempt that may have been applied', async () => {
     const told: (number | null)[] = [];
     const options = { timeoutMs: 10_000, onLogIndex: (index: number | null) => told.push(index) };
     const args = { bucketId: 'b', isFenced: true, mark: 1 };
-    const answer: Answer = { ok: true, result: null, logIndex: 12 };
-    const refusal: Answer = { ok: false, code: 'BUCKET_FENCED', detail: {}, logIndex: 13 };
-    const { client, proposed } = connect({ a: () => answer });
+    const response: Outcome = { ok: true, result: null, logIndex: 12 };
+    const refusal: Outcome = { ok: false, code: 'BUCKET_FENCED', detail: {}, logIndex: 13 };
+    const { client, proposed } = connect({ a: () => response });
     await client.index('index-0', 'FenceBucket', args, options);
     expect(proposed()[0]?.wantsIndex).toBe(true);
     const refused = connect({ a: () => refusal }).client;
     await expect(refused.index('index-0', 'FenceBucket', args, options)).rejects.toThrow();
-    // A command that was applied before answers again what it answered then, at another index.
-    const retried = connect({ a: () => gone(true), b: () => answer }).client;
+    // A retried command may return its deduplicated result, which belongs to another log index.
+    const retried = connect({ a: () => gone(true), b: () => response }).client;
     await retried.index('index-0', 'FenceBucket', args, options);
     await fence(client);
     expect(told).toEqual([12, 13, null]);
@@ -264,7 +266,7 @@ describe('SessionMetadataClient', () => {
     expect(new Set(proposed().map(({ command }) => command.commandId)).size).toBe(1);
   });
 
-  it('witnesses: every node is asked for itself, and silence is not an answer', async () => {
+  it('witnesses: every node is asked for itself, and an unresponsive one does not count', async () => {
     const witness = (nodeId: string) => ({ nodeId, appliedMs: 1, isReferenced: [true] });
     const { client, nodes } = connect({
       m1: () => ({ ok: true, result: witness('m1') }),
@@ -283,7 +285,7 @@ describe('SessionMetadataClient', () => {
 
 describe('a watch', () => {
   it('waits only in its first attempt, so that a failover does not make the view older', async () => {
-    const unchanged: Answer = { ok: true, result: { kind: 'unchanged', version: 1 } };
+    const unchanged: Outcome = { ok: true, result: { kind: 'unchanged', version: 1 } };
     const { client, nodes } = connect({ a: () => gone(true), b: () => unchanged });
     await client.watch({ since: 1, waitMs: 2_000, withIdentities: false });
     const requests = [...nodes.values()].flatMap((node) => node.requests);
@@ -292,7 +294,7 @@ describe('a watch', () => {
 });
 
 describe('asking who leads', () => {
-  it('tells each answer by itself, and of a refusal that the node is there', async () => {
+  it('reports each response separately, and of a refusal that the node is there', async () => {
     const groups = [{ group: 'root', term: 3, leader: 'a', wallMs: 0 }];
     const { client, nodes } = connect({
       a: () => ({ ok: true, result: groups }),
@@ -301,7 +303,7 @@ describe('asking who leads', () => {
       d: () => 'silence',
     });
     const told: [string, unknown][] = [];
-    const asked = client.askLeaders((nodeId, said) => told.push([nodeId, said]));
+    const asked = client.queryLeaders((nodeId, said) => told.push([nodeId, said]));
     expect(asked).toEqual(['a', 'b', 'c', 'd']);
     for (let turn = 0; turn < 10; turn += 1) await Promise.resolve();
     expect(told).toEqual([

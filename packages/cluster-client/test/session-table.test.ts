@@ -3,7 +3,7 @@ import { VirtualClock } from '@azimuth/testkit';
 import { SessionTable } from '../src/metadata/session-table';
 
 describe('the sessions to the metadata nodes', () => {
-  it('do not follow a leader whose answer arrived after it had left', () => {
+  it('do not follow a leader whose response arrived after it had left', () => {
     const open = () => ({ call: () => Promise.resolve(Buffer.alloc(0)), close: () => undefined });
     const sessions = new Map(['a', 'b'].map((nodeId) => [nodeId, open()]));
     const table = new SessionTable(sessions, open, new VirtualClock());

@@ -152,7 +152,7 @@ describe('failures are named and leave nothing behind', () => {
   let impatient: StorageClient;
 
   beforeEach(async () => {
-    impatient = makeClient({ progressTimeoutMs: 300, answerTimeoutMs: 300 });
+    impatient = makeClient({ progressTimeoutMs: 300, responseTimeoutMs: 300 });
     await writeShard(makeAddress(9), randomBytes(200_000), 200_000);
   });
 
@@ -194,7 +194,7 @@ describe('failures are named and leave nothing behind', () => {
     },
   );
 
-  it('a node that takes no bytes, or never answers a write, is TIMEOUT', async () => {
+  it('a node that takes no bytes, or never responds to a write, is TIMEOUT', async () => {
     server.faults.set('PUT', { kind: 'hang' });
     expect(await codeOf(writeShard(makeAddress(12), randomBytes(5_000), 5_000, impatient))).toBe(
       'TIMEOUT',
@@ -290,7 +290,7 @@ describe('requests are signed with a session of the node', () => {
     expect(server.targets).toEqual([]);
   });
 
-  it('an abort does not wait for the session key of a silent node', async () => {
+  it('an abort does not wait for the session key of an unresponsive node', async () => {
     await client.close();
     client = makeClient({ issueSession: () => new Promise(() => undefined) });
     const abort = new AbortController();
@@ -317,7 +317,7 @@ describe('requests are signed with a session of the node', () => {
     await client.deleteShard(makeAddress(1));
   });
 
-  it('above the connection limit callers wait their turn', async () => {
+  it('above the connection limit callers queue', async () => {
     await client.close();
     client = makeClient({ connectionsMax: 2 });
     await writeShard(makeAddress(1), randomBytes(100), 100);

@@ -34,7 +34,7 @@ function delta(version: number, changes: Partial<ClusterMapDelta> = {}): WatchRe
   return { kind: 'delta', version, map };
 }
 
-/** A view and the questions that it asks; the test gives the answers. */
+/** Creates a view and records its polls, to which the test responds. */
 function begin(withIdentities?: boolean) {
   const clock = new VirtualClock();
   const asked: WatchRequest[] = [];
@@ -55,11 +55,11 @@ function begin(withIdentities?: boolean) {
     ...options,
     ...(withIdentities === undefined ? {} : { withIdentities }),
   });
-  const answer = async (result: WatchResult | Error, waitMs = 1_000): Promise<void> => {
+  const response = async (result: WatchResult | Error, waitMs = 1_000): Promise<void> => {
     waiting.shift()?.(result);
     await clock.runUntil(clock.monotonicMs() + waitMs);
   };
-  return { view, asked, answer };
+  return { view, asked, response };
 }
 
 describe('the watched view', () => {
@@ -68,75 +68,75 @@ describe('the watched view', () => {
     expect(begin(true).asked).toEqual([{ since: 0, waitMs: 0, withIdentities: true }]);
   });
 
-  it('is as old as the confirmation of its last answer, and waits only while it is fresh', async () => {
-    const { view, asked, answer } = begin();
-    await answer(full(5), 2_000);
-    await answer({ kind: 'unchanged', version: 5, waitedMs: 1_900, isQuiet: true }, 3_000);
-    expect([view.ageMs(), view.isQuiet]).toEqual([3_100, true]);
-    await answer({ kind: 'unchanged', version: 5, waitedMs: 2_000 }, 0);
-    expect([view.ageMs(), view.isQuiet]).toEqual([1_000, false]);
+  it('is as old as the confirmation of its last response, and waits only while it is fresh', async () => {
+    const { view, asked, response } = begin();
+    await response(full(5), 2_000);
+    await response({ kind: 'unchanged', version: 5, waitedMs: 1_900, isQuiet: true }, 3_000);
+    expect([view.ageMs(), view.isQuiesced]).toEqual([3_100, true]);
+    await response({ kind: 'unchanged', version: 5, waitedMs: 2_000 }, 0);
+    expect([view.ageMs(), view.isQuiesced]).toEqual([1_000, false]);
     expect(asked.map(({ waitMs }) => waitMs)).toEqual([0, 2_000, 2_000, 0]);
   });
 
   it('asks from what it has taken on: so the leader knows what is in force', async () => {
-    const { asked, answer } = begin(true);
-    await answer(full(5));
-    await answer({ kind: 'unchanged', version: 5 });
-    await answer(delta(8));
-    await answer(new StoreError('UNAVAILABLE'));
+    const { asked, response } = begin(true);
+    await response(full(5));
+    await response({ kind: 'unchanged', version: 5 });
+    await response(delta(8));
+    await response(new StoreError('UNAVAILABLE'));
     expect(asked.map(({ since }) => since)).toEqual([0, 5, 5, 8, 8]);
   });
 
   it('names the buckets that have changed since a version, unless it got a whole map', async () => {
-    const { view, answer } = begin();
+    const { view, response } = begin();
     const buckets = [{ name: 'photos' } as BucketRecord];
-    await answer(full(5));
-    await answer(delta(8, { buckets }));
-    await answer(delta(9, { removedBuckets: ['videos'] }));
+    await response(full(5));
+    await response(delta(8, { buckets }));
+    await response(delta(9, { removedBuckets: ['videos'] }));
     const since = (version: number) => {
       const names = view.changedBuckets(version);
       return names && [...names].sort();
     };
     expect([4, 5, 8, 9].map(since)).toEqual([null, ['photos', 'videos'], ['videos'], []]);
-    await answer(full(9));
+    await response(full(9));
     expect(since(9)).toBeNull();
   });
 
   it('takes new settings from a delta, after which any bucket counts as changed', async () => {
-    const { view, answer } = begin();
-    await answer(full(5));
+    const { view, response } = begin();
+    await response(full(5));
     const settings = { ...view.map().settings, indexGroups: 2 };
-    await answer(delta(8, { settings }));
-    await answer(delta(9));
+    await response(delta(8, { settings }));
+    await response(delta(9));
     expect(view.map().settings).toBe(settings);
     expect([view.changedBuckets(5), view.changedBuckets(8)]).toEqual([null, []]);
   });
 
   it('suspects a disk until its node has restarted', async () => {
-    const { view, answer } = begin();
+    const { view, response } = begin();
     const nodes = (incarnation: string) => [{ nodeId: 'n', incarnation } as StorageNodeEntry];
-    await answer(
+    await response(
       full(1, { nodes: nodes('i1'), disks: [{ diskId: 'd', nodeId: 'n' } as DiskEntry] }),
     );
     view.reportDiskFailure('d');
-    await answer(delta(2, { nodes: nodes('i1') }), 10);
+    await response(delta(2, { nodes: nodes('i1') }), 10);
     expect(view.isSuspect('d')).toBe(true);
-    await answer(delta(3, { nodes: nodes('i2') }), 10);
+    await response(delta(3, { nodes: nodes('i2') }), 10);
     expect(view.isSuspect('d')).toBe(false);
   });
 
-  it('holds identities as of the last answer', async () => {
-    const { view, answer } = begin(true);
+  it('holds identities as of the last response', async () => {
+    const { view, response } = begin(true);
     expect(view.identities().revision).toBe(0);
-    await answer(full(5, { identities: [{ ...KEY, record: RECORD }], identityRevision: 3 }));
+    await response(full(5, { identities: [{ ...KEY, record: RECORD }], identityRevision: 3 }));
     const before = view.identities();
     expect([before.revision, before.get('token-key', 'k')]).toEqual([3, RECORD]);
-    await answer(delta(6, { identityRevision: 3 }));
+    await response(delta(6, { identityRevision: 3 }));
     expect(view.identities()).toBe(before);
-    await answer(delta(8, { removedIdentities: [KEY], identityRevision: 8 }));
+    await response(delta(8, { removedIdentities: [KEY], identityRevision: 8 }));
     expect(view.identities().revision).toBe(8);
     expect(view.identities().get('token-key', 'k')).toBeNull();
-    await answer(full(9, { identityRevision: 0 }));
+    await response(full(9, { identityRevision: 0 }));
     expect(view.identities().revision).toBe(0);
     expect(before.get('token-key', 'k')).toEqual(RECORD);
     view.close();

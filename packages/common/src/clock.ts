@@ -1,9 +1,9 @@
 import { offAbort, onAbort } from './on-abort';
 
 /**
- * The time and the event loop of a process. Use `monotonicMs` for timers and time-outs, and `wallMs` only for times that
- * people see. A timer can end up to a millisecond before `monotonicMs` shows its time, so code that
- * it wakes must not ask the clock whether the time is over and then wait for nothing.
+ * The time and the event loop of a process. Use `monotonicMs` for timers and timeouts, and `wallMs`
+ * only for times that people see. A timer can fire up to a millisecond early by `monotonicMs`, so
+ * its callback must not rely on the clock showing that the deadline has passed.
  */
 export interface Clock {
   /** Milliseconds since the Unix epoch; may jump. */
@@ -64,12 +64,12 @@ export function scheduleTimeout(
 
 /** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
 export const BEAT_MS = 1_000;
-/** A timer that ends a little early must not run its work twice on one beat. */
+/** Tolerance for a timer that fires early, so that periodic work runs only once per period. */
 const BEAT_SLACK_MS = 5;
 
 /**
- * Milliseconds until the next multiple of `periodMs`. It uses the wall clock, so that all processes
- * of a cluster share their beats. A jump of that clock only moves one beat.
+ * Milliseconds until the next multiple of `periodMs`. Uses the wall clock, so that all processes of
+ * a cluster wake up together. A clock step shifts only one period.
  */
 export function untilBeatMs(clock: Pick<Clock, 'wallMs'>, periodMs = BEAT_MS): number {
   return periodMs + BEAT_SLACK_MS - ((clock.wallMs() + BEAT_SLACK_MS) % periodMs);

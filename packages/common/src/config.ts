@@ -12,7 +12,7 @@ export interface ConfigSources {
   readonly file?: string | undefined;
 }
 
-/** Set only during the synchronous `parseSetting`, because zod passes no context to a transform. */
+/** Where `file:` secrets are read. Set during `parseSetting`, as zod passes no context. */
 let secretFiles: FileSystem | undefined;
 
 /** A setting for {@link parseConfig}: a secret, or `file:PATH` for the content of a file. */
@@ -44,7 +44,7 @@ export interface GivenSetting {
   readonly input: unknown;
 }
 
-/** Sources whose file has been read. */
+/** The configuration sources, with the settings file already parsed. */
 export interface LoadedSources extends Omit<ConfigSources, 'file'> {
   readonly file: Readonly<Record<string, unknown>>;
 }
@@ -110,7 +110,7 @@ export function parseSetting<Field extends z.core.$ZodType>(
  */
 function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): unknown {
   const asText = parseSetting(field, text, files);
-  // `Number('')` is 0, but an empty variable is a slip, not a wish for no limit or no grace period.
+  // Reject an empty variable: it would coerce to 0, which can disable a limit or grace period.
   if (asText.success) return text.trim() === '' && asText.data === 0 ? Number.NaN : text;
   const json = parseJson(text);
   const list = text.split(',').map((item) => item.trim());
@@ -121,7 +121,7 @@ function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): u
   return typeof json === 'number' ? json : text;
 }
 
-/** Undefined when the text is not JSON. */
+/** Parses JSON; undefined when the text is invalid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -21,7 +21,7 @@ export class LinkedList<Item extends object> {
     return this.#size;
   }
 
-  /** Returns the function that removes the item. A second call of it does nothing. */
+  /** Appends an item, and returns an idempotent function that removes it. */
   add(item: Item): () => void {
     const link: Link<Item> = { item, before: this.#head.before, after: this.#head };
     link.before.after = link.after.before = link;
@@ -30,14 +30,14 @@ export class LinkedList<Item extends object> {
       if (link.item === null) return;
       link.before.after = link.after;
       link.after.before = link.before;
-      // A dead link in the old generation would keep its neighbours alive.
+      // Clear the pointers: a dead node in V8's old generation would keep its neighbours alive.
       link.before = link.after = link;
       link.item = null;
       this.#size -= 1;
     };
   }
 
-  /** A copy, so items may leave while the caller goes through it. */
+  /** Returns a copy of the items, so they may be removed during iteration. */
   items(): Item[] {
     const items: Item[] = [];
     for (let link = this.#head.after; link.item !== null; link = link.after) items.push(link.item);

@@ -33,7 +33,7 @@ export interface Network {
   interfaces(): readonly { readonly address: string; readonly internal: boolean }[];
 }
 
-/** The members of a host that a network client or server needs. */
+/** The dependencies of a network client or server. */
 export interface NetworkContext {
   readonly network: Network;
   readonly clock: Clock;

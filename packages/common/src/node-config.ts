@@ -91,7 +91,7 @@ export function listOf<Item extends z.ZodType>(item: Item): z.ZodPreprocess<z.Zo
 
 /** Accepts JSON text in the environment, and the value itself in a file. */
 export function jsonOf<Value extends z.ZodType>(schema: Value): z.ZodPreprocess<Value> {
-  // No schema accepts null.
+  // Invalid JSON becomes null, which every schema rejects.
   const read = (value: unknown) => (typeof value === 'string' ? (parseJson(value) ?? null) : value);
   return z.preprocess(read, schema);
 }
@@ -99,9 +99,6 @@ export function jsonOf<Value extends z.ZodType>(schema: Value): z.ZodPreprocess<
 /** A running role. `close` drains, stops and releases everything; it is safe to call twice. */
 export interface Service {
   close(): Promise<void>;
-  /**
-   * Reads the files that the configuration names again (SIGHUP). Absent when a role has no such
-   * files.
-   */
+  /** Rereads the files named in the settings (SIGHUP). Absent when a role has no such files. */
   reload?(): void;
 }

@@ -1,6 +1,6 @@
 import { StoreError } from './store-error';
 
-/** Set only during the synchronous `abort` of a {@link GuardedAbortController}. */
+/** The error handler of the {@link GuardedAbortController} that is aborting right now, if any. */
 let onListenerError: ((error: unknown) => void) | null = null;
 
 /**
@@ -41,7 +41,7 @@ class Waiting {
   };
 }
 
-/** A property, because a `WeakMap` that changes with each request keeps V8 rehashing it. */
+/** Property key of a signal's callbacks. V8 would keep rehashing a per-request `WeakMap`. */
 const WAITING = Symbol('waiting');
 type Signal = AbortSignal & { [WAITING]?: Waiting | undefined };
 

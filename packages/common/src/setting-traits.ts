@@ -11,7 +11,7 @@ interface SettingTraits {
 
 const registry = z.registry<SettingTraits>();
 
-/** Returns the marks of a setting. They must be outermost: a later `.optional()` hides them. */
+/** Returns a setting's traits. Apply them outermost: a later `.optional()` hides them. */
 export function traitsOf(field: Field): SettingTraits {
   return registry.get(field) ?? {};
 }

@@ -48,7 +48,7 @@ export const STORE_ERROR_CODES = {
   BUCKET_NOT_FOUND: false,
   BUCKET_EXISTS: false,
   BUCKET_NOT_EMPTY: false,
-  /** The bucket is being deleted, or is deleted. */
+  /** The bucket rejects writes, because it is being deleted or has been deleted. */
   BUCKET_FENCED: false,
   /** The region is passive: another region takes the writes of clients. */
   REGION_PASSIVE: false,
@@ -70,7 +70,7 @@ export const STORE_ERROR_CODES = {
   KMS_KEY_NOT_FOUND: false,
   KMS_KEY_DISABLED: false,
   KMS_KEY_PENDING_DELETION: false,
-  /** The key server does not answer, or this node lacks the root key. */
+  /** The key server does not respond, or this node lacks the root key. */
   KMS_UNAVAILABLE: true,
   /** A ciphertext was changed, or belongs to another key or context. */
   DECRYPTION_FAILED: false,
@@ -78,6 +78,7 @@ export const STORE_ERROR_CODES = {
   INTERNAL: false,
 } as const satisfies Record<string, boolean>;
 
+/** The `reason` by which `isNoQuorum` recognizes errors, also those of other builds. */
 const NO_QUORUM = 'no quorum of the metadata nodes answers';
 
 export type StoreErrorCode = keyof typeof STORE_ERROR_CODES;
@@ -95,7 +96,7 @@ export class StoreError extends Error {
     this.detail = detail;
   }
 
-  /** What happened, in words for a person. The code stands in when `detail.reason` is absent. */
+  /** A human-readable description: `detail.reason`, or else the code. */
   get reason(): string {
     return String(this.detail['reason'] ?? this.code);
   }
@@ -110,7 +111,7 @@ export function invalidArgument(reason: string, hint?: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', hint === undefined ? { reason } : { reason, hint });
 }
 
-/** The error of a request that has found no leader of the metadata, or has lost it. */
+/** Returns the error for a request that found no metadata leader, or lost it. */
 export function noQuorum(
   code: 'UNAVAILABLE' | 'TIMEOUT' | 'OUTCOME_UNKNOWN' = 'UNAVAILABLE',
   cause?: unknown,
@@ -127,7 +128,7 @@ export function limitReached(limit: string, inUse: number, max: number): StoreEr
   return new StoreError('OVERLOADED', { limit, inUse, max });
 }
 
-/** True for the refusal of a command by a limit on what is stored. `detail.limit` names it. */
+/** True when a command was rejected by a storage quota, which `detail.limit` names. */
 export function isLimitExceeded(error: unknown): error is StoreError {
   return hasCode(error, 'INVALID_ARGUMENT') && error.detail['limit'] !== undefined;
 }
@@ -136,12 +137,15 @@ export function isStoreErrorCode(code: string): code is StoreErrorCode {
   return Object.hasOwn(STORE_ERROR_CODES, code);
 }
 
-/** The error that another process has answered with. A code that we do not know is INTERNAL. */
-export function refusalError(answer: {
+/** Rebuilds the error in another process's response. An unknown code becomes INTERNAL. */
+export function refusalError(response: {
   readonly code: string;
   readonly detail: ErrorDetail;
 }): StoreError {
-  return new StoreError(isStoreErrorCode(answer.code) ? answer.code : 'INTERNAL', answer.detail);
+  return new StoreError(
+    isStoreErrorCode(response.code) ? response.code : 'INTERNAL',
+    response.detail,
+  );
 }
 
 /** True when `error` is a StoreError with one of `codes`. */

@@ -31,7 +31,7 @@ export class WatchLog {
     if (this.#changes.length > 2 * CHANGES_MAX) {
       const dropped = this.#changes[this.#changes.length - CHANGES_MAX - 1] as Change;
       this.#changes = this.#changes.slice(-CHANGES_MAX);
-      // The cut may have removed other changes of the same index too.
+      // Trimming may have split one index's changes, so that index counts as incomplete.
       this.#completeAfter = dropped.index;
     }
   }

@@ -15,15 +15,15 @@ export function withTimeout<Result>(
   });
 }
 
-const PATIENCE_STEP_MS = 100;
+const TIMEOUT_STEP_MS = 100;
 
 /**
- * Like `withTimeout`, for a verdict about a disk. It waits in steps, so that the time in which this
- * process was blocked or paused does not count.
+ * A timeout that excludes the time in which this process was blocked or paused, by waiting in short
+ * steps. Use it to decide that a disk hangs.
  *
  * @throws StoreError TIMEOUT
  */
-export function withPatience<Result>(
+export function withPauseAwareTimeout<Result>(
   work: Promise<Result>,
   waitMs: number,
   clock: Clock,
@@ -32,7 +32,7 @@ export function withPatience<Result>(
     let cancel = (): void => undefined;
     const wait = (leftMs: number): void => {
       if (leftMs <= 0) reject(new StoreError('TIMEOUT', { timeoutMs: waitMs }));
-      else cancel = clock.schedule(PATIENCE_STEP_MS, () => wait(leftMs - PATIENCE_STEP_MS));
+      else cancel = clock.schedule(TIMEOUT_STEP_MS, () => wait(leftMs - TIMEOUT_STEP_MS));
     };
     wait(waitMs);
     work.finally(() => cancel()).then(resolve, reject);

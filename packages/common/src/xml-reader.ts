@@ -11,9 +11,9 @@ export interface XmlElement {
   readonly text: string;
 }
 
-/** The deepest S3 document has 5 levels. A much deeper one is an attack on the parser. */
+/** Maximum element nesting, against parser attacks. The deepest S3 document has 5 levels. */
 const DEPTH_MAX = 20;
-/** A list of 10,000 parts with PartNumber, ETag and one checksum has 40,001 elements. */
+/** Most elements per document. 10,000 parts with PartNumber, ETag and a checksum need 40,001. */
 const ELEMENTS_MAX = 60_000;
 const ATTRIBUTES_MAX = 20;
 
@@ -143,7 +143,7 @@ class XmlReader {
     else parent.children.push(element);
   }
 
-  /** Returns true when the element has no content and no end tag. */
+  /** Skips the rest of a start tag. Returns true for a self-closing element. */
   #skipAttributes(): boolean {
     const names: string[] = [];
     for (;;) {
@@ -164,12 +164,12 @@ class XmlReader {
       return;
     }
     const parent = this.#open.at(-1);
-    // All other declarations belong to a DTD.
+    // Apart from comments, accept only CDATA: all other declarations belong to a DTD.
     if (parent === undefined || !this.#text.startsWith(CDATA, this.#at)) throw new XmlSyntaxError();
     parent.text += this.#skipTo(']]>', this.#at + CDATA.length);
   }
 
-  /** `<?xml …?>` is allowed only at the beginning. Other instructions have no meaning for us. */
+  /** Skips a processing instruction. `<?xml …?>` is allowed only at the start of the document. */
   #skipInstruction(): void {
     const isFirst = this.#at === 0;
     const instruction = this.#skipTo('?>', this.#at + 2);
@@ -200,7 +200,7 @@ class XmlReader {
 }
 
 const NO_REFERENCE = /&(?!(?:amp|lt|gt|quot|apos|#[0-9]{1,7}|#x[0-9a-fA-F]{1,6});)/;
-/** The ampersand comes last, so that the text after it is not decoded again. */
+/** XML's predefined entities. `&amp;` comes last, so that its output is not decoded again. */
 const PREDEFINED = [
   ['&lt;', '<'],
   ['&gt;', '>'],
@@ -222,7 +222,7 @@ function decodeReferences(text: string): string {
   return decoded;
 }
 
-/** Decodes `233` or `xE9`. An ampersand stays a reference until the last pass. */
+/** Decodes a numeric character reference (`233`, `xE9`). `&` stays escaped until the last pass. */
 function characterOf(number: string): string {
   const isHex = number.startsWith('x');
   const codePoint = Number.parseInt(isHex ? number.slice(1) : number, isHex ? 16 : 10);

@@ -34,7 +34,7 @@ describe('the detection of crash loops', () => {
     expect((await beginTimes(11)).flatMap((isDue, at) => (isDue ? at + 1 : []))).toEqual([6, 11]);
   });
 
-  it('counts a start until it has run for a while', async () => {
+  it('counts a startup until it has run for a while', async () => {
     for (let round = 0; round <= CRASHES_MAX; round += 1) {
       const starts = start();
       expect(await starts.begin()).toBe(false);
@@ -50,7 +50,7 @@ describe('the detection of crash loops', () => {
     expect(await start().begin()).toBe(true);
   });
 
-  it('does not count a start that ended by an error or on request', async () => {
+  it('does not count a startup that ended by an error or on request', async () => {
     for (let round = 0; round <= CRASHES_MAX; round += 1) {
       const starts = start();
       expect(await starts.begin()).toBe(false);

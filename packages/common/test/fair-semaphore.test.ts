@@ -4,7 +4,7 @@ import { FairSemaphore } from '../src/limits/fair-semaphore';
 import type { FairSemaphoreOptions } from '../src/limits/fair-semaphore';
 import { memberOf } from '../src/limits/share-tree';
 
-/** The first letter of a caller is its account. */
+/** Creates a semaphore for named callers. A name's first letter is its account. */
 function open(options: FairSemaphoreOptions) {
   const semaphore = new FairSemaphore(options);
   const begun: string[] = [];
@@ -17,7 +17,7 @@ function open(options: FairSemaphoreOptions) {
 }
 
 describe('a fair semaphore', () => {
-  it('F1: lets accounts take turns, however many callers each has', async () => {
+  it('F1: serves accounts round-robin, however many callers each has', async () => {
     const { begun, take } = open({ permits: 1 });
     const callers = ['a1', 'a2', 'a3', 'a4', 'b1', 'b2', 'c1'];
     await Promise.all(callers.map(async (caller) => (await take(caller))()));
@@ -91,7 +91,7 @@ describe('F3: the members of an account', () => {
   /** `a/1` is the member 1 of the account a. */
   const holderOf = (caller: string): string => caller.split('/').reduce(memberOf);
 
-  it('take turns within the turns of their account', async () => {
+  it('are served round-robin within their account', async () => {
     const semaphore = new FairSemaphore({ permits: 1 });
     const begun: string[] = [];
     const run = (caller: string) =>

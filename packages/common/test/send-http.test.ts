@@ -7,7 +7,7 @@ import { systemClock } from '../src/adapters/system-clock';
 import { systemNetwork } from '../src/adapters/system-network';
 import { sendHttp } from '../src/http/send-http';
 
-/** Streamed bodies and idle timeouts have their stories in the tests of s3-client. */
+/** Default limits. Streamed bodies and idle timeouts are tested with the S3 client. */
 const LIMITS = { network: systemNetwork, clock: systemClock, timeoutMs: 60_000 };
 let server: Server;
 
@@ -29,11 +29,11 @@ it('sends the path of the URL, or a given path as it is', async () => {
   expect(String((await sendHttp(url, { ...LIMITS, path: '/a/../b' })).body)).toBe('/a/../b');
 });
 
-it('takes an answer up to its limit, and no longer one', async () => {
+it('takes a response up to its limit, and no longer one', async () => {
   const url = await serve((_, response) => response.end('12345'));
 
-  expect((await sendHttp(url, { ...LIMITS, answerBytesMax: 5 })).body).toHaveLength(5);
-  await expect(sendHttp(url, { ...LIMITS, answerBytesMax: 4 })).rejects.toThrow('OVERLOADED');
+  expect((await sendHttp(url, { ...LIMITS, responseBytesMax: 5 })).body).toHaveLength(5);
+  await expect(sendHttp(url, { ...LIMITS, responseBytesMax: 4 })).rejects.toThrow('OVERLOADED');
 });
 
 it('ends at the deadline, although the peer keeps sending', async () => {
@@ -50,9 +50,9 @@ it('ends at the deadline, although the peer keeps sending', async () => {
   const isClosed = new Promise((resolve) => {
     server.once('connection', (socket) => socket.once('close', resolve));
   });
-  const answer = sendHttp(url, { ...LIMITS, timeoutMs: 1_000, ignoresAnswerBody: true, clock });
+  const response = sendHttp(url, { ...LIMITS, timeoutMs: 1_000, ignoresResponseBody: true, clock });
   nowMs = 999;
-  expect((await answer).status).toBe(200);
+  expect((await response).status).toBe(200);
 
   nowMs = 1_000;
   onTimer();

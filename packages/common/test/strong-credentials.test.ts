@@ -1,6 +1,6 @@
 import { requireStrongCredentials, StoreError } from '../src';
 
-describe('credentials of the configuration (table rows 19, 20 and 40)', () => {
+describe('credentials of the configuration', () => {
   it.each([
     ['ACCESSKEY01', 'a long enough secret'],
     ['access-key_1', 'Zx9/+kq0PLmw83jd'],

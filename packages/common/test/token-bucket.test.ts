@@ -47,7 +47,7 @@ describe('token buckets', () => {
         for (const [first, { atMs: fromMs }] of starts.entries()) {
           for (let last = first; last < starts.length; last += 1) {
             const earned = (starts[last]!.atMs - fromMs + BURST_MS) / 1_000;
-            // The last one was let in by the token before it.
+            // Exclude the last piece, which may start on the final token and overdraw the bucket.
             const during = starts.slice(first, last);
             const bytes = during.reduce((sum, start) => sum + start.bytes, 0);
             const operations = during.reduce((sum, start) => sum + start.operations, 0);

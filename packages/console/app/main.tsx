@@ -20,7 +20,7 @@ const RETRIES_MAX = 3;
 
 const client = new QueryClient({
   defaultOptions: {
-    // The next connection may reach a gateway in another zone.
+    // Retry connection failures: the next attempt may reach a gateway in another zone.
     queries: {
       retry: (count, error) => count < RETRIES_MAX && hasCode(error, /^Unreachable$/),
       retryDelay: 500,
@@ -50,7 +50,7 @@ const theme = createTheme({
   defaultRadius: 'md',
   respectReducedMotion: true,
   components: {
-    // A page has one banner; Mantine makes a `header` of the title of each dialog.
+    // Mantine renders dialog titles as `header`, but ARIA allows one banner landmark per page.
     ModalHeader: { defaultProps: { component: 'div' } },
     DrawerHeader: { defaultProps: { component: 'div' } },
     ModalTitle: { defaultProps: { fw: 700 } },
@@ -83,7 +83,7 @@ function App() {
   );
 }
 
-// The content security policy allows only the style elements that have this.
+// The Content Security Policy allows only style elements that carry this nonce.
 const nonce = document.currentScript?.nonce ?? '';
 setNonce(nonce);
 createRoot(document.getElementById('app') as HTMLElement).render(

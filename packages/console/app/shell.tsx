@@ -35,7 +35,7 @@ import { GameDayPage } from './cluster/game-day-page';
 import { ImportPage } from './cluster/import-page';
 import { OverviewPage, TONES } from './cluster/overview-page';
 import { Transfers } from './objects/transfers';
-import { useAsk } from './parts/dialog';
+import { useOpenDialog } from './parts/dialog';
 import { Empty, Loaded, Page } from './parts/layout';
 import { Name, PageLink, Problem, State } from './parts/text';
 import { AccessKeysPage } from './people/access-keys';
@@ -59,7 +59,7 @@ export function Shell() {
   const [isOpen, menu] = useDisclosure(false);
   const isNarrow = useMediaQuery('(max-width: 47.99em)');
   const [path] = useLocation();
-  // Only the views of the cluster follow it closely.
+  // Poll slowly, except on the overview page.
   const { data: overview, isError } = useOverview(path === '/overview' ? undefined : 30_000);
   const isOperator = overview != null || isError;
   const isShown = (to: string): boolean =>
@@ -140,7 +140,7 @@ export function Shell() {
 }
 
 function Header({ overview }: { readonly overview: Overview | null }) {
-  const [user, ask] = [useUser(), useAsk()];
+  const [user, openDialog] = [useUser(), useOpenDialog()];
   const { toggleColorScheme } = useMantineColorScheme();
   const isDark = useComputedColorScheme() === 'dark';
   const signOut = (): Promise<void> =>
@@ -148,7 +148,7 @@ function Header({ overview }: { readonly overview: Overview | null }) {
       () => location.assign('/'),
       (error: unknown) => {
         if (hasCode(error, /^UNAUTHENTICATED$/)) return;
-        ask({
+        openDialog({
           title: 'The cluster has not recorded the sign-out',
           text: <Problem error={error as Error} />,
         });

@@ -28,7 +28,7 @@ export function SignIn({ signOn }: { readonly signOn: string | null }) {
   useDocumentTitle('Sign in · Azimuth');
   const hasFailed = useParameters().get('sign-on') === 'failed';
   const signIn = useMutation({
-    // A new page has neither the secret key nor the data of an earlier user in its memory.
+    // Load a new page, to clear the secret key and any earlier user's data from memory.
     mutationFn: async (form: FormData | null) => {
       if (form === null) location.assign(await callConsole<string>('POST', 'sign-on'));
       else

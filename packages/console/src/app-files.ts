@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import type { FileSystem } from '@azimuth/common';
 import { getOrAdd, secureBytes } from '@azimuth/common';
 
-/** `scripts/bundle.ts` writes them. The path is correct from `src/` and from each `dist/`. */
+/** Where `scripts/bundle.ts` writes the web app. Valid from `src/` and from each `dist/`. */
 const DIRECTORY = join(__dirname, '..', '..', 'console', 'dist', 'app');
 const TYPES = new Map([
   ['/app.js', 'text/javascript'],
@@ -13,7 +13,7 @@ const TYPES = new Map([
   ['/icon.svg', 'image/svg+xml'],
 ]);
 
-/** Serves the page and its three files. A gateway reads them only when a browser asks. */
+/** Serves the console's HTML page and static assets, which are loaded on first request. */
 export class AppFiles {
   readonly #files: FileSystem;
   readonly #zipped = new Map<string, Promise<{ zipped: Buffer; etag: string }>>();
@@ -33,11 +33,11 @@ export class AppFiles {
       const bytes = await this.#files
         .readFile(join(DIRECTORY, `${path}.gz`))
         .catch((error: unknown) => {
-          // The failure may be transient, such as EMFILE.
+          // Do not cache a read failure: it may be transient, such as EMFILE.
           this.#zipped.delete(path);
           throw error;
         });
-      // The trailer of gzip has the checksum and the length.
+      // The gzip trailer (CRC32 and length) serves as the ETag.
       return { zipped: bytes, etag: `W/"${bytes.subarray(-8).toString('hex')}"` };
     });
     const headers = {
@@ -54,13 +54,13 @@ export class AppFiles {
   }
 }
 
-/** Each view has an address, and all of them get this page. */
+/** Serves the single-page app's HTML, which is the same for every route. */
 function servePage(response: ServerResponse): void {
   const nonce = secureBytes(16).toString('base64');
   const policy = [
     "default-src 'none'",
     "script-src 'self'",
-    // The components add style elements of their own.
+    // The UI components inject style elements, which need the nonce.
     `style-src 'self' 'nonce-${nonce}'`,
     "img-src 'self' blob:",
     'media-src blob:',

@@ -6,7 +6,7 @@ const origin = z.url({ protocol: /^https?$/ }).transform((text) => new URL(text)
 const signOnSchema = z.strictObject({
   issuer: z.url({ protocol: /^https?$/ }),
   clientId: z.string().min(1),
-  /** Absent for a public client. */
+  /** The OAuth client secret. Absent for a public client. */
   clientSecret: secretSchema.optional(),
   /** The role that users get. Its trust policy decides who may sign in. */
   roleArn: z.string().startsWith('arn:aws:iam::'),
@@ -14,16 +14,16 @@ const signOnSchema = z.strictObject({
   label: z.string().max(64).default('single sign-on'),
 });
 
-/** The settings of the console, among those of a gateway. See docs/operations/console.md. */
+/** The console's part of the gateway settings. See docs/operations/console.md. */
 export const CONSOLE_SHAPE = {
   /**
    * Port of the console, with HTTPS if `httpsPort` is set. Default: `port` + 5; off on a static
    * node.
    */
   consolePort: portSchema.optional(),
-  /** Where browsers reach the console, behind a proxy. */
+  /** Public URL of the console, when it is behind a proxy. */
   consoleUrl: origin.optional(),
-  /** Where others reach S3, behind a proxy. Links to share begin with it. */
+  /** Public URL of the S3 endpoint behind a proxy, for the console's presigned URLs. */
   publicUrl: origin.optional(),
   /** Lifetime of a console session. */
   consoleSessionSeconds: z.coerce.number().int().min(1).max(604_800).default(43_200),

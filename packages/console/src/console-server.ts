@@ -33,7 +33,7 @@ import type { Flow } from './sign-on';
 const BODY_BYTES_MAX = 64 * 1024;
 const BODY_MS_MAX = 10_000;
 const DOWNLOAD_TICKET_MS = 60_000;
-/** Whatever is not the page gets these, above all the bytes of objects: nothing in it can run. */
+/** Default response headers. They stop content, especially object data, from running scripts. */
 const SAFE_HEADERS = {
   'content-security-policy': "sandbox; default-src 'none'; frame-ancestors 'none'",
   'x-content-type-options': 'nosniff',
@@ -42,19 +42,19 @@ const SAFE_HEADERS = {
   'cross-origin-resource-policy': 'same-origin',
   'cache-control': 'no-store',
 };
-/** The headers that reach S3. The cookie is not among them. */
+/** The request headers that are forwarded to the S3 pipeline. The cookie is excluded. */
 const FORWARDED =
   /^(?:accept|content-(?:length|type)|transfer-encoding|range|if-(?:none-)?match|user-agent|x-forwarded-(?:for|proto)|x-amz-.*)$/;
-/** The gateway shares its thread among the requests of these routes itself. */
+/** Routes that forward to the gateway pipeline, which does its own time slicing. */
 const FORWARDING_ROUTE = / call$|^GET download$/;
-/** A download is a file to save, whatever the object says about itself. */
+/** Response header overrides that force a plain download, whatever the object's metadata says. */
 const AS_FILE =
   'response-cache-control=no-store&response-content-encoding=identity&response-content-type=application%2Foctet-stream';
 
 const text = z.string().max(2_048);
 const OBJECT = { bucket: text.regex(/^[\w.-]+$/), key: text.min(1), versionId: text.optional() };
 
-/** What the gateway does for its console. */
+/** The gateway services that the console server depends on. */
 export interface ConsoleHost {
   readonly clientOf: (request: IncomingMessage) => {
     readonly sourceIp: string;
@@ -67,13 +67,13 @@ export interface ConsoleHost {
     session: CredentialName,
   ) => Promise<void>;
   /**
-   * Counts a call that the console answers itself for the limits of its user. Resolves when the
-   * user's next slice of the thread begins.
+   * Charges a call that the console handles itself to the user's rate limits. Resolves when the
+   * user's next time slice begins.
    *
    * @throws StoreError OVERLOADED
    */
   readonly charge: (principal: Principal) => Promise<void>;
-  /** Resolves when the next slice of the thread begins for the address of a client. */
+  /** Resolves when the next time slice for the client's IP address begins. */
   readonly takeSlice: (request: IncomingMessage) => Promise<void>;
   /** Calls STS without a signature, for the client of `request`. */
   readonly callSts: (
@@ -108,7 +108,7 @@ interface Visit {
 
 interface DownloadTicket {
   readonly target: string;
-  /** The object as it was at this time. */
+  /** The time of a point-in-time download (ISO 8601). */
   readonly at: string | undefined;
   readonly browser: string;
   readonly issuedMs: number;
@@ -116,8 +116,8 @@ interface DownloadTicket {
 }
 
 /**
- * Serves the page of the console and its sessions. It has no rights of its own: each call of the
- * page takes the gateway's usual way, with the policies, limits and logs of the user.
+ * Serves the console's web app and sessions. It has no permissions of its own: API calls go through
+ * the gateway pipeline, with the user's policies, limits and logs.
  */
 export class ConsoleServer {
   readonly #config: ConsoleConfig;
@@ -127,7 +127,7 @@ export class ConsoleServer {
   readonly #signOn: SignOn | undefined;
   readonly #files: AppFiles;
   readonly #stop = new AbortController();
-  /** A route returns the JSON of its answer, or undefined when it has answered itself. */
+  /** Route handlers. Each returns a JSON result, or undefined if it wrote the response itself. */
   readonly #routes = new Map<string, (visit: Visit) => unknown>([
     ['GET session', ({ request }) => this.#describe(this.#sessions.of(request))],
     ['POST session', (visit) => this.#signIn(visit)],
@@ -153,7 +153,7 @@ export class ConsoleServer {
     this.#signOn = config.consoleOidc && new SignOn(config.consoleOidc, config, parts);
   }
 
-  /** The gateway aborts the forwarded requests itself. */
+  /** Cancels the console's own STS calls. The pipeline aborts forwarded requests. */
   abortAll(): void {
     this.#stop.abort(new StoreError('CANCELLED'));
   }
@@ -174,7 +174,7 @@ export class ConsoleServer {
         throw new StoreError('NOT_FOUND', { reason: 'this is the port of the console' });
       if (!FORWARDING_ROUTE.test(name)) await this.#parts.takeSlice(request);
       const result = await route({ request, response, query: new URLSearchParams(search) });
-      if (result !== undefined) answer(response, 200, { result });
+      if (result !== undefined) respond(response, 200, { result });
     } catch (error) {
       refuse(request, response, error);
     }
@@ -249,7 +249,7 @@ export class ConsoleServer {
   async #signOut({ request, response }: Visit): Promise<null> {
     const { session, credential } = this.#require(request);
     const { isSecure } = this.#parts.clientOf(request);
-    // This browser forgets the session even when the cluster cannot record its end.
+    // Clear the cookie first, in case the cluster cannot record the sign-out.
     response.setHeader('set-cookie', this.#sessions.cookie('session', null, isSecure));
     await this.#parts.charge(credential.principal);
     await this.#sessions.end(session, credential.principal);
@@ -274,7 +274,7 @@ export class ConsoleServer {
     return url;
   }
 
-  /** The page shows a fixed text for a failure, so that no link can make it say something else. */
+  /** Handles the OIDC callback. Failures show a fixed message, so a link cannot inject text. */
   async #finishSignOn({ request, response, query }: Visit): Promise<void> {
     const { clientOf, callSts, logger } = this.#parts;
     const { sourceIp, isSecure } = clientOf(request);
@@ -306,7 +306,7 @@ export class ConsoleServer {
     response.writeHead(302, { location }).end();
   }
 
-  /** The target is a parameter, because a browser would remove `..` from a key in a path. */
+  /** Forwards an API call. Its path is in the query, since browsers strip `..` from paths. */
   #call({ request, response, query }: Visit): Promise<void> {
     const target = query.get('target') ?? '';
     if (!/^\/[!-~]*$/.test(target)) throw invalidArgument('the target is not an encoded path');
@@ -321,7 +321,7 @@ export class ConsoleServer {
   ) {
     const headers = Object.entries(request.headers).filter(([name]) => FORWARDED.test(name));
     request.url = target;
-    // Without a dot, it is never the host of a bucket.
+    // A host name without a dot is never mistaken for a virtual-hosted bucket.
     request.rawHeaders = [
       'host',
       'console',
@@ -330,7 +330,7 @@ export class ConsoleServer {
     return this.#parts.forward(request, response, session);
   }
 
-  /** A download is a navigation, which cannot have our header. So it gets a ticket instead. */
+  /** Returns a short-lived download URL. A navigation cannot send the browser id header. */
   async #prepareDownload({ request }: Visit): Promise<string> {
     const { session, credential } = this.#require(request);
     const { browser, issuedMs } = session;
@@ -341,11 +341,11 @@ export class ConsoleServer {
     const target = `/${bucket}/${encodeKey(key)}?${AS_FILE}&response-content-disposition=${encodeValue(disposition)}${version}`;
     const expiresMs = this.#parts.clock.wallMs() + DOWNLOAD_TICKET_MS;
     const ticket: DownloadTicket = { target, at, browser, issuedMs, expiresMs };
-    return `${API_PATH}download?ticket=${this.#sessions.seal('download', ticket)}`;
+    return `${API_PATH}download?ticket=${this.#sessions.encrypt('download', ticket)}`;
   }
 
   #download({ request, response, query }: Visit): Promise<void> {
-    const ticket = this.#sessions.unseal(
+    const ticket = this.#sessions.decrypt(
       'download',
       query.get('ticket') ?? '',
     ) as DownloadTicket | null;
@@ -367,7 +367,7 @@ export class ConsoleServer {
     );
     if (key.split('/').some((part) => part === '.' || part === '..'))
       throw invalidArgument(
-        'a browser would remove the dots from this link',
+        'a browser would remove the dots from this URL',
         'copy the object to another key',
       );
     const origin = this.#parts.urls.s3(request.headers.host ?? '');
@@ -390,7 +390,7 @@ export class ConsoleServer {
     };
   }
 
-  /** Refuses what IAM or S3 would refuse, apart from principals that do not exist. */
+  /** Validates a policy as IAM or S3 would, but does not check that principals exist. */
   async #checkPolicy({ request }: Visit): Promise<null> {
     const { principal } = this.#require(request).credential;
     const shape = { policy: z.string(), bucket: text.optional() };
@@ -400,7 +400,7 @@ export class ConsoleServer {
     return null;
   }
 
-  /** @param user pays for the call. A sign-in has none yet. */
+  /** Reads and validates a JSON body, and charges the call to `user` (absent for a sign-in). */
   async #read<Shape extends z.ZodRawShape>(
     request: IncomingMessage,
     shape: Shape,
@@ -426,13 +426,13 @@ function requireBrowser(request: IncomingMessage): string {
   throw new StoreError('UNAUTHENTICATED', { reason: 'only the page of the console can sign in' });
 }
 
-/** @throws a bug again */
+/** Sends an S3Error or StoreError as a JSON response. Rethrows any other error. */
 function refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
   const refusal = error instanceof S3Error ? invalidArgument(error.message) : error;
   if (!(refusal instanceof StoreError)) throw error;
-  // Nobody reads the rest of the body.
+  // Close the connection, because the rest of the body will not be read.
   if (!request.complete) response.setHeader('connection', 'close');
-  answer(response, statusOf(refusal), { error: { code: refusal.code, detail: refusal.detail } });
+  respond(response, statusOf(refusal), { error: { code: refusal.code, detail: refusal.detail } });
 }
 
 function statusOf(error: StoreError): number {
@@ -442,6 +442,6 @@ function statusOf(error: StoreError): number {
   return error.isRetryable ? 503 : 400;
 }
 
-function answer(response: ServerResponse, status: number, document: object): void {
+function respond(response: ServerResponse, status: number, document: object): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(document));
 }

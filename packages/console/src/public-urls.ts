@@ -5,8 +5,8 @@ type Ports = Readonly<
 >;
 
 /**
- * Finds the console from the address at which a browser has reached S3, and the other way round.
- * Without settings, it assumes that a container maps all ports by the same distance.
+ * Derives the console URL from an S3 request's Host header, and vice versa. Unless the URLs are
+ * configured, it assumes that a container's port mapping shifts all ports by the same offset.
  */
 export class PublicUrls {
   readonly #config: Pick<ConsoleConfig, 'consoleUrl' | 'publicUrl'>;
@@ -20,7 +20,7 @@ export class PublicUrls {
     this.#ports = ports;
   }
 
-  /** Null without a console, and behind a proxy that the settings do not describe. */
+  /** Returns the console's origin. Null if it is off, or behind a proxy without `consoleUrl`. */
   console(s3Host: string): string | null {
     const { httpPort, httpsPort, consolePort } = this.#ports;
     if (consolePort === null) return null;
@@ -28,7 +28,7 @@ export class PublicUrls {
     return this.#config.consoleUrl ?? this.#moved(s3Host, consolePort - from);
   }
 
-  /** Null behind a proxy that the settings do not describe. */
+  /** Returns the S3 endpoint's origin. Null behind a proxy without `publicUrl`. */
   s3(consoleHost: string): string | null {
     const { httpPort, httpsPort, consolePort } = this.#ports;
     const distance = (httpsPort ?? httpPort) - (consolePort ?? 0);
@@ -42,7 +42,7 @@ export class PublicUrls {
   }
 }
 
-/** NaN when the host has none. */
+/** Returns the port in a Host header, or NaN if there is none. */
 function portOf(host: string): number {
   return Number(/:(\d+)$/.exec(host)?.[1]);
 }

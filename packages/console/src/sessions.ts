@@ -1,37 +1,37 @@
 /**
- * A session is a sealed cookie that names a credential. It has no secret key, and any gateway can
- * check it. See docs/decisions/0031-console.md.
+ * Console sessions. A session is an encrypted cookie that names a credential. It contains no secret
+ * key, and any gateway can verify it. See docs/decisions/0031-console.md.
  *
- * C1 A session ends at its time and at the sign-out. It works only while its key and secret do.
- * C2 A session works only beside the id of its browser, which the page keeps in the storage of its
- *    origin. Cookies do not tell ports apart, but origins do. So a page on the S3 port can neither
- *    use the cookie nor plant one.
+ * C1 A session ends on expiry or sign-out, and is valid only while its access key and secret are.
+ * C2 A session is valid only with its browser id, which the page keeps in local storage. Cookies
+ *    are shared across ports, but local storage is not. So a page on the S3 port can neither use
+ *    the cookie nor plant one.
  */
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
 import { ChangeLimiter, Documents } from '@azimuth/cluster-client';
 import type { ClusterView, DocumentAccess } from '@azimuth/cluster-client';
-import { required, sealText, tryOpenText } from '@azimuth/common';
+import { required, encryptText, tryDecryptText } from '@azimuth/common';
 import type { Clock, Random, Siblings } from '@azimuth/common';
 import type { Credential, CredentialName, CredentialStore, Principal } from '@azimuth/iam';
 import { S3Error } from '@azimuth/s3-protocol';
 
 import type { ConsoleConfig } from './console-config';
 
-/** A browser sends the cookie only below this path. No bucket can have the name. */
+/** Path prefix of the console API and scope of its cookies. It is not a valid bucket name. */
 export const API_PATH = '/_console/';
 const BROWSER_HEADER = 'x-azimuth-browser';
 const BROWSER_ID = /^[0-9a-f]{32}$/;
-/** A browser has one of each kind, and a few that others have planted. Each costs a decryption. */
+/** How many same-named cookies are decrypted per request. Other pages can plant extra ones. */
 const COOKIES_TRIED_MAX = 4;
-/** More sign-outs of one identity also end its sessions that began between the oldest of them. */
+/** Sign-outs stored per identity. Beyond it the oldest merge, revoking sessions between them. */
 const ENDED_OF_IDENTITY_MAX = 16;
 
 export interface Session extends CredentialName {
   readonly browser: string;
   readonly secretHash: string;
-  /** With a random fraction, so that it also tells the sessions of an identity apart. */
+  /** The sign-in time. A random fraction makes it double as the session id within an identity. */
   readonly issuedMs: number;
   readonly expiresMs: number;
 }
@@ -41,7 +41,7 @@ export interface SignedIn {
   readonly credential: Credential;
 }
 
-/** The sessions of an identity that began in a span of time. */
+/** A sign-out record. It revokes an identity's sessions issued from `fromMs` to `toMs`. */
 interface Ended {
   readonly userId: string;
   readonly fromMs: number;
@@ -60,7 +60,7 @@ export interface SessionParts extends DocumentAccess {
 export class Sessions {
   readonly #config: ConsoleConfig;
   readonly #parts: SessionParts;
-  /** By account. */
+  /** Sign-out records by account id. */
   readonly #ended: Documents<readonly Ended[]>;
   readonly #limiter: ChangeLimiter;
 
@@ -71,7 +71,7 @@ export class Sessions {
     this.#limiter = new ChangeLimiter(parts);
   }
 
-  /** Null for a credential that does not exist. @throws StoreError when that is not certain */
+  /** Returns a credential, or null if it is unknown. @throws StoreError if that is uncertain */
   lookUp({ accessKeyId, sessionToken }: CredentialName): Credential | null {
     try {
       return this.#parts.credentials.lookup(accessKeyId, sessionToken);
@@ -93,7 +93,7 @@ export class Sessions {
     return { session: { ...name, browser, secretHash, issuedMs, expiresMs }, credential };
   }
 
-  /** C1, C2. Null unless the request has a valid session. */
+  /** Returns the request's session and credential, or null if invalid (invariants C1, C2). */
   of(request: IncomingMessage, browser = browserOf(request)): SignedIn | null {
     const session = this.open<Session>('session', request).find((each) => each.browser === browser);
     const credential = session && this.lookUp(session);
@@ -107,7 +107,7 @@ export class Sessions {
     return hasSecret && isEnded !== true ? { session, credential } : null;
   }
 
-  /** Ends a session on all gateways. @throws StoreError without a quorum, or without room */
+  /** Revokes a session on all gateways. @throws StoreError without a quorum or free capacity */
   async end({ issuedMs, expiresMs }: Session, { accountId, userId }: Principal): Promise<void> {
     const nowMs = this.#parts.clock.wallMs();
     const added = { userId, fromMs: issuedMs, toMs: issuedMs, expiresMs };
@@ -123,37 +123,37 @@ export class Sessions {
     );
   }
 
-  /** The value of `set-cookie` that stores `content` until its time is over. Null removes it. */
+  /** Builds a `Set-Cookie` value with `content` encrypted. Null content deletes the cookie. */
   cookie(kind: CookieKind, content: Expiring | null, isSecure: boolean): string {
     const seconds = Math.ceil(((content?.expiresMs ?? 0) - this.#parts.clock.wallMs()) / 1_000);
     return [
-      `${this.#nameOf(kind)}=${content === null ? '' : this.seal(kind, content)}`,
+      `${this.#nameOf(kind)}=${content === null ? '' : this.encrypt(kind, content)}`,
       `Path=${API_PATH}`,
       `Max-Age=${Math.max(0, seconds)}`,
       'HttpOnly',
-      // The identity provider sends the browser back from another site.
+      // The sign-on cookie must be Lax to survive the identity provider's cross-site redirect.
       `SameSite=${kind === 'sign-on' ? 'Lax' : 'Strict'}`,
       ...(isSecure ? ['Secure'] : []),
     ].join('; ');
   }
 
-  /** The cookies of this kind that are ours, and have not expired. */
+  /** Decrypts the request's cookies of this kind, skipping invalid and expired ones. */
   open<Content extends Expiring>(kind: CookieKind, { headers }: IncomingMessage): Content[] {
     const prefix = `${this.#nameOf(kind)}=`;
     return (headers.cookie ?? '')
       .split(/; */)
       .filter((pair) => pair.startsWith(prefix))
       .slice(0, COOKIES_TRIED_MAX)
-      .flatMap((pair) => (this.unseal(kind, pair.slice(prefix.length)) as Content | null) ?? []);
+      .flatMap((pair) => (this.decrypt(kind, pair.slice(prefix.length)) as Content | null) ?? []);
   }
 
-  seal(purpose: string, content: Expiring): string {
-    return sealText(this.#rootKey, `console:${this.#nameOf(purpose)}`, JSON.stringify(content));
+  encrypt(purpose: string, content: Expiring): string {
+    return encryptText(this.#rootKey, `console:${this.#nameOf(purpose)}`, JSON.stringify(content));
   }
 
-  /** Null for a text that `seal` has not made for this purpose, or that has expired. */
-  unseal(purpose: string, sealed: string): Expiring | null {
-    const text = tryOpenText(this.#rootKey, `console:${this.#nameOf(purpose)}`, sealed);
+  /** Decrypts a cookie or ticket. Null if it is forged, expired or for another purpose. */
+  decrypt(purpose: string, ciphertext: string): Expiring | null {
+    const text = tryDecryptText(this.#rootKey, `console:${this.#nameOf(purpose)}`, ciphertext);
     const content = JSON.parse(text ?? 'null') as Expiring | null;
     return content !== null && content.expiresMs > this.#parts.clock.wallMs() ? content : null;
   }
@@ -162,7 +162,7 @@ export class Sessions {
     return required(this.#config.rootKey, 'root key');
   }
 
-  /** Several clusters may have their consoles on one host. */
+  /** Returns a cookie name with the cluster id, since several consoles may share a host. */
   #nameOf(kind: string): string {
     return `azimuth-${kind}-${this.#config.clusterId.slice(0, 12)}`;
   }
@@ -174,7 +174,7 @@ interface Expiring {
   readonly expiresMs: number;
 }
 
-/** C2. No other origin can send this header, because the console allows no CORS. */
+/** Returns the browser id (invariant C2). Without CORS, no other origin can send its header. */
 export function browserOf({ headers }: IncomingMessage): string | null {
   const id = headers[BROWSER_HEADER];
   return typeof id === 'string' && BROWSER_ID.test(id) ? id : null;
@@ -184,7 +184,7 @@ function isWithin(timeMs: number, { fromMs, toMs }: Ended): boolean {
   return timeMs >= fromMs && timeMs <= toMs;
 }
 
-/** Adds a span. Joins the two oldest of its identity when that has too many. Pure. */
+/** Adds a sign-out record, merging the identity's two oldest if it has too many. Pure. */
 export function withEnded(before: readonly Ended[], added: Ended): readonly Ended[] {
   const all = [...before, added];
   const own = all

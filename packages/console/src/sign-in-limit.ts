@@ -9,9 +9,9 @@ const FAILURES_OF_ADDRESS_MAX = 100;
 const COUNTERS = 65_536;
 
 /**
- * Limits the failed sign-ins of each address in a minute, and more tightly those for one key. No
- * address can lock a key for other addresses. Names share a fixed number of counters by a secret
- * hash, so a flood takes no memory.
+ * Rate-limits failed sign-ins per IP address, and more tightly per address and access key. So no
+ * address can lock out others. A keyed hash maps both to a fixed array of counters, so a flood
+ * allocates no memory.
  */
 export class SignInLimit {
   readonly #clock: Clock;
@@ -27,7 +27,7 @@ export class SignInLimit {
   }
 
   isBlocked(address: string, accessKeyId: string): boolean {
-    const [ofKey, ofAddress] = this.#placesOf(address, accessKeyId);
+    const [ofKey, ofAddress] = this.#countersOf(address, accessKeyId);
     return (
       (this.#failures[ofKey] ?? 0) >= FAILURES_OF_KEY_MAX ||
       (this.#failures[ofAddress] ?? 0) >= FAILURES_OF_ADDRESS_MAX
@@ -40,19 +40,19 @@ export class SignInLimit {
   }
 
   #count(address: string, accessKeyId: string): void {
-    for (const place of this.#placesOf(address, accessKeyId))
-      this.#failures[place] = Math.min(255, (this.#failures[place] ?? 0) + 1);
+    for (const counter of this.#countersOf(address, accessKeyId))
+      this.#failures[counter] = Math.min(255, (this.#failures[counter] ?? 0) + 1);
   }
 
-  #placesOf(address: string, accessKeyId: string): readonly [ofKey: number, ofAddress: number] {
+  #countersOf(address: string, accessKeyId: string): readonly [ofKey: number, ofAddress: number] {
     if (this.#clock.monotonicMs() >= this.#sinceMs + WINDOW_MS) {
       this.#sinceMs = this.#clock.monotonicMs();
       this.#failures.fill(0);
     }
-    // Each kind has its half, so that no count of an address reads as that of a key.
+    // Per-key and per-address counters use separate halves of the array, so they never collide.
     const half = COUNTERS / 2;
-    const placeOf = (name: string): number =>
+    const counterOf = (name: string): number =>
       createHmac('sha256', this.#salt).update(name).digest().readUInt16BE() % half;
-    return [placeOf(`${address} ${accessKeyId}`), half + placeOf(address)];
+    return [counterOf(`${address} ${accessKeyId}`), half + counterOf(address)];
   }
 }

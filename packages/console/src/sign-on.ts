@@ -21,12 +21,12 @@ import type { ConsoleConfig, SignOnSettings } from './console-config';
 
 const FLOW_MS = 10 * 60_000;
 const METADATA_KEPT_MS = 60_000;
-const LIMITS = { timeoutMs: 10_000, answerBytesMax: 256 * 1024 };
+const LIMITS = { timeoutMs: 10_000, responseBytesMax: 256 * 1024 };
 
-/** Loads the library at the first sign-in, so that other servers never parse it. */
+/** Loads `openid-client` lazily, so that servers without single sign-on never parse it. */
 const loadLibrary = () => import('openid-client');
 
-/** What the browser keeps, sealed, while it is at the provider. */
+/** The state of a pending OIDC sign-in, which the browser holds in an encrypted cookie. */
 export interface Flow {
   readonly browser: string;
   readonly redirectUri: string;
@@ -59,10 +59,10 @@ export class SignOn {
       throw invalidArgument('the issuer in consoleOidc must be an https URL');
   }
 
-  /** Returns where to send the browser. @throws StoreError when the provider does not answer */
+  /** Returns the provider's authorization URL. @throws StoreError if the provider is unreachable */
   async begin(browser: string, callbackUrl: string): Promise<{ url: string; flow: Flow }> {
     if (!URL.canParse(callbackUrl)) throw invalidArgument('the Host header is invalid');
-    // The library normalizes it for the token request, and the provider compares the two.
+    // Normalize as `openid-client` does for the token request: both redirect URIs must match.
     const redirectUri = new URL(callbackUrl).href;
     const { clock, random } = this.#parts;
     const secret = random.bytes(32).toString('base64url');
@@ -81,9 +81,9 @@ export class SignOn {
   }
 
   /**
-   * Redeems the code in the query of the callback. Returns the request for STS.
+   * Redeems the callback's authorization code. Returns the AssumeRoleWithWebIdentity form for STS.
    *
-   * @throws StoreError UNAUTHENTICATED, and as `begin`
+   * @throws StoreError UNAUTHENTICATED, or a network error if the provider is unreachable
    */
   async finish(flows: readonly Flow[], query: URLSearchParams) {
     const { roleArn, issuer } = this.#settings;
@@ -125,7 +125,7 @@ export class SignOn {
     try {
       return await work(await this.#cached.provider);
     } catch (error) {
-      // The library wraps our network errors, and its own detailed ones.
+      // `openid-client` wraps both network errors and its own detailed errors in `cause`.
       const { cause, message } = error as Error;
       if (cause instanceof StoreError) throw cause;
       throw refused(`OpenID Connect: ${cause instanceof Error ? cause.message : message}`);
@@ -142,7 +142,7 @@ export class SignOn {
     });
   }
 
-  /** The library's transport, with our limits and trusted certificates, and without redirects. */
+  /** HTTP transport for `openid-client`, with our limits and CAs, and without redirects. */
   async #fetch(url: string, { method, headers, body }: CustomFetchOptions): Promise<Response> {
     const { network, clock } = this.#parts;
     const response = await sendHttp(url, {
@@ -172,7 +172,7 @@ function clientAuth({ clientId, clientSecret }: SignOnSettings): ClientAuth {
   };
 }
 
-/** The subject itself where IAM allows it, so that the audit trail shows who it was. */
+/** Derives a role session name from the OIDC subject, verbatim if valid, for the audit trail. */
 function sessionNameOf(subject: string): string {
   if (/^[\w+,.@-]{2,64}$/.test(subject)) return subject;
   return `${subject.replace(/[^\w+,.@-]/g, '-').slice(0, 31)}=${hash('sha256', subject).slice(0, 32)}`;

@@ -83,7 +83,7 @@ it.each([undefined, '', 'a'.repeat(32)])('C2: needs its browser, not %j', async 
 it('counts in no other cluster, and as no other kind of ticket', async () => {
   const { isValid, gateway, sessions, session, cookie } = await signIn();
   expect(isValid(gateway({ rootKey: Buffer.alloc(32, 7) }))).toBe(false);
-  const ticket = cookie.replace(/=.*/, `=${sessions.seal('download', session)}`);
+  const ticket = cookie.replace(/=.*/, `=${sessions.encrypt('download', session)}`);
   expect(isValid(sessions, { cookie: ticket })).toBe(false);
   expect(isValid(sessions, { cookie: `${ticket}; ${cookie}` })).toBe(true);
 });

@@ -33,7 +33,7 @@ export const curatorConfigSchema = z.object({
     .default(1024 * 1024 * 1024),
   /** Limit for the rebuilds and shard verifications that this curator starts. */
   repairOperationsPerSecond: z.coerce.number().int().min(1).default(2_000),
-  /** Each index group keeps this much of its newest inline bodies. Older ones move to the disks. */
+  /** Bytes of newest inline bodies kept per index group. Older ones move to the storage disks. */
   inlineBytesKept: z.coerce
     .number()
     .int()
@@ -44,20 +44,17 @@ export const curatorConfigSchema = z.object({
   /** An unreferenced blob younger than this may still be committed. */
   orphanAgeMinMs: safetyMargin(ORPHAN_AGE_MIN_MS),
   /**
-   * Time after which no commit can refer to a blob of a sealed group. It must exceed the maximum
-   * age of a blob at its commit.
+   * Time after which no commit can reference a blob of a sealed placement group. It must exceed the
+   * maximum age of a blob at its commit.
    */
   sealedAgeMinMs: safetyMargin(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
   /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
   bucketDeletionAgeMinMs: safetyMargin(60_000),
-  /**
-   * An unreferenced blob younger than this may belong to a running write, so its disk must not
-   * leave yet.
-   */
+  /** An unreferenced blob younger than this may be an in-flight write, and delays disk removal. */
   leavingAgeMinMs: safetyMargin(60_000),
-  /** The slots of each group are compared once in this time, also without an outage. */
+  /** Interval at which each placement group's disks are compared, even without an outage. */
   reconcileIntervalMs: durationMs.min(1).default(14 * DAY_MS),
-  /** All blobs of each group are listed once in this time, to find the last orphans. */
+  /** Interval of the full orphan scan, which lists all blobs of each placement group. */
   orphanIntervalMs: durationMs.min(1).default(28 * DAY_MS),
 });
 

@@ -20,7 +20,7 @@ import type { CuratorMetrics } from './curator-metrics';
 import type { RepairProgress } from './repair/repair-progress';
 import type { StorageControl } from './storage-control';
 
-/** The settings that the jobs read: the ages, the intervals and one size. */
+/** The settings that curator jobs read: all durations, and `inlineBytesKept`. */
 export type CuratorSettings = Pick<
   CuratorConfig,
   (keyof CuratorConfig & `${string}Ms`) | 'inlineBytesKept'
@@ -33,7 +33,7 @@ export interface CuratorContext {
   readonly control: StorageControl;
   readonly view: ClusterView;
   readonly codec: Codec;
-  /** For transitions. It has its own memory, so that they never delay a repair. */
+  /** Data path for lifecycle transitions. It has its own memory, so it never delays a repair. */
   readonly dataPath: DataPath;
   readonly keys: ObjectKeys;
   readonly clock: Clock;
@@ -46,7 +46,7 @@ export interface CuratorContext {
   readonly progress: RepairProgress;
   /** The part of the `SHARED_JOBS` that this curator does. */
   readonly share: WorkShare;
-  /** What only backups use. */
+  /** Dependencies of the backup jobs. */
   readonly backups: {
     readonly metadata: BackupContext['metadata'];
     readonly openDisks: DiskOpener;
@@ -55,9 +55,9 @@ export interface CuratorContext {
   readonly holds: BackupHolds;
   /** The zone of this curator. */
   readonly zone: string;
-  /** The name of this curator as the holder of the lease. */
+  /** This curator's lease holder name. */
   readonly holder: string;
-  /** Limits the stripes in the codec's memory. */
+  /** Limits concurrent rebuilds and copies to the stripes that fit in the codec's memory. */
   readonly rebuilds: FairSemaphore;
   readonly settings: CuratorSettings;
   /**
@@ -65,7 +65,7 @@ export interface CuratorContext {
    * schedules, because this machine's clock may be wrong.
    */
   leaderNowMs(): number;
-  /** The time that has certainly been reached. Whatever destroys data compares with this. */
+  /** A lower bound on the true time. Every decision to destroy data uses it. */
   trustedNowMs(): number;
   /** The clock by which backups age; see `Lease.elapsedMs`. */
   elapsedMs(): number;
@@ -78,7 +78,7 @@ export function indexGroups(context: CuratorContext): readonly string[] {
   return indexGroupsOf(context.view.map());
 }
 
-/** One group after the other. One that fails stops no other; its error is thrown at the end. */
+/** Runs `task` on each index group in sequence. An error is rethrown after all have run. */
 export function forEachIndexGroup(
   context: CuratorContext,
   task: (indexGroup: string) => Promise<unknown>,
@@ -89,7 +89,7 @@ export function forEachIndexGroup(
   });
 }
 
-/** True when this curator must move the blobs and slots of the placement group. */
+/** True when this curator is responsible for moving the placement group's blobs and shard slots. */
 export function ownsGroup({ share }: CuratorContext, { pgId }: { readonly pgId: number }): boolean {
   return share.owns(String(pgId));
 }

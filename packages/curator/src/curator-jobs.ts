@@ -38,25 +38,25 @@ import { confirmDrainedDisks } from './moves/leaving-disks';
 import { reportUsage } from './moves/report-usage';
 import { restripeOutbox } from './moves/restripe-outbox';
 import { retireGroups, SealedGroups } from './moves/retire-groups';
-import { BACKFILL_SLOTS, Backfills } from './moves/run-backfills';
-import { expireWindows } from './past/expire-windows';
-import { rewindBucket } from './past/rewind-bucket';
+import { BACKFILL_CONCURRENCY, Backfills } from './moves/run-backfills';
 import { reconcileGroups } from './repair/reconcile-groups';
 import { readRepairs, repairOutbox } from './repair/repair-outbox';
 import { reportFindings } from './repair/report-findings';
 import { ProgressReporter } from './repair/report-progress';
 import { verifyGroups } from './repair/verify-groups';
+import { expireWindows } from './rewind/expire-windows';
+import { rewindBucket } from './rewind/rewind-bucket';
 import { RetrySchedule } from './schedules/retry-schedule';
 
 const RETRY_DELAY_MS = 5_000;
 const FINDING_AGAIN_MS = 10 * 60_000;
 const PERIODIC_CHECKS_MS = 30_000;
-/** Scans of one job at a time. */
-const SCAN_SLOTS = 4;
+/** Maximum concurrent bucket scans per job. */
+const SCAN_CONCURRENCY = 4;
 const SCAN_TRANQUILITY = 5;
-const BACKFILL_BUDGET = { slots: BACKFILL_SLOTS, tranquility: 0 };
+const BACKFILL_BUDGET = { slots: BACKFILL_CONCURRENCY, tranquility: 0 };
 const REWIND_BUDGET = { slots: 8, tranquility: 0 };
-/** Lifecycle and encryption have slots of their own, because they move bytes. */
+/** On-demand bucket scans. Lifecycle and encryption move data, so they are separate jobs. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
   'replication-pending': COPY_SCAN,
@@ -64,7 +64,7 @@ export const REQUESTED_SCANS = {
   'replication-backfill': COPY_SCAN,
 };
 
-/** The jobs that all curators share when there is much to do. Each asks `share` what is its part. */
+/** Jobs that all curators share under load. `CuratorContext.share` partitions their work. */
 export const SHARED_JOBS: readonly string[] = [
   'repair',
   'backfill',
@@ -89,7 +89,7 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
   const scans = (name: string, intervalMs: number, list: Work<readonly Partition[]>): Job => ({
     name,
     intervalMs,
-    slots: SCAN_SLOTS,
+    slots: SCAN_CONCURRENCY,
     tranquility: SCAN_TRANQUILITY,
     partitions: (signal) => list(contextOf(shared, signal)),
   });
@@ -158,7 +158,7 @@ function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal):
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
   const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
-  // A quicker retry would find a consumer twice that is still in use.
+  // A quicker retry would see an active consumer twice and treat it as abandoned.
   return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 
@@ -168,14 +168,14 @@ function runningRewinds(context: CuratorContext): Promise<readonly Partition[]> 
   );
 }
 
-/** What is missing must show also while nothing is repaired. */
+/** Keeps the missing-shard counts up to date while the repair job is paused. */
 async function countPausedRepairs(context: CuratorContext, retries: RetrySchedule): Promise<void> {
   if (isPaused(context.view, 'repair', context.clock.wallMs())) await readRepairs(context, retries);
 }
 
 async function maintainKeys(context: CuratorContext): Promise<void> {
   const { keys, view } = context;
-  // Deleting a key destroys its versions, and any bucket may have some. So the longest window counts.
+  // Deleting a KMS key destroys versions in any bucket, so the longest recovery window applies.
   const windowMs = [{}, ...view.buckets()].reduce<number>(
     (most, bucket) => Math.max(most, windowMsOf(bucket, view)),
     0,

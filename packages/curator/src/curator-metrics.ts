@@ -54,14 +54,14 @@ function createBackupGauges(registry: Registry) {
   const gauges = {
     ageSeconds: gauge('age_seconds', 'Age of the last verified backup on the storage disks.'),
     intervalSeconds: gauge('interval_seconds', 'Time between two backups; 0 without a schedule.'),
-    zonesWithoutCopy: gauge('zones_without_copy', 'Zones that lack a copy of that backup.'),
-    keepsShards: gauge('keeps_shards', '0 when that backup has given up its deleted shards.'),
+    zonesWithoutCopy: gauge('zones_without_copy', 'Zones that lack a copy of the newest backup.'),
+    keepsShards: gauge('keeps_shards', '0 when the newest backup has released its deleted shards.'),
     keptBytes: gauge('kept_bytes', 'Size of the deleted shards that are kept for backups.'),
-    keptBytesMax: gauge('kept_bytes_max', 'The bound for that size.'),
+    keptBytesMax: gauge('kept_bytes_max', 'Limit for the deleted shards kept for backups.'),
     pendingWindows: gauge('pending_windows', 'Recovery windows that are about to be shortened.'),
     deletionHeld: gauge('deletion_held', '1 from a restore or a recovery until it is finished.'),
   };
-  // A curator without the lease knows nothing, and 0 would mean a fresh backup.
+  // Export no value until this curator leads, because an age of 0 would mean a fresh backup.
   for (const each of Object.values(gauges)) each.remove();
   return gauges;
 }

@@ -28,7 +28,7 @@ type CuratorParts = Pick<CuratorContext, Clients> &
     readonly registry: Registry;
   };
 
-/** The part of the context that is the same in all terms. */
+/** The part of `CuratorContext` that outlives a lease term. */
 type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipTerm['clocks']>;
 
 /**
@@ -38,13 +38,12 @@ type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipT
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
 const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
-/** In a quiet cluster, only time and the scrubbers make new work. */
-const QUIET_INTERVAL_MS = 6_000;
+/** Job interval in a quiesced cluster, where only time and the scrubbers create work. */
+const QUIESCED_INTERVAL_MS = 6_000;
 
 /**
- * Serves the admin port, keeps the lease, and runs the jobs while the lease is held. Without the
- * lease, it helps with the shared jobs when it is called. The caller owns the objects in `parts`
- * and must close them after `close`.
+ * Starts a curator: serves the admin port, and runs the jobs while it holds the lease. Without the
+ * lease, it joins the shared jobs on request. The caller closes `parts` after `close`.
  */
 export async function startCurator(
   config: CuratorConfig,
@@ -90,9 +89,12 @@ export async function startCurator(
   };
   const stopped = new AbortController();
   const jobMetrics = createJobMetrics('curator', registry);
-  const quiet = { isQuiet: () => view.isQuiet === true, intervalMs: QUIET_INTERVAL_MS };
-  // Jobs on one beat also share a ReadIndex round.
-  const host = { ...parts, jobMetrics, quiet, beatMs: BEAT_MS };
+  const quiescence = {
+    isQuiesced: () => view.isQuiesced === true,
+    intervalMs: QUIESCED_INTERVAL_MS,
+  };
+  // Jobs aligned to the same timer tick also share a ReadIndex round.
+  const host = { ...parts, jobMetrics, quiescence, beatMs: BEAT_MS };
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
     config,
@@ -140,7 +142,7 @@ function runJobs(
   return ownership.run(work, { clock, logger, onRebalance }, stop);
 }
 
-/** The next holder of the lease exports these. Our last values would keep an alert firing. */
+/** Clears the gauges that only the leader exports. Stale values would keep an alert firing. */
 function forgetLeaderGauges({ replication, backup, lifecycle }: CuratorContext['metrics']): void {
   for (const gauge of Object.values(replication)) gauge.reset();
   for (const gauge of Object.values(backup)) gauge.remove();

@@ -9,8 +9,8 @@ import type { CuratorContext } from './curator-context';
 
 const OUTBOX_PAGE_ENTRIES = 200;
 /**
- * An id is a letter and a serial number in hex. Curators share an outbox in runs of this many
- * numbers, so that each can skip the runs of the others without reading them.
+ * Consecutive outbox ids (a letter and a hex serial number) per run. Curators partition an outbox
+ * by runs, so that each can skip the others' runs without reading them.
  */
 const RUN_IDS = 256;
 const PARTITIONS = 4_096;
@@ -21,8 +21,8 @@ export function indexGroupOfBlob(context: CuratorContext, blobId: string): strin
 }
 
 /**
- * Reads an outbox in pages, oldest entries first. No page is empty. A helper skips most entries of
- * the others. The leader reads them all, to count them. A shared job must check `isOurs` for each.
+ * Reads an outbox in non-empty pages, oldest first. A non-leader skips most entries of other
+ * members; the leader reads all, to count them. A shared job must still check `isOurs` for each.
  */
 export async function* outboxPages(
   { metadata, share, signal }: CuratorContext,
@@ -44,7 +44,7 @@ export function isOurs({ share }: CuratorContext, { id }: OutboxEntry): boolean 
   return share.owns(partitionOf(runOf(id)));
 }
 
-/** Returns the id after which the next entries of the share begin; null when it has none. */
+/** Advances an outbox cursor past other members' runs. Returns null if `share` owns no run. */
 function skipOthers(share: CuratorContext['share'], lastId: string): string | null {
   const first = runOf(lastId);
   for (let run = first; run < first + PARTITIONS; run += 1) {
@@ -73,7 +73,7 @@ export async function acknowledge(
   await metadata.index(indexGroup, 'AcknowledgeOutbox', { ids }, { signal });
 }
 
-/** Finds the references to the blob of each item; see `resolveBlobs` of the clients. */
+/** Looks up the metadata reference to each item's blob, by blob id. */
 export function resolveBlobs(
   { metadata, view, signal }: CuratorContext,
   items: readonly { readonly blob: { readonly blobId: string } }[],

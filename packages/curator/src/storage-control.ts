@@ -10,10 +10,7 @@ export interface ShardName {
   readonly shardIndex: number;
 }
 
-/**
- * `unknown` means a verdict that this version does not know. It proves neither presence nor
- * absence.
- */
+/** Result of verifying a shard. `unknown` is one that this build lacks, and proves nothing. */
 export type ShardVerdict = 'intact' | 'absent' | 'corrupt' | 'unknown';
 
 export interface ShardFinding extends ShardName {
@@ -27,7 +24,7 @@ export interface RebuildOutcome {
   readonly failedSources: readonly { readonly shardIndex: number; readonly code: string }[];
 }
 
-/** The shards of one slot whose blobs were created in [fromMs, untilMs), up to about `limit`. */
+/** Selects up to about `limit` shards of one shard slot, created in [fromMs, untilMs). */
 export interface DigestQuery {
   readonly diskId: DiskId;
   readonly pgId: number;
@@ -38,7 +35,7 @@ export interface DigestQuery {
 }
 
 export interface ShardDigest {
-  /** Equal on two disks exactly when their slots have shards of the same blobs. */
+  /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
   /** The digest covers the blobs before this time. */
   readonly untilMs: number;
@@ -46,13 +43,10 @@ export interface ShardDigest {
 
 /** The control calls from a curator to a storage node. Errors: UNAVAILABLE, TIMEOUT, … */
 export interface StorageControl {
-  /** The bytes of the disk, and of each placement group on it. */
+  /** Returns the bytes used on the disk, in total and per placement group. */
   usageOf(node: StorageNodeEntry, diskId: DiskId, signal?: AbortSignal): Promise<DiskUsage>;
 
-  /**
-   * Asks the node to read and verify each shard. Returns one verdict for each name, in the same
-   * order.
-   */
+  /** Has the node read and verify each shard. Returns the verdicts in the same order. */
   verifyShards(
     node: StorageNodeEntry,
     diskId: DiskId,
@@ -72,7 +66,7 @@ export interface StorageControl {
     signal?: AbortSignal,
   ): Promise<RebuildOutcome>;
 
-  /** Lists shards that are damaged on the disk and were not rewritten since. */
+  /** Lists the shards that were found corrupt on the disk and not rewritten since. */
   listFindings(
     node: StorageNodeEntry,
     diskId: DiskId,
@@ -97,13 +91,13 @@ export interface StorageControl {
   close(): void;
 }
 
-/** Long, because the node reads whole shards to verify them. */
+/** Timeout of `VerifyShards`. It is long, because the node reads each shard in full. */
 const VERIFY_TIMEOUT_MS = 60_000;
 const LIST_TIMEOUT_MS = 5_000;
 const REBUILD_TIMEOUT_MS = 60_000;
 /**
- * Minimum speed that we expect. A node that is busy with clients may have only this rate for all
- * its rebuilds together.
+ * Slowest expected rebuild rate, which scales the call's timeout. A node that is busy with clients
+ * may have only this rate for all its rebuilds together.
  */
 const REBUILD_BYTES_PER_MS_MIN = 256;
 

@@ -57,9 +57,9 @@ async function begin() {
     lent: [] as string[],
     onLend: (): unknown => null,
   };
-  const askNode = async (_: string, { step }: SnapshotRequest) => {
+  const callNode = async (_: string, { step }: SnapshotRequest) => {
     if (step.action !== 'lend') return Buffer.from('123456789');
-    // S1: a replica that lags must not lend.
+    // S1: a lagging replica must not serve the snapshot.
     expect(step.indexMin).toBe(step.group === 'root' ? 1 : world.logIndex);
     world.lent.push(step.group);
     await world.onLend();
@@ -92,7 +92,7 @@ async function begin() {
     options?.onLogIndex?.(world.logIndex);
     return real.queryIndex(group, name, args);
   };
-  const metadata = { root, queryRoot, queryIndex, status: () => real.status(), askNode };
+  const metadata = { root, queryRoot, queryIndex, status: () => real.status(), callNode: callNode };
   const holds = new BackupHolds(access);
   const context: CuratorContext = {
     ...fake,
@@ -273,7 +273,7 @@ describe('the schedule', () => {
     }
   });
 
-  it('finds a rotten chunk within a day, also in an idle cluster', async () => {
+  it('finds a corrupt chunk within a day, also in an idle cluster', async () => {
     const { disks, after } = await begin();
     await after(5);
     const objects = disks.get('n2d0')!;

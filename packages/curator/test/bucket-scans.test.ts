@@ -4,7 +4,7 @@ import type { Random } from '@azimuth/common';
 import { compareKeys } from '@azimuth/records';
 import type { BucketUsage } from '@azimuth/records';
 
-import { BUCKET, giveTurns, ScanStory } from './scan-story';
+import { BUCKET, runTimeSlices, ScanStory } from './scan-story';
 
 const KEYS = ['a', 'a/b', 'b', 'c', 'é', '\uffee', '\u{1f600}'];
 
@@ -15,7 +15,7 @@ async function usageOf(story: ScanStory): Promise<Partial<BucketUsage>> {
 }
 
 describe('a scan of the versions of a bucket', () => {
-  /** Changes one version at random. Versions that it touches leave `untouched`. */
+  /** Changes a random version, and removes the versions that it touches from `untouched`. */
   async function change(story: ScanStory, random: Random, untouched: Set<string>): Promise<void> {
     const key = KEYS[random.below(KEYS.length)]!;
     const [victim] = [...untouched].filter((id) => id.startsWith(`${key} `));
@@ -65,7 +65,7 @@ describe('a scan of the versions of a bucket', () => {
             if (keys.at(-1) !== key) keys.push(key);
           }
           if (page.isKeyComplete) afterKey = keys.at(-1)!;
-          // As if the curator died here, and another one went on.
+          // Simulate a curator crash here, with another curator resuming the scan.
           isAtEnd = random.below(page.isKeyComplete ? 3 : 30) > 0;
           if (!isAtEnd) break;
         }
@@ -75,7 +75,7 @@ describe('a scan of the versions of a bucket', () => {
     },
   );
 
-  it('counts every version once, over many turns and curators that die', async () => {
+  it('counts every version once, over many time slices and curators that die', async () => {
     const story = await ScanStory.begin();
     for (let count = 0; count < 100; count += 1) await story.put(`k${count % 60}`);
     await story.delete('k0', null);
@@ -83,11 +83,11 @@ describe('a scan of the versions of a bucket', () => {
     const random = seededRandom(1);
     story.beforePage = () => {
       const isDead = random.below(8) === 0;
-      return isDead ? Promise.reject(new StoreError('UNAVAILABLE')) : story.endTurn();
+      return isDead ? Promise.reject(new StoreError('UNAVAILABLE')) : story.endTimeSlice();
     };
     const positions = new Set<string | null>();
     while ((await story.scan('usage'))?.finishedMs === null) {
-      await giveTurns(story.context());
+      await runTimeSlices(story.context());
       positions.add((await story.scan('usage'))!.afterKey);
     }
     expect(positions.size).toBeGreaterThan(2);
@@ -104,14 +104,14 @@ describe('a scan of the versions of a bucket', () => {
     await story.begin('usage');
     story.beforePage = async () => {
       story.beforePage = () => Promise.resolve();
-      await giveTurns(story.context());
+      await runTimeSlices(story.context());
       await story.put('new');
     };
-    await giveTurns(story.context());
+    await runTimeSlices(story.context());
     expect(await usageOf(story)).toMatchObject({ objects: KEYS.length });
   });
 
-  it('ends with its bucket, also in the middle of a turn', async () => {
+  it('ends with its bucket, also in the middle of a time slice', async () => {
     const story = await ScanStory.begin();
     await story.begin('usage');
     story.beforePage = async () => {
@@ -123,11 +123,11 @@ describe('a scan of the versions of a bucket', () => {
       await story.metadata.root('RemoveBucket', { ...bucket, mark });
       story.beforePage = () => Promise.resolve();
     };
-    await giveTurns(story.context());
+    await runTimeSlices(story.context());
     expect(await story.scan('usage')).toBeNull();
   });
 
-  it('W3: goes on when other index groups have the keys', async () => {
+  it('W3: continues when other index groups have the keys', async () => {
     const story = await ScanStory.begin(3);
     const later = await ScanStory.begin(5);
     for (let count = 0; count < 50; count += 1) {
@@ -135,21 +135,21 @@ describe('a scan of the versions of a bucket', () => {
       await later.put(`k${count}`);
     }
     await story.begin('usage');
-    let place = story;
-    const context = story.context(() => place);
-    story.beforePage = () => story.endTurn();
-    await giveTurns(context);
+    let current = story;
+    const context = story.context(() => current);
+    story.beforePage = () => story.endTimeSlice();
+    await runTimeSlices(context);
     const { afterKey } = (await story.scan('usage'))!;
     expect(afterKey).not.toBeNull();
     story.beforePage = () => {
-      place = later;
+      current = later;
       story.beforePage = () => Promise.resolve();
-      // So a group that has split answers its old name.
+      // This is how an index group that has split responds to its old name.
       return Promise.reject(new StoreError('WRONG_GROUP'));
     };
-    await giveTurns(context);
+    await runTimeSlices(context);
     expect((await story.scan('usage'))!.afterKey).toBe(afterKey);
-    await giveTurns(context);
+    await runTimeSlices(context);
     expect(await usageOf(story)).toMatchObject({ objects: 50 });
   });
 });

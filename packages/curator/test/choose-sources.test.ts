@@ -8,7 +8,7 @@ const GROUP = {
   isReduced: false,
 };
 
-/** Zones that send a stream to `zone`: one each, as a zone adds up what it sends. */
+/** The remote zones that a rebuild in `zone` reads from. Each sends one partial sum. */
 function foreignZones(zone: string, excluded: number[], suspects: string[] = []): string[] {
   const { map } = new FakeCluster([GROUP]);
   const choice = {

@@ -1,4 +1,4 @@
-/** Counts the work of the real jobs and the real root group, on disks that only pretend. */
+/** Counts the work of the real jobs and the real root Raft group, on fake disks. */
 
 import { getOrAdd } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
@@ -17,15 +17,15 @@ const DAY_MS = 24 * HOUR_MS;
 const SHAPE = { profile: PROFILE, blobSizeBytes: 1e6, blockBytes: 65_536, shardSizeBytes: 250_048 };
 
 export interface ClusterSize {
-  /** A multiple of 3, at least 6. */
+  /** The number of servers: a multiple of 3, at least 6. */
   readonly servers: number;
   readonly disksPerServer: number;
   readonly groups: number;
   readonly blobsPerGroup: number;
 }
 
-/** Every group has one blob of each of the `times`, with all its shards. */
-class PretendedDisks {
+/** Fake disks on which every placement group has one complete blob for each of the `times`. */
+class FakeDisks {
   readonly times: number[];
   readonly work = { listed: 0, hashed: 0, read: 0, oldRead: 0 };
   readonly #cluster: FakeCluster;
@@ -116,7 +116,7 @@ async function begin(size: ClusterSize) {
       (_slot, slot) => `n${(n + slot) % size.servers}d${cluster.random.below(size.disksPerServer)}`,
     ),
   }));
-  const disks = new PretendedDisks(cluster, size.blobsPerGroup);
+  const disks = new FakeDisks(cluster, size.blobsPerGroup);
   const root = await RealRoot.begin(cluster, groups, disks.context());
   return { cluster, disks, root, shards: size.groups * size.blobsPerGroup * SLOTS };
 }
@@ -146,7 +146,7 @@ export async function countRollingUpgrade(size: ClusterSize) {
   return { ...disks.work, shards, written, groupsUnverified };
 }
 
-/** Returns the shares of all shards that are listed and hashed: in the worst hour, and in all. */
+/** Returns the fractions of all shards listed and hashed: in the worst hour, and in total. */
 export async function countIdleHours(size: ClusterSize, hours: number) {
   const { cluster, disks, root, shards } = await begin(size);
   const jobs = ['reconcile', 'repair', 'verify', 'orphans', 'strays', 'garbage'];

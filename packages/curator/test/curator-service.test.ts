@@ -13,7 +13,7 @@ const BUCKET_ID = '00112233445566778899aabbccddeeff';
 const BYTES = seededRandom(9).bytes(200_000);
 const SLOTS = ['n0d0', 'n2d0', 'n4d0', 'n1d0', 'n3d0', 'n5d0'];
 
-/** In steps, so that what starts between two timers finds time to ask for its own. */
+/** Advances the clock in steps, so that work started by one timer can schedule its own. */
 async function advance(clock: VirtualClock, untilMs: number): Promise<void> {
   while (clock.monotonicMs() < untilMs) {
     await new Promise((resolve) => setImmediate(resolve));
@@ -115,7 +115,7 @@ describe('startCurator', () => {
   it('has a second curator help with garbage that keeps the first one busy', async () => {
     const { clock, cluster, metadata, start } = await begin();
     const blob = cluster.putBlob(BYTES, 1, { isReferenced: false, slot: 0 });
-    // Far apart, so that they are in many partitions.
+    // Space the ids far apart, so that they fall into many partitions.
     const entries = Array.from({ length: 400 }, (_, n) => ({
       ...cluster.addEntry('garbage', blob),
       id: `g${(256 * n).toString(16).padStart(14, '0')}`,

@@ -43,9 +43,7 @@ interface StoredShard {
   isCorrupt: boolean;
 }
 
-/**
- * Every call to a fake passes here: it can be counted, refused or be the last one before a crash.
- */
+/** A hook that every fake call passes through, to count it, fail it or simulate a crash. */
 export type Gate = (call: string) => void;
 
 export const START_MS = 1_700_000_000_000;
@@ -54,15 +52,14 @@ const SHARDS_SEPARATOR = '/';
 const codec = createCodec({ arenaBytes: 16 * 1024 * 1024 });
 
 /**
- * A whole cluster in memory, as small as the contracts allow: what is referenced, the outboxes,
- * the shards on each disk. It stands for the metadata groups and the storage nodes in tests of the
- * tasks.
+ * A minimal in-memory cluster: blob references, outboxes, and each disk's shards. It replaces the
+ * metadata Raft groups and the storage nodes in tests of the curator jobs.
  */
 export class FakeCluster {
   map: ClusterMap;
   readonly shards = new Map<string, StoredShard>();
   readonly references = new Map<string, BlobRef>();
-  /** Changes what the replica of a metadata node, of three, says; null when it says nothing. */
+  /** Overrides the witness response of one of the three metadata replicas; null for none. */
   testimony: (nodeId: string, honest: BlobWitness) => BlobWitness | null = (_, honest) => honest;
   outbox: OutboxEntry[] = [];
   buckets: BucketRecord[] = [];
@@ -72,7 +69,7 @@ export class FakeCluster {
   readonly uploads = new Map<string, string[]>();
   readonly rootCommands: { name: string; args: unknown }[] = [];
   readonly findings: (ShardFinding & { diskId: string })[] = [];
-  /** False: as storage nodes that do not know how to rebuild. */
+  /** False simulates storage nodes that do not support `RebuildShard`. */
   nodesRebuild = true;
   readonly progress = new RepairProgress();
   nowMs = START_MS;
@@ -241,7 +238,7 @@ export class FakeCluster {
       throttle: new Throttle(clock, 0),
       repairLimiter: new RateLimiter(clock, { bytesPerSecond: 1e12, operationsPerSecond: 1e9 }),
       progress: this.progress,
-      share: { isLeader: true, workers: () => 1, owns: () => true },
+      share: { isLeader: true, memberCount: () => 1, owns: () => true },
       backups: {
         metadata: this.#metadata() as never,
         openDisks: () => Promise.resolve([]),
@@ -303,7 +300,7 @@ export class FakeCluster {
     };
   }
 
-  /** Passes the gate, and refuses like a node that is out. */
+  /** Calls the gate, and throws if the disk's node is unreachable. */
   #reach(call: string, diskId: string): void {
     this.gate(call);
     if (!isDiskReadable(this.map, diskId)) throw new StoreError('UNAVAILABLE', { diskId });
@@ -626,7 +623,7 @@ export function encodeBlob(bytes: Uint8Array, profile: Profile, blockBytes: numb
   return shards.map((pieces) => Buffer.concat(pieces));
 }
 
-/** Lets `calls` calls pass, refuses all later ones: what a process that dies there has done. */
+/** A gate that fails every call after the first `calls`, to simulate a crash at that point. */
 export function crashAfter(calls: number): Gate {
   let left = calls;
   return () => {

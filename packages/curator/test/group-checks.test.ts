@@ -25,14 +25,14 @@ beforeEach(async () => {
   root = await RealRoot.begin(cluster, [WIDE, COPIES]);
 });
 
-/** One turn of the jobs of repair. Returns the report. */
-async function turn() {
+/** Runs the repair jobs once, and returns their report. */
+async function runJobs() {
   await root.run('reconcile', 'repair', 'verify');
   cluster.nowMs += 6_000;
   return root.report();
 }
 
-/** Blobs of the days before, oldest first. */
+/** Stores `count` blobs dated on earlier days, and returns them oldest first. */
 function putOld(count: number): BlobRef[] {
   return Array.from({ length: count }, (_, n) =>
     cluster.putBlob(BYTES, 1, { ageMs: 2 * DAY_MS + count - n }),
@@ -50,11 +50,11 @@ function countCalls(name: string): { count: number } {
 it('a verification keeps no future date after the clock is corrected', async () => {
   await root.restart('n1');
   cluster.jumpMs = 2 * DAY_MS;
-  await turn();
-  await turn();
+  await runJobs();
+  await runJobs();
   cluster.jumpMs = 0;
   const finishedMs = cluster.nowMs;
-  expect(await turn()).toMatchObject({ verification: { startedMs: 0, finishedMs } });
+  expect(await runJobs()).toMatchObject({ verification: { startedMs: 0, finishedMs } });
 });
 
 describe('after an outage', () => {
@@ -65,11 +65,15 @@ describe('after an outage', () => {
     cluster.dropShard(blob, 1);
     cluster.addEntry('repair', blob, [1]);
     cluster.nowMs += HOUR_MS;
-    expect(await turn()).toMatchObject({ groupsUnverified: 2, shardsToDo: 1, blobsAtRisk: [0, 1] });
+    expect(await runJobs()).toMatchObject({
+      groupsUnverified: 2,
+      shardsToDo: 1,
+      blobsAtRisk: [0, 1],
+    });
     await root.restart('n2');
-    // The shard is rebuilt in this turn, but its scan began with work to do.
-    expect(await turn()).toMatchObject({ groupsUnverified: 1 });
-    expect(await turn()).toMatchObject({
+    // This run rebuilds the shard, but its scan still counted the shard as pending.
+    expect(await runJobs()).toMatchObject({ groupsUnverified: 1 });
+    expect(await runJobs()).toMatchObject({
       groupsUnverified: 0,
       shardsToDo: 0,
       verification: { groupsTotal: 1, groupsDone: 1, blobs: 1, shards: 6, shardsMissing: 0 },
@@ -77,15 +81,21 @@ describe('after an outage', () => {
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
   });
 
-  it('that no curator saw, a damaged recent shard keeps its group unverified', async () => {
+  it('that no curator saw, a corrupt recent shard keeps its group unverified', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.shard('n1d0', blob, 3)!.isCorrupt = true;
     await root.restart('n1');
     cluster.nowMs += DAY_MS;
     root.changeCurator();
-    expect(await turn()).toMatchObject({ groupsUnverified: 1, verification: { shardsMissing: 1 } });
-    await turn();
-    expect(await turn()).toMatchObject({ groupsUnverified: 0, verification: { shardsMissing: 0 } });
+    expect(await runJobs()).toMatchObject({
+      groupsUnverified: 1,
+      verification: { shardsMissing: 1 },
+    });
+    await runJobs();
+    expect(await runJobs()).toMatchObject({
+      groupsUnverified: 0,
+      verification: { shardsMissing: 0 },
+    });
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
   });
 
@@ -100,8 +110,8 @@ describe('after an outage', () => {
     expect(await root.report()).toMatchObject({ groupsUnverified: 1 });
     await root.run('reconcile', 'verify');
     expect(await root.report()).toMatchObject({ groupsUnverified: 1 });
-    await turn();
-    expect(await turn()).toMatchObject({ groupsUnverified: 0 });
+    await runJobs();
+    expect(await runJobs()).toMatchObject({ groupsUnverified: 0 });
     expect(cluster.intactSlots(lacking, BYTES)).toEqual(ALL);
   });
 
@@ -113,23 +123,26 @@ describe('after an outage', () => {
     expect(cluster.outbox).toMatchObject([{ kind: 'repair', shardIndexes: [3] }]);
   });
 
-  it('old damage that the disk knows of keeps its group unverified', async () => {
+  it('old corruption that the disk knows of keeps its group unverified', async () => {
     const { blobId } = putOld(1)[0]!;
     cluster.findings.push({ blobId, pgId: 1, diskId: 'n1d0', shardIndex: 3 });
     await root.restart('n1');
-    expect(await turn()).toMatchObject({ groupsUnverified: 1, verification: { shardsMissing: 1 } });
+    expect(await runJobs()).toMatchObject({
+      groupsUnverified: 1,
+      verification: { shardsMissing: 1 },
+    });
   });
 
   it('a blob from a clock that was ahead is verified too', async () => {
     cluster.shard('n1d0', cluster.putBlob(BYTES, 1, { ageMs: -DAY_MS }), 3)!.isCorrupt = true;
     await root.restart('n1');
-    expect(await turn()).toMatchObject({ verification: { shardsMissing: 1 } });
+    expect(await runJobs()).toMatchObject({ verification: { shardsMissing: 1 } });
   });
 
   it('what nothing references does not count', async () => {
     cluster.dropShard(cluster.putBlob(BYTES, 1, { isReferenced: false }), 3);
     await root.restart('n1');
-    expect(await turn()).toMatchObject({ groupsUnverified: 0, verification: { blobs: 0 } });
+    expect(await runJobs()).toMatchObject({ groupsUnverified: 0, verification: { blobs: 0 } });
   });
 
   it.each(['digestShards', 'listShards', 'verifyShards', 'listFindings'])(
@@ -140,15 +153,15 @@ describe('after an outage', () => {
       cluster.gate = (call) => {
         if (call === failing) throw new StoreError('TIMEOUT');
       };
-      await expect(turn()).rejects.toThrow('TIMEOUT');
+      await expect(runJobs()).rejects.toThrow('TIMEOUT');
       await root.run('repair', 'verify').catch(() => undefined);
       expect(await root.report()).toMatchObject({ groupsUnverified: 1 });
       cluster.gate = () => undefined;
-      expect(await turn()).toMatchObject({ groupsUnverified: 0 });
+      expect(await runJobs()).toMatchObject({ groupsUnverified: 0 });
     },
   );
 
-  it('a pass does not answer a restart that happens while it runs', async () => {
+  it('a pass does not cover a restart that happens while it runs', async () => {
     cluster.putBlob(BYTES, 1);
     await root.restart('n1');
     let restarted: Promise<void> | undefined;
@@ -173,20 +186,20 @@ describe('after an outage', () => {
   });
 });
 
-describe('a verification that an operator asks for', () => {
+describe('a verification that an operator requests', () => {
   it('reads old shards too, once, and never seems to have begun before its request', async () => {
     cluster.shard('n4d0', putOld(2)[0]!, 2)!.isCorrupt = true;
     const { requestedMs } = await root.command('RequestVerification', {});
     cluster.nowMs -= 1_000;
-    const { verification } = await turn();
+    const { verification } = await runJobs();
     expect(verification).toMatchObject({ startedMs: requestedMs, shards: 12, shardsMissing: 1 });
-    await turn();
-    const last = await turn();
+    await runJobs();
+    const last = await runJobs();
     expect(last.groupsUnverified).toBe(0);
-    expect((await turn()).verification).toEqual(last.verification);
+    expect((await runJobs()).verification).toEqual(last.verification);
   });
 
-  it('goes on under another curator where it has stopped', async () => {
+  it('continues under another curator where it has stopped', async () => {
     putOld(600);
     const { requestedMs } = await root.command('RequestVerification', {});
     let calls = 0;
@@ -196,11 +209,11 @@ describe('a verification that an operator asks for', () => {
       // The first page has three batches for each of six disks.
       if (calls > 18) throw new StoreError('UNAVAILABLE');
     };
-    await expect(turn()).rejects.toThrow('UNAVAILABLE');
+    await expect(runJobs()).rejects.toThrow('UNAVAILABLE');
     await root.report();
     cluster.gate = () => undefined;
     root.changeCurator();
-    expect(await turn()).toMatchObject({
+    expect(await runJobs()).toMatchObject({
       groupsUnverified: 0,
       verification: { startedMs: requestedMs, groupsTotal: 2, groupsDone: 2, blobs: 601 },
     });
@@ -285,10 +298,10 @@ describe('while index-0 has no leader', () => {
     ['reconcile', DAY_MS, (blob: BlobRef) => cluster.dropShard(blob, 3)],
     ['verify', 0, corrupt],
     ['findings', DAY_MS, scrub],
-  ])('%s serves the other index groups now, and index-0 later', async (job, ageMs, damage) => {
+  ])('%s serves the other index groups now, and index-0 later', async (job, ageMs, corrupt) => {
     const blobs = [0, 1].map((slot) => cluster.putBlob(BYTES, 1, { slot, ageMs }));
     const intact = () => blobs.map((blob) => cluster.intactSlots(blob, BYTES).length);
-    blobs.forEach(damage);
+    blobs.forEach(corrupt);
     await root.restart('n1');
     await root.run('repair', job, 'repair');
     expect(intact()).toEqual([5, 6]);
@@ -300,15 +313,18 @@ describe('while index-0 has no leader', () => {
   it('a verification neither ends nor reads the same shards again', async () => {
     for (const slot of [0, 1]) cluster.putBlob(BYTES, 1, { slot });
     hasLeader = true;
-    await turn();
+    await runJobs();
     hasLeader = false;
     await root.restart('n1');
     const reads = countCalls('verifyShards');
-    await turn();
-    expect(await turn()).toMatchObject({ groupsUnverified: 1, verification: { finishedMs: null } });
+    await runJobs();
+    expect(await runJobs()).toMatchObject({
+      groupsUnverified: 1,
+      verification: { finishedMs: null },
+    });
     expect(reads.count).toBe(6);
     hasLeader = true;
-    expect(await turn()).toMatchObject({
+    expect(await runJobs()).toMatchObject({
       groupsUnverified: 0,
       verification: { groupsDone: 1, groupsTotal: 1, blobs: 2 },
     });

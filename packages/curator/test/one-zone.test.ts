@@ -28,7 +28,7 @@ beforeEach(() => {
 const empty = (): Promise<void> =>
   emptyGroups(cluster.context(), new RetrySchedule(systemClock, 0));
 
-function placeOfOnlyBlob(): number | undefined {
+function locationOfOnlyBlob(): number | undefined {
   return [...cluster.references.values()][0]?.pgId;
 }
 
@@ -38,7 +38,7 @@ describe('a group inside one zone that is to be emptied', () => {
     await empty();
     cluster.setGroup(1, { state: 'sealed', backfill: { slot: 0, targetDiskId: 'n0d1' } });
     await empty();
-    expect(placeOfOnlyBlob()).toBe(1);
+    expect(locationOfOnlyBlob()).toBe(1);
   });
 
   it('hands its blobs to a group of another zone, byte for byte, one copy being lost', async () => {
@@ -85,16 +85,16 @@ describe('a group inside one zone that is to be emptied', () => {
     expect(cluster.map.groups.get(1)?.slots).toEqual(['n0d1', 'n1d0']);
   });
 
-  it('hands them to a spread group when no zone has one, and waits when nothing is whole', async () => {
+  it('hands them to a spread group when no zone has one, and waits when nothing is writable', async () => {
     cluster.putBlob(BYTES, 1);
     cluster.setGroup(1, { state: 'sealed' });
     cluster.setNode('n3', 'down');
     await empty();
-    expect(placeOfOnlyBlob()).toBe(1);
+    expect(locationOfOnlyBlob()).toBe(1);
     cluster.setNode('n3', 'up');
     cluster.setGroup(2, { state: 'sealed' });
     await empty();
-    expect(placeOfOnlyBlob()).toBe(3);
+    expect(locationOfOnlyBlob()).toBe(3);
   });
 
   it('is emptied though a disk of another one cannot say what it has', async () => {
@@ -108,7 +108,7 @@ describe('a group inside one zone that is to be emptied', () => {
       if (lists <= 2) throw new StoreError('TIMEOUT');
     };
     await empty();
-    expect(placeOfOnlyBlob()).toBe(1);
+    expect(locationOfOnlyBlob()).toBe(1);
     expect(cluster.references.has(elsewhere.blobId)).toBe(false);
   });
 
@@ -159,7 +159,7 @@ describe('a group inside one zone with nothing left in it', () => {
     expect(await retireAfter(cluster, 61_000)).toContainEqual(REMOVED[0]);
   });
 
-  it('is removed when the disk that cannot be asked is lost, as no blob was on it alone', async () => {
+  it('is removed when the disk that is unreachable is lost, as no blob was on it alone', async () => {
     cluster.setGroup(1, { state: 'sealed' });
     cluster.setNode('n0', 'down');
     expect(await retireAfter(cluster, 61_000)).toEqual([]);
@@ -167,7 +167,7 @@ describe('a group inside one zone with nothing left in it', () => {
     expect(await retireAfter(cluster, 61_000)).toEqual(REMOVED);
   });
 
-  it('is removed when a node of it was given up: its entries wait for no answer from there', async () => {
+  it('is removed when a node of it was given up: its entries wait for no response from there', async () => {
     const old = cluster.putBlob(BYTES, 1);
     cluster.addEntry('repair', old, [0]);
     cluster.setGroup(1, { state: 'sealed' });
@@ -179,7 +179,7 @@ describe('a group inside one zone with nothing left in it', () => {
     };
     cluster.nowMs += 600_000;
     await collect();
-    // It may return, and then it is asked.
+    // The disk may return, so the garbage entry waits for it.
     expect(cluster.outbox).toMatchObject([{ kind: 'garbage', blob: { pgId: 1 } }]);
     const intent = { scope: 'node', name: 'n0', kind: 'retire', sinceMs: 0 } as const;
     cluster.map = { ...cluster.map, intents: new Map([['node/n0', intent]]) };

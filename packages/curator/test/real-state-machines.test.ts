@@ -30,7 +30,7 @@ const BYTES = seededRandom(5).bytes(300_000);
 /** The tasks against the real metadata state machines, with shards in memory. */
 class Story {
   readonly cluster: FakeCluster;
-  /** Nodes and disks as they are built; the map says what became of them. */
+  /** The nodes and disks as first built. The cluster map has their current state. */
   readonly #hardware: ClusterMap;
   readonly metadata: MemoryMetadataClient;
   readonly index: string;
@@ -72,7 +72,7 @@ class Story {
     this.sync();
   }
 
-  /** What the root leader does all the time. */
+  /** Plans and applies placement group changes, as the root leader does. */
   async plan(): Promise<void> {
     const plan = planGroups(this.metadata.view.map(), {
       groupsPerKind: 6,
@@ -116,7 +116,7 @@ class Story {
     return blob;
   }
 
-  /** As a gateway that looked at the map of version `mapVersion`, if it says so. */
+  /** Commits a blob like a gateway, optionally one with the cluster map of `mapVersion`. */
   async commit(blob: BlobRef, missing: readonly number[] = [], mapVersion?: number): Promise<void> {
     const { blobId } = blob;
     const named: MissingShards[] = missing.length === 0 ? [] : [{ blobId, shardIndexes: missing }];
@@ -146,7 +146,7 @@ class Story {
     });
   }
 
-  /** What the root leader and the curator do until nothing is left to move. */
+  /** Runs the planner and the curator until nothing is left to move. */
   async moveAll(): Promise<void> {
     for (let round = 0; round < 40; round += 1) {
       await this.plan();
@@ -248,13 +248,13 @@ describe('the tasks on the real state machines', () => {
     const { version } = cluster.map;
     const intent = { scope: 'disk', name: 'n0d0', kind: 'drain', others: [] } as const;
     await metadata.root('SetIntent', intent);
-    // A commit that comes before the fence is in the scan; the gateway of the other one stalls.
+    // The scan sees a commit from before the placement group fence. The other gateway stalls.
     await story.plan();
     await story.commit(early, [], version);
     await story.moveAll();
     expect(cluster.intactSlots(early, BYTES)).toHaveLength(6);
     await expect(story.commit(late, [], version)).rejects.toThrow('QUORUM_NOT_REACHED');
-    // What was refused is garbage at once, and what it would have replaced is still there.
+    // The rejected blob is garbage at once, and the blob it would have replaced remains.
     const [resolved] = await metadata.queryIndex(story.index, 'ResolveBlobs', {
       blobIds: [early.blobId],
     });
@@ -280,7 +280,7 @@ describe('the tasks on the real state machines', () => {
     expect(cluster.map.groups.get(held.pgId)!.slots[slot]).toBe('n0d1');
     expect(cluster.intactSlots(blob, BYTES)).toHaveLength(6);
 
-    // The scan of the backfill knew it as a shard that nothing references.
+    // The backfill scan saw the late blob as unreferenced.
     cluster.references.delete(late.blobId);
     cluster.dropShard(late, slot);
     await story.commit(late, [], cluster.map.version);
@@ -292,7 +292,7 @@ describe('the tasks on the real state machines', () => {
 
     story.cluster.nowMs += 60_001;
     await confirmDrainedDisks(story.context());
-    // Its node starts without it.
+    // The node restarts without the disk.
     await story.register('n0', 'i2', disk.diskId);
     await metadata.root('RemoveDisk', disk);
     expect(metadata.view.map().disks.has(disk.diskId)).toBe(false);
@@ -361,7 +361,7 @@ describe('a change of the profile', () => {
   });
 
   it.each(['before it begins', 'while it lists a group'])(
-    'waits when the disks get nearly full %s, and goes on when there is room',
+    'waits when the disks get nearly full %s, and continues when there is free space',
     async (when) => {
       const { story, old, left } = await changed();
       const fill = (share: number) => fillDisks(story, [...story.cluster.map.disks.keys()], share);
@@ -390,7 +390,7 @@ describe('a change of the profile', () => {
     },
   );
 
-  it('goes on beside disks that are nearly full, because only it can empty them', async () => {
+  it('continues beside disks that are nearly full, because only it can empty them', async () => {
     const { story, convert, left } = await changed();
     const { groups, disks } = story.cluster.map;
     const { slots } = [...groups.values()].findLast(({ profile }) => profile.k === NARROW.k)!;
@@ -404,7 +404,7 @@ describe('a change of the profile', () => {
     expect([new Set(groups.get(pgId)?.slots), left()]).toEqual([new Set(slots), 0]);
   });
 
-  it('learns that a disk has room again, however little has changed', async () => {
+  it('learns that a disk has free space again, however little has changed', async () => {
     const { story } = await changed();
     await fillDisks(story, [...story.cluster.map.disks.keys()], 0.953);
     const usageOf = () => Promise.resolve({ usedBytes: 0.946e12, pgIds: [], groupBytes: [] });

@@ -4,7 +4,7 @@ import type { CopyRequests, ReplicationState, VersionEvent } from '@azimuth/reco
 import type { ReplicationConfiguration, ReplicationRule } from '@azimuth/s3-protocol';
 
 import { measureReplication } from '../src/buckets/measure-replication';
-import { BUCKET, giveTurns, ScanStory } from './scan-story';
+import { BUCKET, runTimeSlices, ScanStory } from './scan-story';
 
 const { bucketId } = BUCKET;
 const CONSUMER = 'replication:copy';
@@ -56,7 +56,7 @@ async function requestsFor(story: ScanStory, key: string): Promise<readonly stri
   return events.filter(isRequest).map(({ versionId }) => versionId);
 }
 
-describe('scans that ask for copies', () => {
+describe('scans that request copies', () => {
   it('backfill takes the versions that a rule matches and that have no state', async () => {
     const story = await begin([rule('r', 'a'), rule('tagged', '', { tags: { copy: 'yes' } })]);
     await story.put('a/old');
@@ -93,7 +93,7 @@ describe('scans that ask for copies', () => {
     expect(await story.finish('replication-backfill')).toMatchObject({ versions: 1 });
   });
 
-  it('R-11: retry asks again for the copies that failed, where a rule still wants them', async () => {
+  it('R-11: retry requeues the copies that failed, where a rule still wants them', async () => {
     const story = await begin();
     await story.put('failed', 'enabled', state('FAILED'));
     await story.put('done', 'enabled', state('COMPLETED'));
@@ -119,7 +119,7 @@ describe('scans that ask for copies', () => {
     },
   );
 
-  it('waits while a worker has many events to handle, and goes on later', async () => {
+  it('waits while a worker has many events to handle, and continues later', async () => {
     const story = await begin();
     for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) await story.put(key);
     await story.begin('replication-backfill');
@@ -141,17 +141,17 @@ describe('scans that ask for copies', () => {
         },
       }) as typeof context.metadata,
     };
-    await giveTurns(busy);
+    await runTimeSlices(busy);
     expect(await story.scan('replication-backfill')).toMatchObject({ afterKey: null });
     expect(await story.finish('replication-backfill')).toMatchObject({ versions: 6 });
   });
 
-  it('a scan that is asked for while it runs begins again after its end', async () => {
+  it('a scan that is requested while it runs begins again after its end', async () => {
     const story = await begin();
     for (const key of ['a', 'b', 'c', 'd']) await story.put(key, 'enabled', state('PENDING'));
     await story.begin('replication-pending');
-    story.beforePage = () => story.endTurn();
-    await giveTurns(story.context());
+    story.beforePage = () => story.endTimeSlice();
+    await runTimeSlices(story.context());
     const { afterKey } = (await story.scan('replication-pending'))!;
     expect(afterKey).not.toBeNull();
     expect(await story.finish('replication-pending')).toBeDefined();
@@ -159,14 +159,14 @@ describe('scans that ask for copies', () => {
     expect(await requestsFor(story, 'd')).toHaveLength(2);
   });
 
-  it('asks every version at least once when curators die', async () => {
+  it('requeues every version at least once when curators die', async () => {
     const story = await begin();
     const keys = Array.from({ length: 30 }, (_, index) => `k${index}`);
     for (const key of keys) await story.put(key);
     let pages = 0;
     story.beforePage = () => {
       pages += 1;
-      return pages % 7 === 0 ? Promise.reject(new StoreError('UNAVAILABLE')) : story.endTurn();
+      return pages % 7 === 0 ? Promise.reject(new StoreError('UNAVAILABLE')) : story.endTimeSlice();
     };
     await story.finish('replication-backfill');
     for (const key of keys) expect(await statesOf(story, key)).toEqual(['PENDING']);
@@ -178,7 +178,7 @@ it('R-13: each rule has metrics, also while no replication worker runs', async (
   for (const status of ['PENDING', 'PENDING', 'FAILED', 'COMPLETED'] as const) {
     await story.put('a', 'enabled', state(status));
   }
-  await story.endTurn();
+  await story.endTimeSlice();
   const context = story.context();
   await measureReplication(context, [...context.view.buckets()]);
   const gauges = Object.entries(context.metrics.replication).map(async ([name, gauge]) => [
@@ -193,7 +193,7 @@ it('R-13: each rule has metrics, also while no replication worker runs', async (
   });
 });
 
-it('R-13: an idle bucket is not asked for its backlog again, until it changes', async () => {
+it('R-13: an idle bucket is not queried for its backlog again, until it changes', async () => {
   const story = await begin([rule('old', 'a')]);
   const indexGroups = ['index-0', 'index-1', 'index-2'];
   const source = { indexGroups, bucketId: BUCKET.bucketId, name: 'replication:other' };

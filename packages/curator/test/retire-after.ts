@@ -1,7 +1,7 @@
 import { retireGroups, SealedGroups } from '../src/moves/retire-groups';
 import type { FakeCluster } from './fake-cluster';
 
-/** What root has been told once groups to remove are looked at again, `ageMs` later. */
+/** Runs `retireGroups` now and `ageMs` later, and returns the root commands that it sent. */
 export async function retireAfter(cluster: FakeCluster, ageMs: number): Promise<unknown[]> {
   const sealed = new SealedGroups();
   await retireGroups(cluster.context(), sealed);

@@ -4,7 +4,7 @@ import { FakeCluster } from './fake-cluster';
 
 const SLOTS = ['n0d0', 'n2d0', 'n4d0', 'n1d0', 'n3d0', 'n5d0'];
 const WIDE = { pgId: 1, profile: { k: 4, m: 2 }, slots: SLOTS, isReduced: false };
-/** Two shards of one node. */
+/** A placement group with two shards on the same node. */
 const NARROW = { ...WIDE, pgId: 2, slots: ['n0d0', 'n0d1', 'n2d0', 'n3d0', 'n4d0', 'n5d0'] };
 const COPIES = { ...WIDE, pgId: 3, profile: { k: 1, m: 2 }, slots: ['n0d0', 'n2d0', 'n4d0'] };
 

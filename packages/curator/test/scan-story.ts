@@ -17,18 +17,20 @@ import { REQUESTED_SCANS } from '../src/curator-jobs';
 import { FakeCluster } from './fake-cluster';
 
 export const BUCKET = { bucket: 'photos', bucketId: '00112233445566778899aabbccddeeff' };
-/** Small, so that few versions make many pages. */
+/** A small page size, so that few versions make many pages. */
 const PAGE_VERSIONS = 3;
-/** Longer than a turn. */
+/** A duration longer than a scan's time slice. */
 const LONG_MS = 60_000;
 
 type PageArgs = IndexQueries['ListVersions']['args'];
 
-/** Gives each running scan one turn. */
-export async function giveTurns(context: CuratorContext): Promise<void> {
-  // A turn that fails is repeated later, as by the job runner.
+/** Runs one time slice of each running scan. */
+export async function runTimeSlices(context: CuratorContext): Promise<void> {
+  // Ignore failures: a failed time slice is retried later, as by the job runner.
   await Promise.allSettled(
-    (await runningScans(context, REQUESTED_SCANS)).map((turn) => turn.run(context.signal)),
+    (await runningScans(context, REQUESTED_SCANS)).map((partition) =>
+      partition.run(context.signal),
+    ),
   );
 }
 
@@ -54,33 +56,33 @@ export class ScanStory {
     return new ScanStory(metadata, cluster);
   }
 
-  /** With `moved`, the index groups are those of another story. */
+  /** Creates a curator context. With `moved`, it uses another story's index groups. */
   context(moved?: () => ScanStory): CuratorContext {
-    const place = moved ?? ((): ScanStory => this);
+    const current = moved ?? ((): ScanStory => this);
     const metadata: CuratorContext['metadata'] = Object.create(this.metadata, {
       root: { value: this.metadata.root.bind(this.metadata) },
       queryRoot: { value: this.metadata.queryRoot.bind(this.metadata) },
       index: { value: this.metadata.index.bind(this.metadata) },
       queryIndex: {
         value: async (group: string, name: 'ListVersions' | 'GetEventLog', args: PageArgs) => {
-          if (name !== 'ListVersions') return place().metadata.queryIndex(group, name, args);
+          if (name !== 'ListVersions') return current().metadata.queryIndex(group, name, args);
           await this.beforePage();
           const limit = Math.min(args.limit, PAGE_VERSIONS);
-          return place().metadata.queryIndex(group, name, { ...args, limit });
+          return current().metadata.queryIndex(group, name, { ...args, limit });
         },
       },
     });
     const view = {
       ...this.#cluster.context().view,
-      map: () => place().metadata.view.map(),
+      map: () => current().metadata.view.map(),
       knownBucket: (name: string) => this.metadata.view.knownBucket(name),
       buckets: () => this.metadata.view.buckets(),
     };
     return { ...this.#cluster.context(), metadata, view };
   }
 
-  /** Lets the time of a turn end. */
-  endTurn(): Promise<void> {
+  /** Advances the clock past the end of the current time slice. */
+  endTimeSlice(): Promise<void> {
     this.#cluster.nowMs += LONG_MS;
     return Promise.resolve();
   }
@@ -103,7 +105,7 @@ export class ScanStory {
     return versionId;
   }
 
-  /** Without a version id, this creates a delete marker. */
+  /** Deletes a version or, without a version id, creates a delete marker. */
   async delete(key: string, versionId: string | null): Promise<void> {
     await this.metadata.index(this.groupOf(key), 'DeleteVersion', {
       bucketId: BUCKET.bucketId,
@@ -136,11 +138,11 @@ export class ScanStory {
     return findScan(this.metadata, { bucketId: BUCKET.bucketId, purpose });
   }
 
-  /** Begins a scan, and gives it turns until it ends. Returns its result. */
+  /** Starts a scan, runs it to completion, and returns its result. */
   async finish<Result>(purpose: ScanPurpose): Promise<Result> {
     await this.begin(purpose);
     for (;;) {
-      await giveTurns(this.context());
+      await runTimeSlices(this.context());
       const scan = await this.scan(purpose);
       if (scan?.finishedMs !== null) return scan!.result as Result;
     }

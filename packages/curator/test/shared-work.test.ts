@@ -16,7 +16,7 @@ const COPIES = {
   isReduced: false,
 };
 const BYTES = seededRandom(3).bytes(200);
-const WORKERS = 4;
+const MEMBERS = 4;
 
 let cluster: FakeCluster;
 let pagesRead: number;
@@ -36,8 +36,11 @@ function addEntries(kind: OutboxKind, count: number, shardIndexes = [0]): void {
 }
 
 function worker(number: number): CuratorContext {
-  const owns = (id: string) => Number(id.split('/').at(-1)) % WORKERS === number;
-  return { ...cluster.context(), share: { isLeader: number === 0, workers: () => WORKERS, owns } };
+  const owns = (id: string) => Number(id.split('/').at(-1)) % MEMBERS === number;
+  return {
+    ...cluster.context(),
+    share: { isLeader: number === 0, memberCount: () => MEMBERS, owns },
+  };
 }
 
 const retries = (context: CuratorContext) => new RetrySchedule(context.clock, 0);

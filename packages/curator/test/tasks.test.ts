@@ -39,14 +39,14 @@ const REDUCED = {
 
 const LARGE_BYTES = seededRandom(3).bytes(700_001);
 const SMALL_BYTES = seededRandom(4).bytes(500);
-/** Several windows of every shard; the period is prime to blocks and windows. */
+/** A blob with several windows per shard. Its pattern length is coprime to the block size. */
 const HUGE_BYTES = Buffer.alloc(3_333_333, seededRandom(5).bytes(65_537));
 const ALL = [0, 1, 2, 3, 4, 5];
 const HOUR_MS = 3_600_000;
 
 let cluster: FakeCluster;
 
-/** No delay: a task may be tried again at once. */
+/** A retry schedule without delay. */
 function retries(): RetrySchedule {
   return new RetrySchedule(systemClock, 0);
 }
@@ -229,13 +229,13 @@ describe('backfill', () => {
   it('sets a move aside that keeps failing, and finishes it when it can', async () => {
     const blob = cluster.putBlob(LARGE_BYTES, 1);
     cluster.setDisk('n0d0', 'lost');
-    const damaged = [1, 2].map((index) => cluster.shard(groupOf(1).slots[index]!, blob, index)!);
-    for (const shard of damaged) shard.isCorrupt = true;
+    const corrupt = [1, 2].map((index) => cluster.shard(groupOf(1).slots[index]!, blob, index)!);
+    for (const shard of corrupt) shard.isCorrupt = true;
     cluster.setGroup(1, move);
     const [backfills, context] = [new Backfills(), cluster.context()];
     for (let attempt = 0; attempt < 3; attempt += 1)
       await backfills.due(context)[0]!.run(context.signal);
-    for (const shard of damaged) shard.isCorrupt = false;
+    for (const shard of corrupt) shard.isCorrupt = false;
     expect(backfills.due(context)).toEqual([]);
     expect(backfills.stuck(context)).toEqual([{ pgId: 1, blobs: 1 }]);
     await backfills.retryStuck(context);
@@ -253,7 +253,7 @@ describe('backfill', () => {
   it('of more parity than data waits for slots that may hold what no other slot has', async () => {
     cluster = new FakeCluster([{ ...LARGE, profile: { k: 2, m: 4 } }]);
     const blob = cluster.putBlob(LARGE_BYTES, 1);
-    // All that is left of it is on the slot that moves and on another one; both are out.
+    // The blob's only shards are on the moving slot and one other, and both are unreachable.
     for (const index of [2, 3, 4, 5]) cluster.dropShard(blob, index);
     cluster.setNode('n0', 'down');
     cluster.setNode('n2', 'down');
@@ -264,7 +264,7 @@ describe('backfill', () => {
     await expect(backfillGroup(cluster.context(), groupOf(1))).rejects.toThrow('UNAVAILABLE');
     cluster.setNode('n2', 'up');
     await backfillGroup(cluster.context(), groupOf(1));
-    // It knows the blob now, and cannot prove a shard of it yet.
+    // The backfill now sees the blob, but cannot verify its shard yet.
     expect(groupOf(1).backfill).not.toBeNull();
   });
 
@@ -306,7 +306,7 @@ describe('a rebuild that waits for another move of its group', () => {
   });
 });
 
-describe('an index group that does not answer', () => {
+describe('an index group that does not respond', () => {
   it.each<[OutboxKind, number, (context: CuratorContext) => Promise<void>]>([
     ['repair', 1, (context) => repairOutbox(context, retries())],
     ['restripe', 3, (context) => restripeOutbox(context, retries())],
@@ -321,7 +321,7 @@ describe('an index group that does not answer', () => {
     };
     await run(cluster.context()).catch(() => undefined);
     expect(cluster.outbox).not.toContain(entry);
-    // No verification may take the unread repairs for none.
+    // An unread outbox must not look like an empty backlog to verification.
     expect(cluster.progress.backlog).toBeNull();
   });
 });
@@ -407,7 +407,7 @@ describe('restripe', () => {
     expect(cluster.intactSlots(currentBlob(), HUGE_BYTES)).toEqual(ALL);
   });
 
-  it('waits until a normal group is whole', async () => {
+  it('waits until a normal group is writable', async () => {
     const old = cluster.putBlob(LARGE_BYTES, 3);
     cluster.addEntry('restripe', old);
     cluster.setNode('n0', 'down');
@@ -497,7 +497,7 @@ describe('garbage', () => {
     expect(cluster.intactSlots(blob, LARGE_BYTES)).toEqual(ALL);
   });
 
-  it('never deletes when the re-check fails or answers short (R2: unknown is not absent)', async () => {
+  it('never deletes when the re-check fails or returns too few results (R2: unknown is not absent)', async () => {
     const blob = cluster.putBlob(LARGE_BYTES, 1, { isReferenced: false });
     cluster.addEntry('garbage', blob);
     cluster.nowMs += GRACE_MS;
@@ -516,7 +516,7 @@ describe('garbage', () => {
     expect(cluster.outbox).toHaveLength(1);
   });
 
-  it('keeps the entry until every slot has answered, however long it was away (R5)', async () => {
+  it('keeps the entry until every slot has responded, however long it was away (R5)', async () => {
     const blob = cluster.putBlob(LARGE_BYTES, 1, { isReferenced: false });
     cluster.addEntry('garbage', blob);
     cluster.nowMs += GRACE_MS;
@@ -628,14 +628,14 @@ describe('orphans', () => {
       'another replica knows its owner (a byte flipped under the leader)',
       (nodeId, honest) => (nodeId === 'm3' ? { ...honest, isReferenced: [true] } : honest),
     ],
-    ['only a minority answers', (nodeId, honest) => (nodeId === 'm1' ? honest : null)],
+    ['only a minority responds', (nodeId, honest) => (nodeId === 'm1' ? honest : null)],
     [
       'the others are behind the time up to which it could be committed',
       (nodeId, honest) =>
         nodeId === 'm1' ? honest : { ...honest, appliedMs: honest.appliedMs - 14 * HOUR_MS },
     ],
-    ['one replica answers for all', (_nodeId, honest) => ({ ...honest, nodeId: 'm1' })],
-    ['the answers are too short', (_nodeId, honest) => ({ ...honest, isReferenced: [] })],
+    ['one replica responds for all', (_nodeId, honest) => ({ ...honest, nodeId: 'm1' })],
+    ['the responses are too short', (_nodeId, honest) => ({ ...honest, isReferenced: [] })],
   ];
 
   it.each(doubts)('P4, R2: a blob that the leader does not know stays when %s', async (_, says) => {
@@ -651,7 +651,7 @@ describe('orphans', () => {
 });
 
 describe('scrub findings', () => {
-  it('become repair work once, for referenced shards in their place', async () => {
+  it('become repair work once, for referenced shards on their correct disk', async () => {
     const blob = cluster.putBlob(LARGE_BYTES, 1);
     const orphan = cluster.putBlob(LARGE_BYTES, 1, { isReferenced: false });
     const finding = { pgId: 1, diskId: 'n2d0', shardIndex: 1 };
@@ -666,14 +666,18 @@ describe('scrub findings', () => {
     expect(cluster.outbox[0]!.blob.blobId).toBe(blob.blobId);
   });
 
-  it('are asked of every disk but those whose recent heartbeat counts none', async () => {
+  it('are fetched from every disk but those whose recent heartbeat counts none', async () => {
     const context = cluster.context();
-    const [damaged, silent, unheard, ...intact] = [...context.view.map().disks.keys()];
+    const [corrupt, unresponsive, unheard, ...intact] = [...context.view.map().disks.keys()];
     const heard = (ageMs: number, corruptShards: number) => (diskId: string | undefined) => ({
       ageMs,
       disks: [{ diskId, corruptShards }],
     });
-    const storage = [heard(0, 1)(damaged), heard(9_000, 0)(silent), ...intact.map(heard(900, 0))];
+    const storage = [
+      heard(0, 1)(corrupt),
+      heard(9_000, 0)(unresponsive),
+      ...intact.map(heard(900, 0)),
+    ];
     const asked: string[] = [];
     await reportFindings(
       {
@@ -686,7 +690,7 @@ describe('scrub findings', () => {
       },
       new RetrySchedule(context.clock, 600_000),
     );
-    expect(asked).toEqual([damaged, silent, unheard]);
+    expect(asked).toEqual([corrupt, unresponsive, unheard]);
   });
 });
 

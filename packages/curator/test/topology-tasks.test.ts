@@ -57,7 +57,7 @@ describe('backfill from a disk that is alive', () => {
     expect(cluster.intactSlots(blob, BYTES)).toEqual(ALL);
   });
 
-  it('rebuilds what is damaged there', async () => {
+  it('rebuilds what is corrupt there', async () => {
     const blob = cluster.putBlob(BYTES, 1);
     cluster.shard('n0d0', blob, 0)!.isCorrupt = true;
     cluster.setGroup(1, MOVE);
@@ -102,7 +102,7 @@ describe('a blob that a write stored while a slot of it was moving', () => {
     const context = cluster.context();
     await repairOutbox(context, new RetrySchedule(context.clock, 0));
     expect(cluster.outbox).toHaveLength(1);
-    // The move passed it by.
+    // The backfill finishes without having seen the blob.
     cluster.setGroup(1, { slots: group().slots.with(0, 'n0d1'), state: 'active', backfill: null });
     await repairOutbox(context, new RetrySchedule(context.clock, 0));
     expect(cluster.outbox).toEqual([]);
@@ -113,7 +113,7 @@ describe('a blob that a write stored while a slot of it was moving', () => {
 describe('a disk that is drained', () => {
   const confirmed = (): unknown[] => cluster.rootCommands.map(({ name, args }) => [name, args]);
 
-  /** A blob that a write put on the disk of the slot while that moved away. */
+  /** Stores a blob with a shard on a slot's old disk, as a write that raced with a backfill. */
   function putLate(options: { readonly isReferenced?: boolean; readonly ageMs?: number } = {}) {
     const blob = cluster.putBlob(BYTES, 1, options);
     cluster.setGroup(1, { slots: group().slots.with(0, 'n0d1') });

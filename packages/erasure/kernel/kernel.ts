@@ -4,14 +4,11 @@
  * (Plank, Greenan, Miller: "Screaming Fast Galois Field Arithmetic Using Intel SIMD Instructions",
  * FAST '13).
  *
- * Compiled by `npm run generate kernel` into `src/gen/kernel-wasm.ts`. No allocation, no static data:
- * every address comes from the caller, who has checked it.
+ * Compiled by `npm run generate kernel` into `src/gen/kernel-wasm.ts`. No allocation, no static
+ * data: every address comes from the caller, who has checked it.
  */
 
-/**
- * k + rows tiles of this size stay in the L2 cache, so each further pair of rows reads from
- * there.
- */
+/** Tile size. k + rows tiles fit in the L2 cache, from which further row pairs then read. */
 const TILE_BYTES: u32 = 8192;
 
 /**

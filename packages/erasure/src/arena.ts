@@ -49,10 +49,7 @@ export class Arena {
     return offset;
   }
 
-  /**
-   * @throws RangeError when `offset` is not the start of an allocated range: a double free is a
-   * bug.
-   */
+  /** Frees the range at `offset`. @throws RangeError if it is not allocated (a double free) */
   free(offset: number): void {
     const sizeBytes = this.#used.get(offset);
     if (sizeBytes === undefined) throw new RangeError(`offset ${offset} is not allocated`);

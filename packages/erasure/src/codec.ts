@@ -12,7 +12,7 @@ export const VECTOR_BYTES = 16;
 /** A shard to compute, and the offset for its block. */
 export type ReconstructionTarget = ShardBlock;
 
-/** The memory below the arena belongs to the kernel. */
+/** Start of the arena in the codec's memory. The first page belongs to the coding kernel. */
 const ARENA_OFFSET = WASM_PAGE_BYTES;
 
 /**
@@ -150,10 +150,7 @@ function contiguous(count: number, offset: number, strideBytes: number): number[
   return Array.from({ length: count }, (_, index) => offset + index * strideBytes);
 }
 
-/**
- * Returns the first k present blocks. Data shards come first, so this needs the fewest
- * multiplications.
- */
+/** Returns the first k present blocks. Data shards come first, which minimises decoding. */
 function firstPresent(blocks: readonly (number | null)[], k: number): ShardBlock[] {
   const present: ShardBlock[] = [];
   for (let index = 0; index < blocks.length && present.length < k; index += 1) {

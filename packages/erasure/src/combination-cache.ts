@@ -4,16 +4,13 @@ import { NIBBLE_TABLE_BYTES, writeNibbleTables } from './galois-field';
 import { invertMatrix, multiplyRow } from './matrix';
 import type { Matrix } from './matrix';
 
-/** The shards to compute from k others, with the tables for the kernel. */
+/** A linear combination that computes target shards from k sources, as kernel lookup tables. */
 export interface Combination {
   /** For each target, for each source: two 16-byte nibble tables. */
   readonly tables: Uint8Array;
 }
 
-/**
- * A combination takes at most 8 KiB. Usually whole nodes fail, so few patterns are needed at a
- * time.
- */
+/** LRU cache capacity, at most 8 KiB each. Entire nodes usually fail, so patterns are few. */
 const COMBINATIONS_MAX = 256;
 
 /** Finds the coefficients that express some shards by k others, and caches the most recent ones. */
@@ -21,24 +18,24 @@ export class CombinationCache {
   readonly #matrices = new Map<string, Matrix>();
   readonly #combinations = new Map<string, Combination>();
 
-  /** `sources` and `targets` must be ascending and distinct, with exactly k sources. */
+  /** Returns the tables for `targets` from exactly k `sources`, both ascending and distinct. */
   get(
     profile: ErasureProfile,
     sources: readonly number[],
     targets: readonly number[],
   ): Combination {
     const key = `${profile.k}+${profile.m}:${bits(sources)}:${bits(targets)}`;
-    return this.#remember(key, () => makeCombination(this.#matrix(profile), sources, targets));
+    return this.#cached(key, () => makeCombination(this.#matrix(profile), sources, targets));
   }
 
   /** Returns a combination with one target: the sum of `coefficients[i]` · source i. */
   ofCoefficients(coefficients: Uint8Array): Combination {
-    return this.#remember(coefficients.join(), () => ({
+    return this.#cached(coefficients.join(), () => ({
       tables: tablesOf([coefficients]),
     }));
   }
 
-  #remember(key: string, make: () => Combination): Combination {
+  #cached(key: string, make: () => Combination): Combination {
     let combination = this.#combinations.get(key);
     if (combination === undefined) {
       combination = make();
@@ -49,8 +46,7 @@ export class CombinationCache {
     } else {
       this.#combinations.delete(key);
     }
-    // A Map iterates in insertion order. The last used entry moves to the end, and the oldest is
-    // removed.
+    // A Map iterates in insertion order, so reinserting makes the entry the most recently used.
     this.#combinations.set(key, combination);
     return combination;
   }
@@ -66,10 +62,7 @@ export class CombinationCache {
   }
 }
 
-/**
- * Returns the coefficients that express shard `target` by k others: one for each of `sources`, in
- * order.
- */
+/** Returns the coefficient of each of the k `sources` in the sum that yields shard `target`. */
 export function coefficientsOf(
   profile: ErasureProfile,
   sources: readonly number[],
@@ -84,7 +77,7 @@ export function coefficientsOf(
   return multiplyRow(rows[profile.k] as Uint8Array, decode);
 }
 
-/** shards = E · data, sources = S · data, so targets = T · S⁻¹ · sources. */
+/** Computes T · S⁻¹, where S and T are the encoding matrix rows of the sources and targets. */
 function makeCombination(
   matrix: Matrix,
   sources: readonly number[],

@@ -28,17 +28,14 @@ export function invert(a: number): number {
   return EXP[GROUP_ORDER - (LOG[a] as number)] as number;
 }
 
-/** Returns `base` to the power of `exponent`. Any base to the power of 0 is 1, as in the crate. */
+/** Returns `base` to the power of `exponent`. 0⁰ is 1, as in `reed-solomon-erasure`. */
 export function power(base: number, exponent: number): number {
   if (exponent === 0) return 1;
   if (base === 0) return 0;
   return EXP[((LOG[base] as number) * exponent) % GROUP_ORDER] as number;
 }
 
-/**
- * Size of the two 16-entry tables of one coefficient: the products with the low and the high
- * nibbles.
- */
+/** Size of one coefficient's two 16-entry product tables, for the low and the high nibble. */
 export const NIBBLE_TABLE_BYTES = 32;
 
 /** Writes the split tables of `coefficient`: x·c = low[x & 15] ^ high[x >> 4]. */

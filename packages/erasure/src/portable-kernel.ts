@@ -16,7 +16,7 @@ interface Library {
   ): number;
 }
 
-/** One instance serves all kernels of a thread, because every call is synchronous. */
+/** The loaded library. All kernels of a thread share it, because every call is synchronous. */
 let loaded: { library: Library; presenceOffset: number; shardsOffset: number } | undefined;
 
 /** The kernel for processors without SIMD, on top of `reed-solomon-erasure`. */
@@ -56,7 +56,7 @@ export class PortableKernel implements Kernel {
     }
   }
 
-  /** The library takes no coefficients, so the partial sums of a repair use product tables. */
+  /** Computes a linear combination with product tables, as the library takes no coefficients. */
   combine(
     coefficients: Uint8Array,
     sourceOffsets: readonly number[],
@@ -81,7 +81,7 @@ function loadLibrary(): NonNullable<typeof loaded> {
   // The package's main module takes pointers, but does not export the memory that they refer to.
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded synchronously, on demand
   const library = require('reed-solomon-erasure/reed_solomon_erasure_bg.js') as Library;
-  // It exports no allocator either. Its own never touches pages that others have added.
+  // The library exports no allocator, so grow its memory. It never uses pages that others add.
   const presenceOffset = library.memory.grow(1 + SHARDS_MAX) * WASM_PAGE_BYTES;
   return { library, presenceOffset, shardsOffset: presenceOffset + WASM_PAGE_BYTES };
 }

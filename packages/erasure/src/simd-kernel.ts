@@ -6,9 +6,9 @@ import { KERNEL_WASM_BASE64 } from './gen/kernel-wasm';
 import type { Kernel, ShardBlock } from './kernel';
 import { instantiateWasm, WASM_PAGE_BYTES } from './wasm';
 
-/** The first page has the current coefficient tables and the two address lists. */
+/** Offset of the coefficient tables in the first page. The two address lists follow them. */
 const TABLES_OFFSET = 1024;
-/** k · m is greatest for 16+16. */
+/** Size of the largest set of coefficient tables: k · m is greatest for 16+16. */
 const TABLES_BYTES = (SHARDS_MAX / 2) ** 2 * NIBBLE_TABLE_BYTES;
 const SOURCES_OFFSET = TABLES_OFFSET + TABLES_BYTES;
 const TARGETS_OFFSET = SOURCES_OFFSET + SHARDS_MAX * 4;
@@ -28,7 +28,7 @@ export class SimdKernel implements Kernel {
   readonly #exports: KernelExports;
   readonly #addresses: Uint32Array;
   readonly #combinations = new CombinationCache();
-  /** The tables that are in memory now. Most calls use the same ones again. */
+  /** The coefficient tables now in the kernel's memory. Most calls reuse them. */
   #loaded: Uint8Array | null = null;
 
   constructor(pages: number) {

@@ -21,8 +21,8 @@ export const HAS_SIMD = WebAssembly.validate(decodeBase64(KERNEL_WASM_BASE64));
 const modules = new Map<string, object>();
 
 /**
- * Instantiates any module of `npm run generate kernel` with `pages` pages of memory. The memory never
- * grows, so views of it stay valid.
+ * Instantiates a module built by `npm run generate kernel`, with `pages` pages of memory. The
+ * memory never grows, so views of it stay valid.
  */
 export function instantiateWasm(
   base64: string,

@@ -5,7 +5,7 @@ import { Arena } from '../src/index';
 const CAPACITY_BYTES = 64 * 64;
 
 describe('Arena', () => {
-  it('never hands out a byte twice, and is whole again once all is freed', () => {
+  it('never hands out a byte twice, and is one free range again once all is freed', () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ allocate: fc.integer({ min: 1, max: 900 }) }),
@@ -40,7 +40,7 @@ describe('Arena', () => {
     );
   });
 
-  it('answers null when it is full', () => {
+  it('returns null when it is full', () => {
     const arena = new Arena(0, 128);
     expect(arena.allocate(65)).toBe(0);
     expect(arena.allocate(1)).toBeNull();

@@ -14,9 +14,8 @@ declare const WebAssembly: {
 const PAGE_BYTES = 65_536;
 
 /**
- * The Rust crate `reed-solomon-erasure` as its author compiled it to WASM: the reference that
- * every byte of the codec is compared with. Shards lie one behind the other at `shardsOffset`, in
- * pages that were added to its memory, where its own allocator does not look.
+ * The reference implementation for codec tests: the Rust crate `reed-solomon-erasure` as WASM.
+ * Shards are contiguous at `shardsOffset`, in added memory pages that its allocator never uses.
  */
 export class ReedSolomonOracle {
   readonly #exports: OracleExports;
@@ -32,7 +31,7 @@ export class ReedSolomonOracle {
     this.shardsOffset = this.#availableOffset + PAGE_BYTES;
   }
 
-  /** Its memory may grow in any call, so take a fresh view after each. */
+  /** A fresh view of the library's memory, which any call may grow. */
   bytes(): Uint8Array {
     return new Uint8Array(this.#exports.memory.buffer);
   }

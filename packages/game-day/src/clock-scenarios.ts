@@ -2,7 +2,7 @@ import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 
 const STEP_MS = 30 * 86_400_000;
-/** A gateway whose clock is 15 minutes off rejects the signatures of the clients, as S3 does. */
+/** Clock step for gateways. At 15 minutes they would reject client signatures, as S3 does. */
 const GATEWAY_STEP_MS = 10 * 60_000;
 
 function clockStep(direction: 'forward' | 'back', scope: 'minority' | 'all'): Scenario {
@@ -34,7 +34,7 @@ function clockStep(direction: 'forward' | 'back', scope: 'minority' | 'all'): Sc
   };
 }
 
-/** Steps of the wall clock, which `status` must report, and their correction. */
+/** Scenarios that step the wall clock and correct it. `azimuth status` must report the skew. */
 export const CLOCK_SCENARIOS: readonly Scenario[] = [
   clockStep('forward', 'minority'),
   clockStep('back', 'minority'),

@@ -20,14 +20,14 @@ import { liveNodes, readClusterDocument } from './dev-cluster/cluster-document';
 import type { ProcessDocument, RegionDocument } from './dev-cluster/cluster-document';
 import { sendControl } from './dev-cluster/control-socket';
 import type { ControlAction } from './dev-cluster/control-socket';
-import type { PlacedRule } from './dev-cluster/links/link-rule';
+import type { ScopedRule } from './dev-cluster/links/link-rule';
 import type { GameDayContext } from './game-day-context';
 import { STATUS_PAUSE_MS, waitUntilProtected } from './tested-cluster';
 import type { TestedCluster } from './tested-cluster';
 
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
-/** The root leader begins a split within a second. */
+/** Time window that covers an index group split. The root leader starts one within a second. */
 const SPLIT_MS = 1_500;
 
 export interface ClusterUnderTestOptions extends GameDayContext {
@@ -44,7 +44,7 @@ export class ClusterUnderTest implements TestedCluster {
   /** Times of the injected faults, oldest first. */
   readonly #faultsMs: number[] = [];
 
-  /** The cluster must be complete now: the processes that run now are the ones to restore later. */
+  /** Records the live nodes as the set to restore after faults, so all must be running. */
   constructor(options: ClusterUnderTestOptions) {
     this.#options = options;
     this.#all = liveNodes(this.region());
@@ -84,8 +84,8 @@ export class ClusterUnderTest implements TestedCluster {
     return this.#options.clock.sleep(durationMs);
   }
 
-  /** Sets faults on links. A new rule replaces the previous rule between the same two places. */
-  async links(...rules: readonly PlacedRule[]): Promise<void> {
+  /** Sets link faults. A new rule replaces the previous one between the same zones or nodes. */
+  async links(...rules: readonly ScopedRule[]): Promise<void> {
     this.#noteFault();
     await sendControl(this.#options.directory, { action: 'set-links', rules });
   }
@@ -112,15 +112,12 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#setFaults(NO_FAULTS, names);
   }
 
-  /**
-   * Nodes whose disks got errors since the last `healFaults`. The cluster fences such disks
-   * permanently.
-   */
+  /** Nodes with disk errors since the last `healFaults`. The cluster fences such disks for good. */
   nodesWithFailingDisks(): readonly string[] {
     return this.#failing;
   }
 
-  /** The nodes with a role. */
+  /** The names of the nodes with this role. */
   nodes(role: string): readonly string[] {
     return this.#all.filter((each) => each.role === role).map(({ node }) => node);
   }
@@ -130,7 +127,7 @@ export class ClusterUnderTest implements TestedCluster {
     return this.#all.filter(({ zone }) => zones.includes(zone)).map(({ node }) => node);
   }
 
-  /** @throws StoreError UNAVAILABLE when the status does not report `what` within 15 s */
+  /** Polls the cluster status until `isReported`. @throws StoreError UNAVAILABLE after 15 s */
   async waitForStatus(what: string, isReported: (status: ClusterStatus) => boolean): Promise<void> {
     const { clock, inspector } = this.#options;
     const deadlineMs = clock.monotonicMs() + LEADER_TIMEOUT_MS;
@@ -168,7 +165,7 @@ export class ClusterUnderTest implements TestedCluster {
     return required(this.#all.find(({ node }) => node === leader)?.zone, 'leader');
   }
 
-  /** Asks for one more index group. Returns at a random moment before, in or after the split. */
+  /** Requests an index group split. Returns at a random moment before, during or after it. */
   async beginSplit(): Promise<void> {
     const { inspector, clock, random } = this.#options;
     const { settings } = required(await inspector.map(LEADER_TIMEOUT_MS), 'cluster map');
@@ -181,7 +178,7 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#options.inspector.split({ to: this.#indexGroups, wait: true });
   }
 
-  /** Gives each node of these roles a server of its own, if it can have one, to fail alone. */
+  /** Moves each node of these roles into its own server, if possible, so that it can fail alone. */
   async separate(roles: readonly string[]): Promise<void> {
     const { processes, hasStorageServers } = this.region();
     const movable = roles.filter(
@@ -256,7 +253,7 @@ export class ClusterUnderTest implements TestedCluster {
     this.#faultsMs.push(this.#options.clock.monotonicMs());
   }
 
-  /** The disk of the storage node with this name, or all disks of the server with it. */
+  /** The disk directories of the storage node or server with this name. */
   #disksOf(name: string): string[] {
     return this.#all
       .filter(({ role, node, id }) => role === 'storage' && [node, id].includes(name))

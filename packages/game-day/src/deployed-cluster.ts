@@ -19,13 +19,13 @@ const NOTICED_POLLS_MAX = 40;
 export interface DeployedCluster {
   readonly endpoint: S3Endpoint;
   readonly faults: {
-    /** Hits one zone, if possible the one with this metadata node. Resolves at the fault. */
+    /** Fails one zone, preferably that of metadata node `leader`. Resolves as the fault begins. */
     inject(fault: ZoneFault, leader: string): Promise<void>;
     heal(fault: ZoneFault): Promise<void>;
   };
 }
 
-/** As `runGameDay`, with the zone failures that a platform can cause. */
+/** Runs the zone failure scenarios on a deployed cluster. Returns true when all pass. */
 export function runDeployedGameDay(
   { endpoint, faults }: DeployedCluster,
   plan: GameDayPlan,
@@ -62,7 +62,7 @@ export function runDeployedGameDay(
   }));
 }
 
-/** A fault that the platform did not deliver must not count as a fault that was survived. */
+/** Waits until a storage node is down, which proves that the platform delivered the fault. */
 async function requireNodeDown({ inspector, clock }: GameDayContext): Promise<void> {
   for (let poll = 0; poll < NOTICED_POLLS_MAX; poll += 1) {
     const map = await inspector.map(ZONE_LOSS.read);

@@ -1,4 +1,4 @@
-/** Drills of states that need an operator. Each follows the advice of `status` until it is healthy. */
+/** Drills for failures that need an operator. Each follows the advice of `azimuth status`. */
 import { createHash } from 'node:crypto';
 
 import { invalidArgument, required, StoreError, sumOf, systemNetwork } from '@azimuth/common';
@@ -12,17 +12,17 @@ const MIB = 1024 * 1024;
 const REQUEST_TIMEOUT_MS = 30_000;
 const POLL_MS = 1_000;
 const STEP_TIMEOUT_MS = 3 * 60_000;
-/** The default grace period of garbage collection, and time for the work. */
+/** How long to wait for garbage collection: its default grace period plus working time. */
 const GARBAGE_TIMEOUT_MS = 10 * 60_000 + STEP_TIMEOUT_MS;
 const FILLED_DISK_BYTES_MAX = 1024 * MIB;
 const FILLER_BYTES = 5 * MIB;
-/** Inline, replicated and erasure-coded. */
+/** One object size for each storage form: inline, replicated and erasure-coded. */
 const SIZES_BYTES = [100, 20_000, 300_000];
 const OBJECTS_PER_SIZE = 10;
 
 export const FULL_DISKS_IN_OUTAGE = drillScenario({
   name: 'full-in-outage',
-  story: 'The disks fill up and a zone is killed. Deleting objects must make room for writes.',
+  story: 'The disks fill up and a zone is killed. Deleting objects must free space for writes.',
   async play(drill, { cluster, inspector }) {
     if ((await drill.disks()).some(({ capacityBytes }) => capacityBytes > FILLED_DISK_BYTES_MAX))
       throw invalidArgument(
@@ -40,7 +40,7 @@ export const FULL_DISKS_IN_OUTAGE = drillScenario({
     for (const key of drill.keys.slice(1)) await drill.remove(key);
     await drill.until('free space', () => drill.put('after', 2 * FILLER_BYTES), GARBAGE_TIMEOUT_MS);
     await cluster.startStopped();
-    // The first filler stays, and so does the last object, perhaps also in its reduced form.
+    // Up to three blobs remain: the first filler, the last object, and its reduced-profile copy.
     const { k, m } = required(await inspector.map(REQUEST_TIMEOUT_MS), 'map').settings
       .erasureProfile;
     const isClean = async () => (await countShards()) <= shardsBefore + 3 * (k + m);
@@ -124,7 +124,7 @@ class Drill {
   readonly #options: RunOptions;
 
   constructor(options: RunOptions) {
-    const limits = { silentMsMax: REQUEST_TIMEOUT_MS };
+    const limits = { idleTimeoutMs: REQUEST_TIMEOUT_MS };
     this.#options = options;
     this.#session = new S3Session(
       options.cluster.endpoint(),
@@ -141,7 +141,7 @@ class Drill {
     await this.#send('PUT', '');
   }
 
-  /** @throws StoreError INVALID_ARGUMENT when the cluster may have a bucket of a user */
+  /** Guards a destructive drill. @throws StoreError INVALID_ARGUMENT if user buckets may exist */
   async requireNoOtherData(): Promise<void> {
     const { status, body } = await this.#session.send({ method: 'GET', path: '/' });
     const names = [...elementsOf(body.toString(), 'Name')];

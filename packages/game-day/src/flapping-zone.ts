@@ -3,16 +3,16 @@ import { required } from '@azimuth/common';
 import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 
-/** Longer than the heartbeat time-out, so that the zone is marked down. */
+/** A stall longer than the heartbeat timeout, so that the zone is marked down. */
 const STALL_MS = 4_000;
-/** Makes a gap in the heartbeats that stays within the time-out. */
+/** A stall that delays heartbeats, but stays within the heartbeat timeout. */
 const SHORT_STALL_MS = 1_600;
-/** The first four hold-downs. The fifth is longer than any outage that P3 allows. */
+/** A flapping zone's first four hold-down times. The fifth exceeds the outage limit (P3). */
 const HOLD_DOWNS_MS = [1_000, 2_000, 4_000, 8_000];
 /** Time for a thawed zone to reconnect. */
 const RECONNECT_MS = 2_500;
 
-/** A flapping zone beside a dead one: the hold-down must not take out the second zone. */
+/** One zone flaps while another is dead. The hold-down must not keep both out of service. */
 export const FLAPPING_ZONE: Scenario = {
   name: 'zone-flap',
   story:
@@ -20,7 +20,7 @@ export const FLAPPING_ZONE: Scenario = {
   needs: [],
   outageMsMax: ZONE_LOSS,
   async inject(cluster) {
-    // The root leader must survive, because only it remembers the flaps.
+    // Spare the root leader, because the flap counts live only in its memory.
     const follower = async (except?: string): Promise<string> => {
       const leading = await cluster.leadingZone();
       const zone = cluster.zones().find((each) => each !== leading && each !== except);

@@ -6,14 +6,14 @@ import type { ClusterMap } from '@azimuth/placement';
 export interface GameDayPlan {
   /** Directory of the running development cluster. */
   readonly data: string;
-  /** Null runs every scenario and pair that the cluster supports. */
+  /** The scenario names. Null runs every scenario and pair that the cluster supports. */
   readonly scenarios: readonly string[] | null;
   /** Duration of the workload in each phase: before the fault, during it and after the repair. */
   readonly seconds: number;
   readonly clients: number;
   /** Repeat the scenarios until this many operations are checked; without it, they run once. */
   readonly operations?: number;
-  /** Default: random. */
+  /** The seed of all random choices. Default: random. */
   readonly seed?: number;
   /** Directory of the report. Without it, none is written. */
   readonly report?: string;
@@ -30,31 +30,31 @@ export interface GameDayContext {
   readonly show: (document: object, lines: readonly string[]) => void;
 }
 
-/** The questions of a game day to the cluster. The command line answers them. */
+/** The admin operations that a game day needs. The CLI implements them. */
 export interface ClusterInspector {
   status(): Promise<ClusterStatus>;
-  /** @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE */
+  /** Checks an object's shards. @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE */
   explain(object: { readonly bucket: string; readonly key: string }): Promise<Explanation>;
-  /** Returns null when no root leader answers in time. */
+  /** Fetches the cluster map; null when no root leader responds in time. */
   map(timeoutMs: number): Promise<ClusterMap | null>;
   /** The verdict of `azimuth status`. */
   health(): Promise<ResultOf<'GetStatus'>['health']>;
-  /** As `azimuth recovery loss accept --yes`. Returns the versions that it lists. */
+  /** Accepts data loss, like `azimuth recovery loss accept --yes`. Returns the lost versions. */
   acceptLoss(): Promise<readonly StepOf<'AcceptLoss'>[]>;
-  /** As `azimuth disk remove`. */
+  /** Removes a disk from the cluster, like `azimuth disk remove`. */
   removeDisk(diskId: string): Promise<unknown>;
-  /** As `azimuth metadata split`. */
+  /** Splits index groups until there are `to`, like `azimuth metadata split`. */
   split(order: { readonly to: number; readonly wait: boolean }): Promise<unknown>;
 }
 
-/** What an operator does with two regions. The command line does it. */
+/** The region failover operations that a game day needs. The CLI implements them. */
 export interface RegionSwitch {
   /** A bucket that is in both regions. */
   readonly bucket: string;
   /** Versions of region `from` that have not arrived in region `to`. */
   backlog(from: string, to: string): Promise<number>;
-  /** Moves the writes at once. Returns the number of versions that it reports as not arrived. */
+  /** Fails over to region `to` at once. Returns the reported number of unreplicated versions. */
   failOver(to: string): Promise<number>;
-  /** Moves the writes when everything has arrived. */
+  /** Moves the writes to region `to` once replication has caught up. */
   failBack(to: string): Promise<void>;
 }

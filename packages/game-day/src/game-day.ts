@@ -9,7 +9,7 @@ import { ClusterUnderTest } from './cluster-under-test';
 import type { ClusterInspector, GameDayContext, GameDayPlan } from './game-day-context';
 import { hasPassed, problemsOf, renderMarkdown, renderTimeline, seconds } from './report';
 import type { GameDayReport } from './report';
-import { brokenOffResult, runScenario } from './run-scenario';
+import { abortedResult, runScenario } from './run-scenario';
 import type { Scenario } from './scenario';
 import { chooseScenarios, missingFlags } from './scenario-choice';
 import type { RunOptions, ScenarioResult } from './scenario-result';
@@ -33,7 +33,7 @@ export function runGameDay(plan: GameDayPlan, context: GameDayContext): Promise<
   });
 }
 
-/** The course of a game day on any cluster. `open` gets the seeded source of random choices. */
+/** Runs a game day on any kind of cluster. `open` receives the seeded random generator. */
 export async function runScenarios<Cluster extends TestedCluster>(
   plan: GameDayPlan,
   context: GameDayContext,
@@ -58,7 +58,7 @@ export async function runScenarios<Cluster extends TestedCluster>(
     const buckets = { bucket, versionedBucket: `${bucket}-versions` };
     const options = { ...plan, ...context, ...buckets, cluster, random };
     const result = await runOne(scenario, options).catch((error: unknown) =>
-      brokenOffResult(scenario, error),
+      abortedResult(scenario, error),
     );
     results.push(result);
     show({ ...result, hasPassed: hasPassed(result) }, renderResult(result));
@@ -116,7 +116,7 @@ async function runOne<Cluster extends TestedCluster>(
 
 async function describe(inspector: ClusterInspector): Promise<string> {
   const map = await inspector.map(SETUP_TIMEOUT_MS);
-  if (map === null) return 'a cluster that no longer answers';
+  if (map === null) return 'a cluster that no longer responds';
   const { zones, erasureProfile } = map.settings;
   return (
     `${counted(zones.length, 'zone')}, ${counted(map.nodes.size, 'storage node')}, ` +
@@ -128,7 +128,7 @@ function renderResult(result: ScenarioResult): string[] {
   const { name, operations, witnessed, outageMs, protectedAfterMs } = result;
   const verdict = `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked`;
   const problems = problemsOf(result).map((problem) => `  ${problem}`);
-  // A scenario with a course of its own measures no outage.
+  // A scenario with a custom `run` measures no outage.
   if (result.timeline.endAt === 0) return [verdict, ...problems];
   return [
     `${verdict}, ` +

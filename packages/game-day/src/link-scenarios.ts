@@ -1,13 +1,13 @@
 import type { ClusterUnderTest } from './cluster-under-test';
 import { HEALTHY_LINK } from './dev-cluster/links/link-rule';
-import type { LinkRule, PlacedRule } from './dev-cluster/links/link-rule';
+import type { LinkRule, ScopedRule } from './dev-cluster/links/link-rule';
 import { ZONE_LOSS } from './scenario';
 import type { Scenario } from './scenario';
 
 const CUT: LinkRule = { ...HEALTHY_LINK, isCut: true };
 const HOUR_MS = 3_600_000;
 
-function bothWays(a: string, b: string, rule: LinkRule): PlacedRule[] {
+function bothWays(a: string, b: string, rule: LinkRule): ScopedRule[] {
   return [
     { from: a, to: b, rule },
     { from: b, to: a, rule },
@@ -15,7 +15,7 @@ function bothWays(a: string, b: string, rule: LinkRule): PlacedRule[] {
 }
 
 /** Returns a fault whose rules depend on the zone of the root leader and on the other zones. */
-function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => PlacedRule[]) {
+function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => ScopedRule[]) {
   return async (cluster: ClusterUnderTest): Promise<void> => {
     const leading = await cluster.leadingZone();
     const others = cluster.zones().filter((zone) => zone !== leading);
@@ -24,7 +24,7 @@ function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => P
 }
 
 /** The rule for all links between zones. */
-function betweenAll(zones: readonly string[], rule: LinkRule): PlacedRule[] {
+function betweenAll(zones: readonly string[], rule: LinkRule): ScopedRule[] {
   return zones.flatMap((a, index) => zones.slice(index + 1).flatMap((b) => bothWays(a, b, rule)));
 }
 

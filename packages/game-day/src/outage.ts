@@ -10,8 +10,8 @@ export interface Outage {
 }
 
 /**
- * Computes the longest outages of a scenario. Each failure counts from the last fault before it.
- * When zones restart one after the other, P3 therefore applies to each restart separately.
+ * Computes a scenario's longest outages. Each failure counts from the last fault before it, so in a
+ * rolling restart the outage limit (P3) applies to each restart separately.
  *
  * @param faultsMs times of the faults, oldest first, on the same clock as the failures.
  * @param healMs failures from this time on are ignored.

@@ -22,7 +22,7 @@ const ABOUT = {
   outageMsMax: null,
 };
 
-/** The recovery point that the failover reports must be what is really missing (P5). */
+/** Fails over between regions, and checks the reported recovery point against reality (P5). */
 export const REGION_FAILOVER: Scenario = {
   ...ABOUT,
   needs: ['regions'],
@@ -42,7 +42,7 @@ async function runDrill(options: RunOptions): Promise<ScenarioResult> {
   try {
     const before = `${prefix}/before/`;
     await one.write(before, phaseSeconds);
-    // A copy whose acknowledgement is lost would count as missing, so none may be under way now.
+    // Drain replication first: a copy whose acknowledgement is lost would count as missing.
     while ((await regions.backlog(one.name, two.name)) > 0) await clock.sleep(PAUSE_MS);
     await cluster.node('kill', ...cluster.nodes('replication'));
     const load = one.write(`${before}lost-`, phaseSeconds);
@@ -109,7 +109,7 @@ class DrilledRegion {
     this.name = region.name;
     this.#path = `/${options.regions.bucket}`;
     this.#options = options;
-    const limits = { silentMsMax: REQUEST_TIMEOUT_MS, socketsMax: options.clients };
+    const limits = { idleTimeoutMs: REQUEST_TIMEOUT_MS, socketsMax: options.clients };
     this.#session = new S3Session(
       endpointOf(region),
       { network: systemNetwork, clock: options.clock },
@@ -126,8 +126,8 @@ class DrilledRegion {
         const key = `${prefix}${number}-${count}`;
         const body = createHash('sha256').update(key).digest();
         const call = { method: 'PUT', path: `${this.#path}/${encodeKey(key)}`, body } as const;
-        const answer = await this.#session.send(call).catch(() => null);
-        if (answer?.status !== 200) return;
+        const response = await this.#session.send(call).catch(() => null);
+        if (response?.status !== 200) return;
         this.acknowledged.push(key);
       }
     };

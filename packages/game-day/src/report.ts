@@ -42,7 +42,7 @@ export function renderMarkdown(report: GameDayReport): string {
       'of a zone, where requests may fail until the fault ends.',
     '- **Successful**: the share of all requests in the three phases. No request was retried.',
     '- **Protected after**: the time from the end of the fault to "0 shards missing".',
-    '- **Checks**: the answers for each key are linearizable, each body matches its ETag, and ' +
+    '- **Checks**: the responses for each key are linearizable, each body matches its ETag, and ' +
       'the storage nodes read every shard.',
     '',
     '![Failed requests over time](timeline.svg)',
@@ -81,10 +81,10 @@ function renderStory(result: ScenarioResult): string[] {
   ];
 }
 
-/** The share of requests that got a valid answer. */
+/** The percentage of requests that got a valid response. */
 function availability({ requests, failures }: ScenarioResult, kind: 'read' | 'write'): string {
-  const asked = requests[kind] + failures[kind];
-  return asked === 0 ? '-' : `${((requests[kind] / asked) * 100).toFixed(2)} %`;
+  const total = requests[kind] + failures[kind];
+  return total === 0 ? '-' : `${((requests[kind] / total) * 100).toFixed(2)} %`;
 }
 
 export function seconds(milliseconds: number): string {

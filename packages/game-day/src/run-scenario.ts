@@ -16,7 +16,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const READ_BACK_ATTEMPTS = 5;
 const READ_BACK_PAUSE_MS = 1_000;
 
-/** Runs a workload before, during and after a fault, and checks every promise. */
+/** Runs a workload before, during and after a fault, and checks all guarantees. */
 export async function runScenario<Cluster extends TestedCluster>(
   scenario: Scenario<Cluster>,
   options: RunOptions<Cluster>,
@@ -28,21 +28,21 @@ export async function runScenario<Cluster extends TestedCluster>(
   const host = { network: systemNetwork, clock };
   const sessions = Array.from(
     { length: clients },
-    () => new S3Session(endpoint, host, { silentMsMax: REQUEST_TIMEOUT_MS }),
+    () => new S3Session(endpoint, host, { idleTimeoutMs: REQUEST_TIMEOUT_MS }),
   );
   const workload = new Workload({ ...options, sessions, history });
   const startMs = clock.monotonicMs();
-  let isHurt = false;
+  let isFaultActive = false;
   try {
     workload.start();
     await clock.sleep(phaseSeconds * 1000);
     const faultMs = clock.monotonicMs();
-    isHurt = true;
+    isFaultActive = true;
     await scenario.inject(cluster);
     await clock.sleep(phaseSeconds * 1000);
     const healMs = clock.monotonicMs();
     await scenario.heal(cluster);
-    isHurt = false;
+    isFaultActive = false;
     const healedMs = clock.monotonicMs();
     await clock.sleep(phaseSeconds * 1000);
     await workload.stop();
@@ -82,14 +82,14 @@ export async function runScenario<Cluster extends TestedCluster>(
     };
   } finally {
     // Repair the fault even after an error, so that it does not affect the next scenario.
-    if (isHurt) await scenario.heal(cluster).catch(() => undefined);
+    if (isFaultActive) await scenario.heal(cluster).catch(() => undefined);
     await workload.stop();
     for (const session of sessions) session.close();
   }
 }
 
 /** The result for a scenario that could not finish. It counts as a failure. */
-export function brokenOffResult(scenario: Scenario<never>, error: unknown): ScenarioResult {
+export function abortedResult(scenario: Scenario<never>, error: unknown): ScenarioResult {
   const reason = error instanceof Error ? error.message : String(error);
   return {
     ...plainResult(scenario),
@@ -114,7 +114,7 @@ async function readBack(workload: Workload, session: S3Session, clock: Clock): P
   }
 }
 
-/** Verifies all shards that the workload left: each storage node reads the shards in its slots. */
+/** Has the storage nodes read and verify all shards of the workload's objects. */
 async function verifyShards(
   history: History,
   { inspector, bucket, versionedBucket }: RunOptions<unknown>,

@@ -4,10 +4,10 @@ import type { RegionDocument } from './dev-cluster/cluster-document';
 import type { Scenario, ScenarioNeed } from './scenario';
 import { pairOf, PAIRS, SCENARIOS } from './scenarios';
 
-/** The flag of `azimuth dev` that each need requires. */
+/** The `azimuth dev` flag that satisfies each scenario requirement. */
 const STARTED_WITH: Readonly<Record<ScenarioNeed, string>> = {
   links: '--links',
-  // Every kind of link can add delays if the kernel has netem. Proxies can without it.
+  // Proxies can always add delays; network namespaces need netem in the kernel.
   delays: '--links=proxy',
   faults: '--faults',
   regions: '--regions 2',
@@ -40,7 +40,7 @@ export function chooseScenarios(names: readonly string[] | null): readonly Scena
   return pickScenarios([...SCENARIOS, ...pairs], names);
 }
 
-/** @throws StoreError INVALID_ARGUMENT for a name that is not in `every` */
+/** Selects scenarios by name; null selects all. @throws StoreError INVALID_ARGUMENT if unknown */
 export function pickScenarios<Cluster>(
   every: readonly Scenario<Cluster>[],
   names: readonly string[] | null,

@@ -7,7 +7,6 @@ import type { RequestKind } from './workload/workload';
 export interface RunOptions<Cluster = ClusterUnderTest> extends GameDayContext, GameDayPlan {
   readonly cluster: Cluster;
   readonly bucket: string;
-  /** A bucket with versioning. */
   readonly versionedBucket: string;
 }
 
@@ -17,11 +16,11 @@ export interface ScenarioResult extends HistoryVerdict {
   readonly seconds: number;
   readonly requests: { readonly read: number; readonly write: number };
   readonly failures: { readonly read: number; readonly write: number };
-  /** Number of failures by answer or error. */
+  /** Number of failed requests, by response or error. */
   readonly failureReasons: Readonly<Record<string, number>>;
-  /** See `outageOf`. */
+  /** The longest time from a fault to a failed request, for reads and for writes. */
   readonly outageMs: Outage;
-  /** Longest outages that P3 allows. */
+  /** The longest outages that the availability guarantee (P3) allows; null for no limit. */
   readonly outageMsMax: Outage | null;
   /** Time from the end of the fault until no shard is missing. */
   readonly protectedAfterMs: number;

@@ -11,18 +11,18 @@ export interface Scenario<Cluster = ClusterUnderTest> {
   /** Describes the fault in one sentence for the report. */
   readonly story: string;
   /**
-   * Longest outages after the fault that P3 allows, in ms. Null when the fault affects more than
-   * one zone. Service may then stop until `heal`, but no data may be lost.
+   * The longest outages that the availability guarantee (P3) allows, in ms. Null when the fault
+   * affects more than one zone. Service may then stop until `heal`, but no data may be lost.
    */
   readonly outageMsMax: Outage | null;
   readonly needs: readonly ScenarioNeed[];
-  /** True when it fills or destroys disks. It then runs only by name, and not with `--all`. */
+  /** True for a scenario that fills or destroys disks. It runs only by name, not with `--all`. */
   readonly isOptIn?: boolean;
-  /** Roles whose nodes must leave the servers of their zones before the scenario begins. */
+  /** Roles whose nodes must each move into their own server before the scenario begins. */
   readonly separates?: readonly string[];
   inject(cluster: Cluster): Promise<void>;
   heal(cluster: Cluster): Promise<void>;
-  /** Replaces the usual course: workload, fault, repair and the checks of P1 to P4. */
+  /** Replaces the default sequence: workload, fault, healing, and checks of guarantees P1 to P4. */
   run?(options: RunOptions<Cluster>): Promise<ScenarioResult>;
 }
 

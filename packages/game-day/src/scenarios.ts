@@ -17,7 +17,7 @@ export const CALM = {
   heal: () => Promise.resolve(),
 } satisfies Scenario<TestedCluster>;
 
-/** Most faults need no option of the cluster, and end when its stopped processes start again. */
+/** Scenario defaults for a fault that needs no cluster flag and heals by restarting processes. */
 const PROCESS_FAULT = {
   needs: [],
   outageMsMax: ZONE_LOSS,
@@ -65,7 +65,7 @@ export const SCENARIOS: readonly Scenario[] = [
     ...PROCESS_FAULT,
     name: 'gateway-kill',
     separates: ['gateway'],
-    story: 'One gateway is killed. Clients use the front door.',
+    story: 'One gateway is killed. Clients use the load balancer.',
     inject: (cluster) => cluster.node('kill', cluster.anyNode('gateway')),
   },
   {
@@ -132,7 +132,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...CLOCK_SCENARIOS,
 ];
 
-/** Pairs of simultaneous faults. `keepsService` tells whether P3 applies as for a single fault. */
+/** Pairs of simultaneous faults. With `keepsService`, the outage limit (P3) still applies. */
 export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
@@ -158,7 +158,7 @@ export const PAIRS = [
   { first: 'clock-step', second: 'power-loss', keepsService: false },
 ] as const;
 
-/** Limits the run when there are never enough operations. */
+/** Maximum repetitions of the scenarios, in case the target operation count is never reached. */
 const ROUNDS_MAX = 1_000;
 
 /** Progress of a game day. */

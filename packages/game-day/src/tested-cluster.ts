@@ -7,7 +7,7 @@ import type { ClusterInspector } from './game-day-context';
 const PROTECTED_TIMEOUT_MS = 180_000;
 export const STATUS_PAUSE_MS = 500;
 
-/** What the course of every scenario needs of its cluster. */
+/** The cluster operations that every scenario needs. */
 export interface TestedCluster {
   endpoint(): S3Endpoint;
   /** `sinceMs` itself, followed by the times of all faults that were injected since then. */
@@ -17,7 +17,7 @@ export interface TestedCluster {
 }
 
 /**
- * Resolves when no shard is missing and no group is degraded.
+ * Resolves when no shard is missing and no placement group is degraded.
  *
  * @throws StoreError TIMEOUT after 3 minutes.
  */
@@ -25,8 +25,8 @@ export async function waitUntilProtected(inspector: ClusterInspector, clock: Clo
   const deadlineMs = clock.monotonicMs() + PROTECTED_TIMEOUT_MS;
   for (;;) {
     const { shardsMissing, placementGroups, backlog } = await inspector.status();
-    const isWhole = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
-    if (shardsMissing === 0 && isWhole) return;
+    const isIntact = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
+    if (shardsMissing === 0 && isIntact) return;
     if (clock.monotonicMs() > deadlineMs) {
       throw new StoreError('TIMEOUT', {
         reason: `shards are still missing: ${shardsMissing ?? 'an unknown number'}`,

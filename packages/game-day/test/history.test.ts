@@ -70,6 +70,6 @@ describe('the history of a game day (K-8: lists show what was acknowledged)', ()
     });
     const { operations, keys, violations } = history.check();
     expect({ operations, keys }).toEqual({ operations: 2, keys: 1 });
-    expect(violations).toEqual(['k: the answers are not linearizable']);
+    expect(violations).toEqual(['k: the responses are not linearizable']);
   });
 });

@@ -79,7 +79,7 @@ describe('the search for a linearization of one key', () => {
       });
     });
 
-  it('accepts every run of a register, also with answers lost', () => {
+  it('accepts every run of a register, also with responses lost', () => {
     fc.assert(
       fc.property(runs, fc.infiniteStream(fc.boolean()), (history, isLost) => {
         const seen = history.map((each) =>

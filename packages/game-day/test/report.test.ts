@@ -46,7 +46,7 @@ describe('the report of a game day', () => {
     );
   });
 
-  it.each([{ violations: ['k: the answers are not linearizable'] }, { undecidedKeys: ['k'] }])(
+  it.each([{ violations: ['k: the responses are not linearizable'] }, { undecidedKeys: ['k'] }])(
     'does not pass a scenario with %j, and says why',
     (more) => {
       const failed = result(more);

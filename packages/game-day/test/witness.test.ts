@@ -69,7 +69,7 @@ describe('the replay in the order of the log', () => {
     ],
     ['a lost write that never took effect', [lost('a', 0), get(null, [3, 4], query(7))]],
     [
-      'an answer whose place nobody knows',
+      'a response whose log position nobody knows',
       [
         put('a', [0, 9], null),
         get(null, [0, 3], query(4)),
@@ -94,7 +94,7 @@ describe('the replay in the order of the log', () => {
     ],
     ['a refusal without reason', [create('a', 'refused', [0, 5], command(2))]],
     [
-      'a lost write that is seen before it was asked for',
+      'a lost write that is seen before it was requested',
       [get('a', [0, 1], query(3)), lost('a', 2)],
     ],
     [
@@ -107,19 +107,22 @@ describe('the replay in the order of the log', () => {
         get('a', [7, 8], query(9)),
       ],
     ],
-    ['an answered write that left no trace', [put('a', [0, 1], null), get(null, [2, 3], query(4))]],
+    [
+      'an acknowledged write that left no trace',
+      [put('a', [0, 1], null), get(null, [2, 3], query(4))],
+    ],
   ])('does not explain %s', (_, operations) => {
     expect(replayInLogOrder(OBJECT_MODEL, operations).verdict).toBe('disagrees');
   });
 
-  it('gives up when too many places would have to be tried', () => {
+  it('gives up when too many positions would have to be tried', () => {
     const operations = Array.from({ length: 8 }, (_, i) => lost(`e${i}`, i));
     expect(replayInLogOrder(OBJECT_MODEL, operations).verdict).toBe('undecided');
   });
 });
 
 describe('the order of the log against real time', () => {
-  it('a write that was answered comes before what was asked for after it', () => {
+  it('a write that was acknowledged comes before what was requested after it', () => {
     const early = put('a', [0, 1], command(5));
     expect(misplacedInTime([early, get('a', [2, 3], query(5))])).toEqual([]);
     const stale = get(null, [2, 3], query(4));

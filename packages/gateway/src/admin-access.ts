@@ -8,10 +8,10 @@ import type { NodeRuntime } from '@azimuth/runtime';
 import type { GatewayConfig } from './gateway-config';
 
 /**
- * Opens the cluster with the admin identity, for the admin API alone. It connects at the first
- * call, and shares the view of the gateway. Null when the gateway has no such identity.
+ * Opens cluster access with the admin TLS identity, for the admin API only. It connects lazily and
+ * shares the gateway's cluster view. Returns null if the gateway has no admin identity.
  *
- * @throws StoreError UNAUTHENTICATED when the files of the identity cannot be read
+ * @throws StoreError UNAUTHENTICATED when the identity files cannot be read
  */
 export function openAdminAccess(
   config: GatewayConfig,
@@ -48,7 +48,7 @@ export function openAdminAccess(
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
     isReservedPath: nodeHost.admin?.isReservedPath,
-    // This view has been watching all along, so a wait would not bring a leader.
+    // The view watches continuously, so if it is stale there is no leader worth waiting for.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
     close: async () => {
       storage.close();

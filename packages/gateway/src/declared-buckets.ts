@@ -9,12 +9,12 @@ import type { GatewayConfig } from './gateway-config';
 import { newBucketOf } from './s3/bucket/new-bucket';
 
 const RETRY_MS = 250;
-/** Later runs find nothing to do. */
+/** Interval of the bucket creation job. Runs after the first success are no-ops. */
 const INTERVAL_MS = 86_400_000;
 
 /**
- * Creates the buckets of the setting `buckets` for the root account, once after each start. One that
- * exists stays as it is. `pending` has the names that are left.
+ * Returns the startup job that creates the buckets in the `buckets` setting for the root account.
+ * Existing buckets are untouched. `pending` holds the names not yet processed.
  */
 export function declaredBuckets(
   { buckets, clusterId }: GatewayConfig,
@@ -28,9 +28,9 @@ export function declaredBuckets(
       const bucket = newBucketOf({ name, owner }, DEFAULT_CONFIGURATIONS, random);
       await metadata.root('CreateBucket', bucket, { signal }).catch((error: unknown) => {
         if (!(error instanceof StoreError) || error.isRetryable) throw error;
-        // A refusal must not keep a gateway from serving the other buckets.
+        // Only log a permanent error, so that the gateway still serves the other buckets.
         if (!hasCode(error, 'BUCKET_EXISTS') || error.detail['owner'] !== owner)
-          logger.error({ bucket: name, error }, 'cannot create a bucket of the setting buckets');
+          logger.error({ bucket: name, error }, 'cannot create a declared bucket');
       });
       pending.delete(name);
     }

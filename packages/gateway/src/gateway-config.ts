@@ -35,9 +35,9 @@ export const gatewayConfigSchema = z.object({
   adminTlsDirectory: z.string().min(1).optional(),
   /** Control URL of `azimuth dev`, through which operators can kill zones. */
   gameDayUrl: unsafe(redacted(z.url().optional())),
-  /** False stores an object in clear unless its request or its bucket asks for encryption. */
+  /** If false, objects are stored in plaintext unless the request or bucket requires encryption. */
   encryptByDefault: z.boolean().default(true),
-  /** How long access logs and audit events wait for their delivery. A crash loses them. */
+  /** How long access logs and audit events are buffered. A crash loses the buffer. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
   /** Port for S3 requests. Default: `port`; a free port on a static node. */
   httpPort: portSchema.default(0),
@@ -64,42 +64,41 @@ export const gatewayConfigSchema = z.object({
   allowSignatureV2: z.boolean().default(false),
   /** Refuses Signature Version 2 in URLs and POST forms, where SDKs still use it. */
   refusePresignedV2: z.boolean().default(false),
-  /** Lets a PUT or a part that will be locked come without a digest, as MinIO does (O-14). */
+  /** Accepts Object Lock uploads without Content-MD5 or a checksum, as MinIO does (O-14). */
   allowLockWithoutDigest: z.boolean().default(false),
   /**
    * Accepts requests that MinIO accepts and AWS rejects, without granting more access. Implies
    * `allowSignatureV2` and `allowLockWithoutDigest`. See docs/from-minio.md.
    */
   minioCompatibility: z.boolean().default(false),
-  /** Buckets of the root account that a start creates, unless they exist. */
+  /** Buckets to create for the root account at startup, unless they exist. */
   buckets: listOf(bucketNameSchema).default([]),
   /** File that declares accounts and users. See docs/operations/identities.md. */
   identitiesFile: z.string().min(1).optional(),
   /** Identity providers for AssumeRoleWithWebIdentity. */
   oidc: jsonOf(tokenIssuersSchema).default([]),
-  /** PEM file of authorities to trust for identity providers, in addition to those of Node.js. */
+  /** PEM file of CAs to trust for identity providers, in addition to those of Node.js. */
   oidcAuthorities: z.string().min(1).optional(),
   /** Allows identity providers at `http:` URLs on loopback addresses, for tests. */
   oidcLoopbackHttp: unsafe(z.boolean().default(false)),
   /** Domains whose subdomains are buckets. `localhost` is always one of them. */
   domains: domainsSchema.default([]),
-  /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
+  /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted. */
   trustedProxies: addressRangesSchema.default([]),
-  /** Memory for request bodies. Transfers beyond it wait. Default: by the size of the memory. */
+  /** Memory for request bodies. Transfers beyond it wait. Default: derived from total memory. */
   bodyMemoryBytes: z.coerce
     .number()
     .int()
     .min(16 * 1024 * 1024)
     .max(2 * 1024 * 1024 * 1024)
     .optional(),
-  /** Requests that run or wait in a queue. Further ones get `SlowDown`. */
+  /** Limit on running and queued requests. Further ones get `SlowDown`. */
   requestsInFlightMax: z.coerce.number().int().min(1).default(2560),
-  /** Most client connections on all ports together. Default: by the descriptor limit. */
+  /** Limit on client connections across all ports. Default: derived from the descriptor limit. */
   connectionsMax: z.coerce.number().int().min(1).optional(),
   /**
-   * Most connections from one address, or from one IPv6 network of 64 bits. Default: three quarters
-   * of `connectionsMax`. 0 turns the limit off. It does not apply to `trustedProxies`, because each of
-   * them has many clients.
+   * Limit on connections per IPv4 address or IPv6 /64, except `trustedProxies`. 0 turns it off.
+   * Default: three quarters of `connectionsMax`.
    */
   connectionsPerAddressMax: z.coerce.number().int().min(0).optional(),
   /** Time that a client has to send the headers of a request. */
@@ -113,7 +112,7 @@ export const gatewayConfigSchema = z.object({
    * not ready in this time, and asks clients to close their connections.
    */
   lameDuckMs: z.coerce.number().int().min(0).max(20_000).default(0),
-  /** How long a gateway that stops waits for requests in flight. */
+  /** How long shutdown waits for requests in flight. */
   drainMs: z.coerce.number().int().min(0).default(5_000),
 });
 

@@ -33,12 +33,13 @@ export interface IdentityParts {
   readonly siblings: Siblings;
 }
 
-/** The parts of a gateway that identify callers and decide what they may do. */
+/** The gateway's authentication, authorization and key management components. */
 export type GatewayIdentity = ReturnType<typeof openIdentity>;
 
 /**
- * @throws StoreError INVALID_ARGUMENT for weak credentials, a refused file of identities, or
- *   refused keys of an identity provider.
+ * Builds the gateway's authentication, authorization and key management components.
+ *
+ * @throws StoreError INVALID_ARGUMENT for weak credentials, or invalid identities or provider keys
  */
 export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   const { accessKey, secretKey, region, clusterId, identitiesFile } = config;
@@ -95,15 +96,15 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
       serve: (request: Parameters<QueryApi['serve']>[0]) =>
         isKmsRequest(request) ? serveKms(request, kmsApi) : queryApi.serve(request),
     },
-    /** True while the keys of the identities file may still be unknown. */
+    /** True while access keys from the identities file may not have been applied yet. */
     isStarting: () => file?.isStarting === true,
-    /** Reads the files of identities and of keys again. Faults in them are logged. */
+    /** Reloads the identities file and the identity providers' keys. Errors are logged. */
     reload() {
       file?.reload();
       try {
         providers.reload();
       } catch (error) {
-        logger.error({ error }, 'keys of an identity provider refused; the old ones stay');
+        logger.error({ error }, 'cannot reload identity provider keys; keeping the old ones');
       }
     },
     async close() {

@@ -12,7 +12,7 @@ import type { OperationContext } from './s3/operation';
 import { isRefused, OPERATIONS } from './s3/operations';
 import { NO_BODY } from './s3/request';
 
-/** Starts the job of the import, and returns a context whose requests read through to its source. */
+/** Starts the import job. Returns a context whose requests read through to the import source. */
 export function startImport(
   context: OperationContext,
   { nodeId }: { readonly nodeId: string },
@@ -36,7 +36,7 @@ export function startImport(
   return { ...context, importSource };
 }
 
-/** The settings of an import go through the operations of S3, so they get the same checks. */
+/** Applies imported bucket configurations through the S3 handlers, to reuse their validation. */
 function configureThrough(context: OperationContext): Configure {
   return (name, { bucket, document, caller }) => {
     const operation = required(OPERATIONS.get(name), name);

@@ -39,8 +39,8 @@ import type { GatewayServer, RequestHandler, ServerOptions } from './http/server
 import { WebsiteEndpoint } from './http/website-endpoint';
 import { downloadsMax, s3RequestsMax } from './machine-limits';
 import { destinationInspector } from './s3/configuration/replication/destination-inspector';
-import { bulkDeleteSlots } from './s3/object/delete/delete-objects';
-import { formUploadSlots } from './s3/object/form/post-object';
+import { bulkDeleteLimiter } from './s3/object/delete/delete-objects';
+import { formUploadLimiter } from './s3/object/form/post-object';
 import type { OperationContext } from './s3/operation';
 import { OPERATIONS } from './s3/operations';
 import { loadServerCertificate, watchCertificate } from './server-certificate';
@@ -51,7 +51,7 @@ export interface GatewayParts extends IdentityParts {
   readonly registry: Registry;
   readonly boundary: ErrorBoundary;
   readonly listen: Listen;
-  /** Without it, the admin API refuses all calls. */
+  /** Cluster access for the admin API, which rejects all calls if this is absent. */
   readonly admin?: ClusterAccess | null;
 }
 
@@ -62,7 +62,7 @@ export interface GatewayService extends Service {
   readonly websitePort: number | null;
   readonly consolePort: number | null;
   readonly adminPort: number;
-  /** Reads the identities, the keys of identity providers and the certificate again. */
+  /** Reloads the identities file, the identity providers' keys and the TLS certificate. */
   reload(): void;
 }
 
@@ -87,14 +87,14 @@ export function startGateway(
   return startService(async (onClose) => {
     const identity = openIdentity(config, parts);
     onClose(() => identity.close());
-    // The admin port opens last, but it must answer until the requests have drained.
+    // The admin port opens last, but must stay open until requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
     const own = operationContextOf(config, parts, identity);
     const context = startImport(own, config, parts, onClose);
     const reports = reportsOf(config, parts, context);
     onClose(() => reports.close());
-    // Each joins when it has started, so that a later failure closes it.
+    // Each server is added once it listens, so that a later startup failure closes it.
     const servers: GatewayServer[] = [];
     onClose(() => Promise.all(servers.map((each) => each.close())));
     const urls = new PublicUrls(config);
@@ -176,8 +176,8 @@ function endpointsOf(
   const whyNotReady = (): string | null => {
     const rootKey = awaitedRootKey(keys.kms.keyring.rootKey);
     if (rootKey !== null) return rootKey;
-    if (!isServing()) return 'a leader of the metadata that it can reach';
-    if (pendingBuckets.size > 0) return 'the buckets of the setting buckets to be created';
+    if (!isServing()) return 'a reachable metadata leader';
+    if (pendingBuckets.size > 0) return 'the declared buckets to be created';
     return isStarting() ? 'the identities file to be applied' : null;
   };
   const whyNotActive = (): string | null =>
@@ -202,7 +202,7 @@ function hasDisks({ view, random }: GatewayParts): boolean {
   return chooseWriteGroup(view.map(), { kind: 'erasure', isSuspect, random }) !== null;
 }
 
-/** True while the region takes the writes of clients, as far as this gateway knows. */
+/** True if the cluster view is fresh and shows this region as active for client writes. */
 function takesWrites(view: ClusterView): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && regionStateOf(view.map()).mode === 'active';
 }
@@ -224,7 +224,7 @@ function serverOptionsOf(config: GatewayConfig, shared: SharedOptions): ServerOp
   };
 }
 
-/** Starts one pipeline for HTTP and HTTPS, the websites and the console, as far as configured. */
+/** Starts the HTTP server and, if configured, the HTTPS, website and console servers. */
 async function startServers(
   files: FileSystem,
   config: GatewayConfig,
@@ -280,10 +280,10 @@ function operationContextOf(
     destinations: destinationInspector(rootKey ?? null, { network, clock }),
     targets: new Targets({ metadata, view, network, clock, rootKey }),
     tails: new EventTails({ metadata, view, clock }),
-    // Each request sets it in a copy. V8 copies fast only when the field exists.
+    // Set per request in a copy of the context. V8 copies faster if the field already exists.
     onCopySource: undefined,
-    bulkDeletes: bulkDeleteSlots(),
-    formUploads: formUploadSlots(),
+    bulkDeletes: bulkDeleteLimiter(),
+    formUploads: formUploadLimiter(),
     allowLockWithoutDigest: allowLockWithoutDigest || minioCompatibility,
     minioCompatibility,
   };
@@ -344,7 +344,7 @@ function pipelineOptionsOf(
   };
 }
 
-/** Returns a name that support can look up, but that tells outsiders nothing about the nodes. */
+/** Returns the opaque S3 host id: a hash that identifies this node only to operators. */
 function hostIdOf({ clusterId, nodeId }: GatewayConfig): string {
   return createHash('sha256').update(`${clusterId}/${nodeId}`).digest('base64url');
 }

@@ -2,13 +2,13 @@
 import { descriptorBudget } from '@azimuth/common';
 
 const MIB = 1024 * 1024;
-/** Enough for 500 slow uploads of one account at 4+2. */
+/** Cap on the default body memory: enough for 500 slow 4+2 uploads from one account. */
 const BODY_MEMORY_BYTES_MAX = 720 * MIB;
 const BODY_MEMORY_BYTES_MIN = 64 * MIB;
 const CONNECTIONS_MAX = 4_096;
-/** For Node itself, listening ports, logs and the connections between nodes. */
+/** File descriptors reserved for Node itself, listening ports, logs and inter-node connections. */
 const BASE_DESCRIPTORS = 128;
-/** An upload at 4+2 keeps six shards open, each with two files, and a socket unless it is local. */
+/** File descriptors per transfer: at 4+2, six shards with two files each, and remote sockets. */
 const DESCRIPTORS_OF_TRANSFER = 16;
 const TRANSFERS_MIN = 8;
 const DOWNLOADS_MIN = 64;
@@ -32,7 +32,7 @@ export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: numbe
   return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));
 }
 
-/** How many transfers fit beside the connections of clients and the file caches of the disks. */
+/** Returns how many transfers fit in the file descriptors left by connections and disk caches. */
 export function transfersMax(descriptors: number): number {
   const cached =
     descriptorBudget('levelTables', descriptors) + descriptorBudget('idleSegments', descriptors);

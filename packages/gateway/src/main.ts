@@ -9,7 +9,7 @@ import { Counter, Gauge } from 'prom-client';
 import type { Registry } from 'prom-client';
 
 import { openAdminAccess } from './admin-access';
-import { DamageReporter } from './damage-reporter';
+import { CorruptionReporter } from './corruption-reporter';
 import { parseGatewayConfig } from './gateway-config';
 import type { GatewayConfig } from './gateway-config';
 import { startGateway } from './gateway-service';
@@ -32,7 +32,7 @@ export async function runGateway(
   requireStrongCredentials(config.accessKey, config.secretKey);
   if (config.rootKey === undefined) {
     throw new StoreError('INVALID_ARGUMENT', {
-      reason: 'the setting rootKey is missing, so secrets cannot be sealed or opened',
+      reason: 'the setting rootKey is missing, so secrets cannot be encrypted or decrypted',
       hint: 'see docs/operations/encryption.md',
     });
   }
@@ -43,7 +43,7 @@ export async function runGateway(
   });
 }
 
-/** Opens the parts of a gateway that are not its servers. They close with the node. */
+/** Opens the gateway's cluster clients and data path. They close with the node. */
 function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   const { logger, registry, siblings, listen, onClose } = runtime;
   const boundary = new ErrorBoundary(logger, registry);
@@ -51,8 +51,8 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
   const clients = connectCluster(config, { ...runtime, clock }, { withIdentities: true });
   const leaders = watchLeaders(clients);
   onClose(() => leaders.close());
-  const damage = new DamageReporter(clients);
-  onClose(() => damage.close());
+  const reporter = new CorruptionReporter(clients);
+  onClose(() => reporter.close());
   const descriptors = runtime.process.descriptorLimit();
   if (descriptors < RECOMMENDED_DESCRIPTORS_MIN) {
     const fields = { descriptors, transfersMax: transfersMax(descriptors) };
@@ -63,9 +63,9 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
     codec: createCodec({ arenaBytes: config.bodyMemoryBytes }),
     transfersMax: transfersMax(descriptors),
     zone: config.zone,
-    onShardDamaged: (blob, shardIndex) => damage.report(blob, shardIndex),
+    onShardDamaged: (blob, shardIndex) => reporter.report(blob, shardIndex),
   });
-  // Discards in flight still need the storage nodes.
+  // Let in-flight blob discards finish before the storage clients close.
   onClose(() => dataPath.idle());
   registerGauges(registry, dataPath, { view: clients.view, leaders });
   const admin = openAdminAccess(config, { ...runtime, clock }, clients.view);
@@ -119,11 +119,11 @@ function registerGauges(
   });
   new Gauge({
     name: 'azimuth_gateway_leader_silence_seconds',
-    help: 'Longest time since a Raft leader answered this gateway, while others reach that leader.',
+    help: 'Longest time since a Raft leader responded to this gateway, while others can reach it.',
     aggregator: 'max',
     registers: [registry],
     collect() {
-      this.set(leaders.silentMs() / 1000);
+      this.set(leaders.unresponsiveMs() / 1000);
     },
   });
 }

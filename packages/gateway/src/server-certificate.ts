@@ -7,7 +7,7 @@ import type { GatewayConfig } from './gateway-config';
 
 const POLL_INTERVAL_MS = 5_000;
 
-/** @throws StoreError INVALID_ARGUMENT when the files are not a certificate and its key. */
+/** Loads the HTTPS certificate and key. @throws StoreError INVALID_ARGUMENT if they are invalid */
 export function loadServerCertificate(
   files: FileSystem,
   { httpsCertificate, httpsKey }: Pick<GatewayConfig, 'httpsCertificate' | 'httpsKey'>,
@@ -35,8 +35,8 @@ export function loadServerCertificate(
 }
 
 /**
- * Calls `onChange` when one of the files changes, until the returned function is called. It polls,
- * because Kubernetes replaces a secret by switching a link to its directory.
+ * Calls `onChange` when the certificate or key file changes, until the returned function is called.
+ * It polls, because Kubernetes updates a secret by swapping a directory symlink.
  */
 export function watchCertificate(
   { files, clock }: { readonly files: FileSystem; readonly clock: Clock },

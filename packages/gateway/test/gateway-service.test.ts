@@ -63,16 +63,16 @@ interface Fixture {
   readonly gateway: GatewayService;
   readonly logger: LogLines;
   readonly view: { ageOfViewMs: number; mode: RegionState['mode'] };
-  readonly leaders: { silentMs: number };
+  readonly leaders: { unresponsiveMs: number };
 }
 
 async function start(config = configOf()): Promise<Fixture> {
   const logger = new LogLines();
   const view: Fixture['view'] = { ageOfViewMs: 0, mode: 'active' };
-  const leaders = { silentMs: 0 };
+  const leaders = { unresponsiveMs: 0 };
   const registry = new Registry();
   const parts: GatewayParts = {
-    // Requests of these tests end before either of them is needed.
+    // These tests never reach the metadata client or the data path.
     metadata: {} as MetadataClient,
     dataPath: {} as DataPath,
     view: {
@@ -89,7 +89,7 @@ async function start(config = configOf()): Promise<Fixture> {
     } as unknown as ClusterView,
     leaders: {
       noteRequests: () => undefined,
-      silentMs: () => leaders.silentMs,
+      unresponsiveMs: () => leaders.unresponsiveMs,
       close: () => undefined,
     },
     clock: systemClock,
@@ -121,11 +121,11 @@ describe('the gateway as a process', () => {
   it('is ready while its view of the cluster is fresh', async () => {
     const { gateway, view } = await start();
     const statuses = async (): Promise<number[]> => {
-      const answers = [
+      const responses = [
         await get(gateway.adminPort, '/livez'),
         await get(gateway.adminPort, '/readyz'),
       ];
-      return answers.map(({ status }) => status);
+      return responses.map(({ status }) => status);
     };
     const fresh = await statuses();
     view.ageOfViewMs = 5_001;
@@ -141,10 +141,10 @@ describe('the gateway as a process', () => {
     ]);
   });
 
-  it('is ready only while every leader that others reach answers (P3)', async () => {
+  it('is ready only while every leader that others reach responds (P3)', async () => {
     const { gateway, leaders } = await start();
-    const statusAfter = async (silentMs: number): Promise<number> => {
-      leaders.silentMs = silentMs;
+    const statusAfter = async (unresponsiveMs: number): Promise<number> => {
+      leaders.unresponsiveMs = unresponsiveMs;
       return (await get(gateway.adminPort, '/readyz')).status;
     };
     const statuses = [await statusAfter(2_900), await statusAfter(3_100), await statusAfter(900)];
@@ -156,18 +156,18 @@ describe('the gateway as a process', () => {
   it('tells load balancers whether its region takes writes', async () => {
     const { gateway, view } = await start();
     const ask = () => get(gateway.adminPort, '/active');
-    const answers = [await ask()];
+    const responses = [await ask()];
     view.mode = 'passive';
-    answers.push(await ask());
+    responses.push(await ask());
     Object.assign(view, { mode: 'active', ageOfViewMs: 5_001 });
-    answers.push(await ask());
+    responses.push(await ask());
     await gateway.close();
 
-    expect(answers.map(({ status }) => status)).toEqual([200, 503, 503]);
-    expect(answers[1]!.text).toContain('waits for this region to become active');
+    expect(responses.map(({ status }) => status)).toEqual([200, 503, 503]);
+    expect(responses[1]!.text).toContain('waits for this region to become active');
   });
 
-  it('shows its secret nowhere (table rows 18 and 41)', async () => {
+  it('shows its secret nowhere', async () => {
     const { gateway, logger } = await start();
     let seen = '';
     for (const path of ['/', '/bucket', '/bucket/key?acl', '/?X-Amz-Signature=00', '/%zz']) {

@@ -41,14 +41,14 @@ async function issue(): Promise<void> {
   writeFileSync(files().httpsKey, keyPem);
 }
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly text: string;
   readonly fingerprint: string;
   readonly protocol: string | null;
 }
 
-function listBuckets(port: number, host = '127.0.0.1'): Promise<Answer> {
+function listBuckets(port: number, host = '127.0.0.1'): Promise<TestResponse> {
   const headers = signHeaders(
     {
       method: 'GET',
@@ -90,11 +90,11 @@ describe('HTTPS', () => {
     gateway = await ClusterGateway.start({ httpsPort: 0, ...files() });
     const { httpsPort } = gateway.service;
 
-    const answer = await listBuckets(httpsPort ?? 0);
+    const response = await listBuckets(httpsPort ?? 0);
     const byName = await listBuckets(httpsPort ?? 0, 'localhost');
 
-    expect([answer.status, byName.status, answer.protocol]).toEqual([200, 200, 'TLSv1.3']);
-    expect(answer.text).toContain('<ListAllMyBucketsResult');
+    expect([response.status, byName.status, response.protocol]).toEqual([200, 200, 'TLSv1.3']);
+    expect(response.text).toContain('<ListAllMyBucketsResult');
   });
 
   it('takes a renewed certificate on reload, and keeps the old one when the new is bad', async () => {
@@ -121,7 +121,7 @@ describe('HTTPS', () => {
 
     const certificate = new X509Certificate(certPem);
     expect(certificate.subjectAltName).toBe('DNS:localhost');
-    // serverAuth alone: it cannot be the client of anybody.
+    // Only the serverAuth usage, so the certificate cannot authenticate a client.
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
   });
 

@@ -27,7 +27,7 @@ beforeEach(async () => {
 });
 afterEach(() => gateway.close());
 
-/** Returns the function that reads the next line; null at the regular end of the answer. */
+/** Returns the function that reads the next line; null at the regular end of the response. */
 async function listen(caller: Caller, target = LISTEN): Promise<() => Promise<unknown>> {
   const lines = createInterface(await gateway.open(caller, target))[Symbol.asyncIterator]();
   const next = async (): Promise<unknown> =>

@@ -41,7 +41,7 @@ function configFile(change: Readonly<Record<string, unknown>> = {}): string {
     nodeId: 'gateway-a',
     zone: 'a',
     tlsDirectory: directory,
-    // Nothing listens there.
+    // Port 1 is closed, so the metadata peer is unreachable.
     metadataPeers: [{ nodeId: 'metadata-a', zone: 'a', host: '127.0.0.1', port: 1 }],
     accessKey: 'ACCESSKEY01',
     secretKey: SECRET,
@@ -93,15 +93,15 @@ describe('the gateway process', () => {
         timestamp: new Date().toISOString().replaceAll(/[-:]|\.\d+/g, ''),
       },
     );
-    const answer = await send(gateway.httpPort, path, { method: 'PUT', headers: signed });
+    const response = await send(gateway.httpPort, path, { method: 'PUT', headers: signed });
     await gateway.close();
     await gateway.close();
 
     expect([ready.status, live.status]).toEqual([503, 200]);
     expect(metrics.text).toContain('azimuth_gateway_body_memory_bytes{direction="write"} 0');
-    expect([answer.status, answer.retryAfter]).toEqual([503, '1']);
-    expect(answer.text).toContain('<Code>ServiceUnavailable</Code>');
-    expect(answer.text).toContain('quorum of the metadata nodes');
+    expect([response.status, response.retryAfter]).toEqual([503, '1']);
+    expect(response.text).toContain('<Code>ServiceUnavailable</Code>');
+    expect(response.text).toContain('quorum of the metadata nodes');
   }, 30_000);
 
   it.each([

@@ -2,7 +2,7 @@
 import { S3 } from '@aws-sdk/client-s3';
 import { parseRequestHead } from '@azimuth/s3-protocol';
 
-import { answerMinioRequest } from '../src/http/minio-requests';
+import { handleMinioRequest } from '../src/http/minio-requests';
 import { ClusterGateway, refusalOf, ROOT } from './support/cluster-gateway';
 
 const SIGNED = { authorization: 'AWS4-HMAC-SHA256 …' };
@@ -16,7 +16,7 @@ function statusOf(
   const [method = '', url = ''] = request.split(' ');
   const rawHeaders = Object.entries({ host: 'localhost', ...headers }).flat();
   const head = parseRequestHead({ method, url, rawHeaders }, ['localhost']);
-  return answerMinioRequest(head, { isReady: () => isReady, hasDisks: () => hasDisks })?.status;
+  return handleMinioRequest(head, { isReady: () => isReady, hasDisks: () => hasDisks })?.status;
 }
 
 describe('the paths of MinIO', () => {

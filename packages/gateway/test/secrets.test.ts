@@ -6,7 +6,7 @@ import {
 } from '@aws-sdk/client-iam';
 import { CreateBucketCommand, ListBucketsCommand } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { openTokenKey } from '@azimuth/iam';
+import { unwrapTokenKey } from '@azimuth/iam';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
 
 import { allow, ClusterGateway, refusalOf, ROOT, trust } from './support/cluster-gateway';
@@ -20,12 +20,12 @@ beforeEach(async () => {
 afterEach(() => gateway.close());
 
 async function text(port: number, path: string, init?: RequestInit): Promise<string> {
-  const answer = await fetch(`http://127.0.0.1:${port}${path}`, init);
-  return `${JSON.stringify([...answer.headers])}${await answer.text()}`;
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, init);
+  return `${JSON.stringify([...response.headers])}${await response.text()}`;
 }
 
-describe('secrets (table rows 18 and 41)', () => {
-  it('are in no log, no metric, no stored record, no answer and no error, whatever was asked', async () => {
+describe('secrets', () => {
+  it('are in no log, no metric, no stored record, no response and no error, whatever was asked', async () => {
     const iam = gateway.iam();
     const { Account } = await gateway.sts().send(new GetCallerIdentityCommand({}));
     await iam.send(new CreateUserCommand({ UserName: 'alice' }));
@@ -50,7 +50,7 @@ describe('secrets (table rows 18 and 41)', () => {
       ROOT.secretAccessKey,
       alice.secretAccessKey,
       Credentials?.SecretAccessKey ?? '',
-      ...tokenKeys.map((key) => openTokenKey(key, TEST_ROOT_KEY)!.secret),
+      ...tokenKeys.map((key) => unwrapTokenKey(key, TEST_ROOT_KEY)!.secret),
     ];
     expect(new Set(secrets).size).toBe(4);
 
@@ -89,7 +89,7 @@ describe('secrets (table rows 18 and 41)', () => {
     ['ROOTACCESSKEY0001', ''],
     ['ROOTACCESSKEY0001', 'minioadminminioadmin'],
     ['', 'a long enough secret'],
-  ])('of %j and %j do not start a gateway (table row 40)', async (accessKey, secretKey) => {
+  ])('of %j and %j do not start a gateway', async (accessKey, secretKey) => {
     await expect(ClusterGateway.start({ accessKey, secretKey })).rejects.toThrow(
       'INVALID_ARGUMENT',
     );

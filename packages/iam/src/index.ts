@@ -53,7 +53,7 @@ export {
   senderAccountOf,
   senderOf,
 } from './access/principals/sender';
-export { openSessionToken, openTokenKey } from './access/principals/session-token';
+export { decryptSessionToken, unwrapTokenKey } from './access/principals/session-token';
 export { chooseReplicator, replicationKeyGuard } from './access/replication-access';
 export { requestTagConditions, requestTags, tagKeys } from './access/request-tags';
 export { Authenticator } from './access/signatures/authenticate';

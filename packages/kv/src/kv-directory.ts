@@ -72,8 +72,8 @@ export class KvDirectory {
   }
 
   /**
-   * LevelDB's synchronous write would not do: it syncs only the current log, and the records of the
-   * previous log may not be in a table yet.
+   * Flushes the memtable to a durable table. LevelDB's synchronous write is not enough: it syncs
+   * only the current log, while the previous log's records may not be in a table yet.
    */
   async #flush(): Promise<void> {
     const { database } = this.#opened;
@@ -123,7 +123,7 @@ export class KvDirectory {
 
   /** Deletes the directory, unless its database is open (KV_LOCKED). */
   async destroy(): Promise<void> {
-    // Only the engine can take its lock. It leaves our own file, and those that corruption has made.
+    // The engine checks the lock, but leaves our `SYNCED` file and corruption debris for `rm`.
     await this.#context.kv.destroy(this.path).catch((error: unknown) => {
       if (isLockedError(error) || !(error instanceof KvError)) throw error;
     });

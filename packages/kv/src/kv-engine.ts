@@ -28,7 +28,7 @@ export interface KvOptions {
  */
 export interface KvDatabase extends KvReader {
   get(key: Buffer): Promise<Buffer | undefined>;
-  /** Blocks the thread on a cache miss. */
+  /** Reads a value synchronously. Blocks the thread on a cache miss. */
   getSync(key: Buffer): Buffer | undefined;
   /**
    * Applies the operations atomically and in order, without a sync. After a failed write, recovery
@@ -85,7 +85,7 @@ export interface KvPage {
 
 export type KvEntry = [key: Buffer, value: Buffer];
 
-/** At most one lower bound and one upper bound. */
+/** A key range, with at most one lower and one upper bound. */
 export type KvRange = Partial<Record<'gt' | 'gte' | 'lt' | 'lte', Buffer>>;
 
 /** One change of an atomic write; a null value deletes the key. */

@@ -20,7 +20,7 @@ export interface KvFile {
   readonly path: string;
   /**
    * Checks the bytes from `fromBytes` on against the checksums in the file, through a link to it.
-   * Only a log has this, because LevelDB would skip its corrupt records in silence.
+   * Only a log has this, because LevelDB would skip its corrupt records silently.
    */
   readonly isIntact?: (linkPath: string, fromBytes: number) => Promise<boolean>;
 }
@@ -30,7 +30,7 @@ interface PreservedFile extends KvFile {
   read(): AsyncIterable<Buffer>;
 }
 
-/** The names of the log files of a database. It deletes one when a durable table has its records. */
+/** Lists a database's log files. LevelDB deletes one once a durable table has its records. */
 export async function levelLogs(files: FileSystem, directory: string): Promise<string[]> {
   return (await files.readdir(directory)).filter((name) => /^\d+\.log$/.test(name));
 }
@@ -56,12 +56,12 @@ export class LevelFiles {
     this.#store = store;
   }
 
-  /** See `KvDirectory.checkpoint`. */
+  /** Lists the manifest, live logs and tables of a checkpoint. See `KvDirectory.checkpoint`. */
   async list(): Promise<readonly KvFile[]> {
     const fileOf = (name: string, sizeBytes: number): KvFile => {
       return { name, sizeBytes, path: join(this.#store, name) };
     };
-    // Before the manifest is read, because LevelDB deletes a log only after it has said so there.
+    // List the logs first: LevelDB deletes a log only after the manifest marks it obsolete.
     const logs = await levelLogs(this.#files, this.#store);
     const manifestName = await this.#readManifest();
     const { sizeBytes, tables, logNumber } = this.#manifest;
@@ -81,7 +81,7 @@ export class LevelFiles {
 
   #isLogIntact(path: string, fromBytes: number, endBytes: number): Promise<boolean> {
     return withFile(this.#files.open(path, 'read'), async (file) => {
-      // A chunk consists of whole blocks.
+      // Start at a block boundary, so that no fragment spans two chunks.
       for await (const chunk of readChunks(file, fromBytes - (fromBytes % BLOCK_BYTES), endBytes))
         if (!isIntactLog(chunk)) return false;
       return true;
@@ -97,7 +97,7 @@ export class LevelFiles {
       throw new StoreError('STATE_CORRUPT', { store: 'level', file: 'MANIFEST' });
   }
 
-  /** Returns its name. */
+  /** Parses the new records of the current manifest, and returns its file name. */
   async #readManifest(): Promise<string> {
     const current = await this.#files
       .readFile(join(this.#store, CURRENT_NAME))
@@ -123,7 +123,7 @@ export class LevelFiles {
 
 /**
  * Creates the directory `store` from the files of a checkpoint. It copies and verifies the manifest
- * and the logs, because they may have grown, and LevelDB skips damaged parts of a log in silence.
+ * and the logs, because they may have grown, and LevelDB skips corrupt parts of a log silently.
  *
  * @throws StoreError STATE_CORRUPT, DISK_FULL
  */

@@ -5,7 +5,7 @@
  */
 import { crc32c } from '@node-rs/crc32';
 
-/** A record is cut into fragments, so that none crosses the end of a block. */
+/** Size of a log block. Records are split into fragments that never cross a block boundary. */
 export const BLOCK_BYTES = 32_768;
 /** A fragment begins with its checksum (4 bytes), its length (2) and its type (1). */
 export const HEADER_BYTES = 7;
@@ -17,7 +17,7 @@ export function isIntactFragment(bytes: Buffer, at: number, end: number): boolea
   return (((checksum >>> 15) | (checksum << 17)) + CHECKSUM_MASK) >>> 0 === bytes.readUInt32LE(at);
 }
 
-/** True when `bytes`, which begin at the start of a block, consist of whole and intact fragments. */
+/** True if `bytes`, which start at a block boundary, hold only complete, intact fragments. */
 export function isIntactLog(bytes: Buffer): boolean {
   for (let at = 0; at < bytes.length;) {
     const restBytes = BLOCK_BYTES - (at % BLOCK_BYTES);

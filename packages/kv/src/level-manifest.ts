@@ -24,7 +24,7 @@ const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
  * @see https://github.com/google/leveldb/blob/1.20/db/version_edit.cc
  */
 export class LevelManifest {
-  /** The end of the last whole record. */
+  /** Bytes parsed so far: the end of the last complete record. */
   sizeBytes = 0;
   /** The logs from this number on have writes that are in no table. */
   logNumber = 0;

@@ -27,7 +27,7 @@ export class OrderedMap {
     return keys[at] === key ? values[at] : undefined;
   }
 
-  /** A null value deletes the key. */
+  /** Sets a key's value. Null deletes the key. */
   set(key: string, value: string | null): void {
     const index = lowerBound(this.#separators, key);
     const { keys, values } = this.#ownLeaf(index);

@@ -11,46 +11,46 @@ const SYNCED_PATH = 'SYNCED';
 /** What `DBImpl::RecoverLogFile` of LevelDB 1.20 logs when it skips data. */
 const SKIPPED = { log: 'Ignoring error', records: '(ignoring error)' };
 
-/** The first bytes of a log file. */
+/** Length and CRC-32C of the synced prefix of a log file. */
 type Prefix = readonly [sizeBytes: number, checksum: number];
-/** By the name of the log. */
+/** The synced prefix of each log, by file name. */
 type Prefixes = Readonly<Record<string, Prefix>>;
 
 const NOTHING: Prefix = [0, 0];
 
 /**
- * Makes a LevelDB durable through its log files. A flush would do that too, but after each new
- * table, lookups make LevelDB rewrite all others.
+ * Makes a LevelDB durable by syncing its log files. A flush would also work, but after each new
+ * table, lookups trigger compactions that rewrite all others.
  *
- * G1 A start of LevelDB skips damaged parts of a log in silence. So a file has the length and the
- *    checksum of what was synced, and a start compares them first.
- * G2 After a failed write, a log may hide later records behind half of one. After a failed sync, a
- *    second one may succeed without the data. Only a flush helps then.
+ * G1 LevelDB's recovery silently skips corrupt parts of a log. So the `SYNCED` file holds each
+ *    log's synced length and checksum, which are verified before the database opens.
+ * G2 After a failed write, a torn record may hide later ones. After a failed sync, a second one may
+ *    succeed without the data. Only a flush helps then.
  */
 export class SyncedLogs {
   readonly #directory: string;
   readonly #files: FileSystem;
   #synced: Prefixes = {};
 
-  /** Use one object for one opening of the database. */
+  /** Create a new instance each time the database is opened. */
   constructor(files: FileSystem, directory: string) {
     this.#directory = directory;
     this.#files = files;
   }
 
-  /** G1. Call it before LevelDB opens. @throws StoreError STATE_CORRUPT */
+  /** Verifies the synced logs, before LevelDB opens (G1). @throws StoreError STATE_CORRUPT */
   async verify(): Promise<void> {
     const names = (await this.#files.readdir(this.#directory).catch(nullIfMissing)) ?? [];
     if (!names.includes(SYNCED_PATH)) return;
     const synced = decodeStateRecord(
       await this.#files.readFile(join(this.#directory, SYNCED_PATH)),
     );
-    if (synced === null) throw damaged(SYNCED_PATH);
+    if (synced === null) throw corrupt(SYNCED_PATH);
     for (const [name, prefix] of Object.entries(synced as Prefixes)) {
       const found = await this.#withLog(name, (file) => extend(file, NOTHING, prefix[0])).catch(
         nullIfMissing,
       );
-      if (found !== null && String(found) !== String(prefix)) throw damaged(name);
+      if (found !== null && String(found) !== String(prefix)) throw corrupt(name);
     }
   }
 
@@ -66,7 +66,7 @@ export class SyncedLogs {
       (await this.#files.readFile(join(this.#directory, 'LOG')).catch(nullIfMissing)) ?? '';
     const isVerified = (await this.#files.readdir(this.#directory)).includes(SYNCED_PATH);
     if (info.includes(SKIPPED.log) || (!isVerified && info.includes(SKIPPED.records)))
-      throw damaged('log');
+      throw corrupt('log');
   }
 
   /** Resolves when all earlier writes survive a power cut. One call at a time. See G2. */
@@ -101,7 +101,7 @@ export class SyncedLogs {
   }
 }
 
-/** Continues a prefix up to `endBytes`, or to the end of the file. */
+/** Extends a prefix's length and checksum up to `endBytes`, or to the end of the file. */
 async function extend(file: OpenFile, start: Prefix, endBytes: number): Promise<Prefix> {
   let prefix = start;
   for await (const chunk of readChunks(file, start[0], endBytes)) {
@@ -110,6 +110,6 @@ async function extend(file: OpenFile, start: Prefix, endBytes: number): Promise<
   return prefix;
 }
 
-function damaged(file: string): StoreError {
+function corrupt(file: string): StoreError {
   return new StoreError('STATE_CORRUPT', { store: 'level', file });
 }

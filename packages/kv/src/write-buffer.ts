@@ -1,13 +1,13 @@
-/** The buffer grows to this share of the tables. */
+/** The write buffer may grow to this fraction of the total SSTable size. */
 const TABLES_SHARE = 1 / 4;
 /** What a record takes in LevelDB's skip list, besides its key and its value. */
 const RECORD_OVERHEAD_BYTES = 32;
-/** LevelDB flushes by itself only this much later. Two flushes in a row would cost two rewrites. */
+/** LevelDB's own flush threshold relative to ours. Two flushes in a row would cost two rewrites. */
 const BACKSTOP_FACTOR = 1.25;
-/** It grows in steps of this share of the minimum, so that its owner can make room bit by bit. */
+/** Growth step as a fraction of `minBytes`, so that disk space can be reserved gradually. */
 const STEP_SHARE = 1 / 16;
 
-/** A deletion has no value. */
+/** A put, or a delete if `value` is absent. */
 interface Operation {
   readonly key: Buffer;
   readonly value?: Buffer | null;
@@ -16,9 +16,9 @@ interface Operation {
 /** A write buffer has at least `minBytes`, even when `maxBytes` is less. */
 export interface WriteBufferLimits {
   readonly minBytes: number;
-  /** Default: it does not grow. */
+  /** The size up to which the buffer may grow. Default: `minBytes`. */
   readonly maxBytes?: number;
-  /** Is asked before each step beyond `minBytes`. Default: yes. */
+  /** Approves each growth step beyond `minBytes`. Default: always. */
   readonly mayGrowTo?: (bytes: number) => boolean;
 }
 
@@ -29,9 +29,9 @@ interface BufferedTables {
 }
 
 /**
- * Decides when LevelDB writes its memory table to a file. Under random reads, each new table makes
- * it rewrite all others. With a buffer of a fixed size, a write would so cost in proportion to the
- * whole store. This one grows with the store. See docs/decisions/0027-checkpoints-as-snapshots.md.
+ * Decides when LevelDB flushes its memtable. Under random reads, each new table triggers a rewrite
+ * of all others, so with a fixed buffer, write amplification would grow with the store. This buffer
+ * grows with the store instead. See docs/decisions/0027-checkpoints-as-snapshots.md.
  */
 export class WriteBuffer {
   readonly #tables: BufferedTables;
@@ -58,7 +58,7 @@ export class WriteBuffer {
     }
     if (this.#isFlushing || this.#usedBytes < this.#capacityBytes) return;
     this.#isFlushing = true;
-    // The store was closed, or its next write reports the failure.
+    // Ignore a failed flush: either the store was closed, or its next write reports the error.
     await this.#growOrFlush().catch(() => undefined);
     this.#isFlushing = false;
   }

@@ -1,6 +1,6 @@
 import { toKvError } from '../src/adapters/level-error';
 
-// As classic-level 3.0.0 gave them in the rot tests. `getSync` has no code for an IO error.
+// Errors that classic-level 3.0.0 gave for corrupt files. `getSync` has no code for I/O errors.
 it.each([
   ['LEVEL_CORRUPTION', 'Corruption: corrupted compressed block contents', 'KV_CORRUPT'],
   [undefined, 'IO error: /data/store/000041.ldb: Invalid argument', 'KV_CORRUPT'],

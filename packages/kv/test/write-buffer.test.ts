@@ -1,6 +1,6 @@
 import { WriteBuffer } from '../src/write-buffer';
 
-/** Counts as 100 bytes. */
+/** A write that `WriteBuffer` counts as 100 bytes. */
 const RECORD = [{ key: Buffer.alloc(18), value: Buffer.alloc(50) }];
 const LIMITS = { minBytes: 1_000, maxBytes: 8_000 };
 

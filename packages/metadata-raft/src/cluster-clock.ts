@@ -16,7 +16,7 @@ interface ClusterClockOptions extends Omit<MajorityClockOptions, 'voters' | 'onT
   readonly logger: Logger;
 }
 
-/** The clocks of a metadata node: it logs their jumps, and accepts those that have held. */
+/** A metadata node's time source. It logs wall clock jumps, and accepts those that persist. */
 export class ClusterClock {
   readonly majority: MajorityClock;
   readonly #steady: SteadyClock;
@@ -32,19 +32,19 @@ export class ClusterClock {
     this.#steady = new SteadyClock({ clock: this.majority, rootTime, holdMs });
   }
 
-  /** Returns the reading for a log entry; undefined while some replica could not apply it. */
+  /** Returns the clock reading for a log entry; undefined until all replicas support readings. */
   read(): ClockReading | undefined {
     return this.#isUpgraded ? this.#steady.read() : undefined;
   }
 
-  /** Undefined until a majority has reported its time. */
+  /** Returns the local clock skew and any pending jump; undefined until the time is known. */
   status(): ClockStatus | undefined {
     if (!this.majority.isKnown) return undefined;
     const skewMs = Math.round(this.#options.clock.wallMs() - this.majority.wallMs());
     return { skewMs, jump: this.#steady.jump() };
   }
 
-  /** See {@link SteadyClock.accept}. @throws StoreError PRECONDITION_FAILED, UNAVAILABLE */
+  /** Accepts a wall clock jump. @throws StoreError PRECONDITION_FAILED, UNAVAILABLE */
   accept(wallMs: number): void {
     if (!this.#isUpgraded) {
       throw new StoreError('PRECONDITION_FAILED', {

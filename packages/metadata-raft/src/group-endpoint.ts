@@ -10,7 +10,7 @@ import type {
 import { refusalError, StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { RaftGroup } from '@azimuth/raft';
-import { checkCommand, COMMAND_VERSION, decodeRecord, isTakenWith } from '@azimuth/records';
+import { checkCommand, COMMAND_VERSION, decodeRecord, isAcceptedAt } from '@azimuth/records';
 import type { Command, SessionResponse } from '@azimuth/records';
 
 export interface GroupEndpointOptions<T extends CommandSet> {
@@ -18,7 +18,7 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly group: RaftGroup;
   readonly machine: GroupStateMachine<T>;
   readonly clock: TimeSource;
-  /** Without it, entries carry no clock reading. See `ClusterClock`. */
+  /** Supplies the clock reading for each log entry; none if absent. See `ClusterClock`. */
   readonly clusterClock?: { read(): ClockReading | undefined; accept(wallMs: number): void };
   readonly random: Random;
   /** Called before a command is proposed. */
@@ -27,9 +27,7 @@ export interface GroupEndpointOptions<T extends CommandSet> {
 
 export type AnyEndpoint = GroupEndpoint<RootCommandSet> | GroupEndpoint<IndexCommandSet>;
 
-/**
- * A group on this node with the interface that the service needs: commands and linearizable reads.
- */
+/** The local replica of a Raft group, exposed as commands and linearizable reads. */
 export class GroupEndpoint<T extends CommandSet> {
   readonly name: string;
   readonly group: RaftGroup;
@@ -41,7 +39,7 @@ export class GroupEndpoint<T extends CommandSet> {
   readonly #hybridClock: HybridClock;
   readonly #finder: CommandFinder;
   readonly #onCommand: GroupEndpointOptions<T>['onCommand'];
-  /** Number of commands proposed here, and the total time until their answers. */
+  /** Number of commands proposed here, and the total time until their responses. */
   proposals = 0;
   proposalMs = 0;
 
@@ -84,7 +82,7 @@ export class GroupEndpoint<T extends CommandSet> {
    *
    * @throws StoreError INVALID_ARGUMENT; NOT_LEADER, OVERLOADED, DISK_FULL: nothing was proposed;
    *   OUTCOME_UNKNOWN
-   * @param onApplied receives the log index of the command before the answer.
+   * @param onApplied receives the log index of the command before the response.
    * @param body the request from which `command` was decoded
    */
   async submit(
@@ -94,15 +92,15 @@ export class GroupEndpoint<T extends CommandSet> {
   ): Promise<Buffer> {
     if (!this.isLeader) throw this.notLeader();
     checkCommand(this.#kind, command);
-    const room = this.group.room();
-    if (!isTakenWith(room, command)) {
+    const room = this.group.spaceLevel();
+    if (!isAcceptedAt(room, command)) {
       throw new StoreError('DISK_FULL', {
         room,
         reason: 'most metadata volumes have too little free space',
         hint: 'delete objects or enlarge the volumes',
       });
     }
-    // The reading of this very entry replicates the acceptance.
+    // Accept the jump first, so that this entry's clock reading replicates the new epoch.
     if (command.name === 'AcceptClock')
       this.#clusterClock?.accept((command.args as { wallMs: number }).wallMs);
     const reading = this.#clusterClock?.read();
@@ -113,25 +111,22 @@ export class GroupEndpoint<T extends CommandSet> {
     const bytes = body === undefined ? null : this.#finder.find(body);
     const entry =
       bytes === null ? encodeEntry(nowMs, command, reading) : encodeEntryOf(nowMs, bytes, reading);
-    const answer = await this.group.propose(entry, onApplied);
+    const encoded = await this.group.propose(entry, onApplied);
     this.proposalMs += this.#clock.monotonicMs() - startedMs;
-    return answer as Buffer;
+    return encoded as Buffer;
   }
 
-  /**
-   * Proposes a command of this node itself. @throws StoreError as {@link submit}, and the refusal
-   */
+  /** Proposes this node's own command. @throws StoreError as {@link submit}, or on rejection */
   async propose(name: string, args: unknown): Promise<unknown> {
-    const answer = await this.submit({
+    const encoded = await this.submit({
       version: COMMAND_VERSION,
       name,
       commandId: this.#random.bytes(16).toString('hex'),
-      // Not the wall clock: if it were behind the cluster's time, the command would be refused as
-      // too old.
+      // Use log time: a lagging wall clock would get the command rejected as expired.
       issuedMs: this.nowMs(),
       args,
     });
-    const response = decodeRecord(answer) as SessionResponse;
+    const response = decodeRecord(encoded) as SessionResponse;
     if (response.ok) return response.result;
     throw refusalError(response);
   }
@@ -145,7 +140,7 @@ export class GroupEndpoint<T extends CommandSet> {
     return this.group.readIndex();
   }
 
-  /** Call this right before a read. @throws StoreError UNAVAILABLE */
+  /** Rejects a read during a rollback. Call right before reading. @throws StoreError UNAVAILABLE */
   requireReadable(): void {
     if (!this.machine.isRollingBack) return;
     throw new StoreError('UNAVAILABLE', { reason: 'the replica is rolling back an entry' });

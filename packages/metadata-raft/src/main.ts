@@ -65,7 +65,7 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
       const failed = node;
       node = null;
       await failed?.close();
-      await reserve.waitForRoom();
+      await reserve.waitForSpace();
       node = await reopen(options, closing.signal);
     } catch (error) {
       logger.error({ error }, 'cannot reopen the metadata node');

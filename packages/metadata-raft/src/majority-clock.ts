@@ -2,20 +2,20 @@ import type { WatchingMetadataClient } from '@azimuth/cluster-client';
 import { StoreError, untilBeatMs } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
-import type { PeerBook } from './membership/peer-book';
+import type { PeerList } from './membership/peer-list';
 
-const ASK_INTERVAL_MS = 2_000;
-const QUIET_ASK_INTERVAL_MS = 10_000;
-/** Until a majority has answered, this node can propose nothing, so it asks more often. */
-const FIRST_ASK_INTERVAL_MS = 200;
+const POLL_INTERVAL_MS = 2_000;
+const QUIESCED_POLL_INTERVAL_MS = 10_000;
+/** Polling interval until a majority has reported its time. No proposal is possible before. */
+const FIRST_POLL_INTERVAL_MS = 200;
 
 export interface MajorityClockOptions {
   readonly nodeId: string;
   readonly clock: Clock;
-  readonly client: Pick<WatchingMetadataClient, 'askLeaders'>;
+  readonly client: Pick<WatchingMetadataClient, 'queryLeaders'>;
   /** The addresses of the metadata nodes. */
-  readonly book: Pick<PeerBook, 'peers'>;
-  readonly driver?: { readonly isQuiet: boolean };
+  readonly peerList: Pick<PeerList, 'peers'>;
+  readonly driver?: { readonly isQuiesced: boolean };
   /** The metadata nodes whose clocks count. */
   readonly voters: () => readonly string[];
   /** Called every two seconds once the time is known. */
@@ -28,7 +28,7 @@ interface Offset {
   readonly maxMs: number;
 }
 
-/** The offset of this node itself. */
+/** The local node's offset: unbounded, since it agrees with any reading of its own clock. */
 const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
 
 /**
@@ -38,9 +38,9 @@ const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
 export class MajorityClock {
   readonly #options: MajorityClockOptions;
   readonly #offsets = new Map<string, Offset>();
-  /** The offsets that a majority confirms; null before it has answered for the first time. */
+  /** The offsets that a majority confirms; null before it has responded for the first time. */
   #confirmed: Offset | null = null;
-  #askedMs = -Infinity;
+  #polledMs = -Infinity;
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MajorityClockOptions) {
@@ -49,12 +49,12 @@ export class MajorityClock {
 
   start(): void {
     const { clock, driver } = this.#options;
-    const isRecent = clock.monotonicMs() - this.#askedMs < QUIET_ASK_INTERVAL_MS;
-    // A jump of our own clock may be that of the majority.
-    const mayRest = driver?.isQuiet === true && isRecent && this.#agrees();
-    if (!mayRest) this.#ask();
+    const isRecent = clock.monotonicMs() - this.#polledMs < QUIESCED_POLL_INTERVAL_MS;
+    // Poll less often while quiesced, unless our clock jumped: the majority's may have too.
+    const mayRest = driver?.isQuiesced === true && isRecent && this.#agrees();
+    if (!mayRest) this.#poll();
     const delayMs =
-      this.#confirmed === null ? FIRST_ASK_INTERVAL_MS : untilBeatMs(clock, ASK_INTERVAL_MS);
+      this.#confirmed === null ? FIRST_POLL_INTERVAL_MS : untilBeatMs(clock, POLL_INTERVAL_MS);
     this.#cancelTimer = clock.schedule(delayMs, () => this.start());
     if (this.isKnown) this.#options.onTick?.();
   }
@@ -66,15 +66,15 @@ export class MajorityClock {
 
   #agrees(): boolean {
     const { clock } = this.#options;
-    return this.#confirmed !== null && Math.abs(this.wallMs() - clock.wallMs()) < ASK_INTERVAL_MS;
+    return this.#confirmed !== null && Math.abs(this.wallMs() - clock.wallMs()) < POLL_INTERVAL_MS;
   }
 
-  #ask(): void {
-    const { clock, client, book, voters } = this.#options;
+  #poll(): void {
+    const { clock, client, peerList, voters } = this.#options;
     // Raft's voters count, not those recorded in `root`: updating that record needs the time.
-    const only = book.peers.filter(({ nodeId }) => voters().includes(nodeId));
-    const sentMs = (this.#askedMs = clock.monotonicMs());
-    client.askLeaders(
+    const only = peerList.peers.filter(({ nodeId }) => voters().includes(nodeId));
+    const sentMs = (this.#polledMs = clock.monotonicMs());
+    client.queryLeaders(
       (nodeId, groups) => {
         const wallMs = groups?.[0]?.wallMs;
         if (wallMs === undefined) return;
@@ -113,7 +113,7 @@ export class MajorityClock {
     return this.#options.clock.monotonicMs();
   }
 
-  /** The last answer of a node that is down still counts: the monotonic clock carries it forward. */
+  /** Recomputes the majority's offset. The last reported offset of a down node still counts. */
   #count(): void {
     const voters = this.#options.voters();
     const offsets = voters.flatMap((id) =>

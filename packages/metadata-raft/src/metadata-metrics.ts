@@ -1,5 +1,5 @@
 import type { Counters } from '@azimuth/catalog';
-import { isListenerConsumer, OUTBOX_KIND_NAMES, VOLUME_ROOMS } from '@azimuth/records';
+import { isListenerConsumer, OUTBOX_KIND_NAMES, SPACE_LEVELS } from '@azimuth/records';
 import type { ClockStatus, VolumeStatus } from '@azimuth/records';
 import { Gauge, Registry } from 'prom-client';
 
@@ -10,7 +10,7 @@ const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const;
 const PROBLEMS = ['log', 'votes', 'snapshot', 'state', 'replica'] as const;
 
 interface MetricSources extends Pick<MetadataNodeOptions, 'findings' | 'reserve'> {
-  /** Null while the node is opened again. */
+  /** The running node; null while it is being reopened after a failure. */
   readonly node: MetadataNode | null;
 }
 
@@ -37,7 +37,7 @@ export function createMetadataMetrics(current: () => MetricSources): Registry {
   return registry;
 }
 
-/** By the name of the metric. */
+/** All gauge definitions, by metric name. */
 const GAUGES: Readonly<Record<string, Reading>> = {
   azimuth_raft_term: ofEachGroup('Current term', ({ group }) => group.status().term),
   azimuth_raft_has_leader: ofEachGroup('1 while this node knows a leader', ({ group }) =>
@@ -79,7 +79,7 @@ const GAUGES: Readonly<Record<string, Reading>> = {
     ({ proposals }) => proposals,
   ),
   azimuth_metadata_proposal_seconds: ofEachGroup(
-    'Time from proposing a command to its answer, summed up',
+    'Time from proposing a command to its result, summed up',
     ({ proposalMs }) => proposalMs / 1_000,
   ),
   azimuth_clock_skew_seconds: ofClock(
@@ -103,12 +103,12 @@ const GAUGES: Readonly<Record<string, Reading>> = {
     ({ freeBytes }) => freeBytes,
   ),
   azimuth_metadata_volume_needed_bytes: ofVolume(
-    'Free space below which this node is short of room',
+    'Free space below which this node is low on space',
     ({ neededBytes }) => neededBytes,
   ),
   azimuth_metadata_volume_shortage: ofVolume(
     '0: ample; 1: short, new data is refused; 2: scarce, only deletions work; 3: exhausted',
-    ({ room }) => VOLUME_ROOMS.indexOf(room),
+    ({ room }) => SPACE_LEVELS.indexOf(room),
   ),
   azimuth_raft_role: {
     help: '1 for the role this node has in the group',
@@ -121,7 +121,7 @@ const GAUGES: Readonly<Record<string, Reading>> = {
     },
   },
   azimuth_metadata_findings_total: {
-    help: 'Damaged data that this node found since it started',
+    help: 'Corrupt data that this node found since it started',
     labelNames: ['problem'],
     collect(gauge, { findings }) {
       for (const problem of PROBLEMS) gauge.set({ problem }, findings.count(problem));
@@ -170,7 +170,7 @@ const GAUGES: Readonly<Record<string, Reading>> = {
       for (const { name, commands } of node?.indexes.values() ?? []) {
         for (const { next, consumers } of commands.state.events.summaries(null, Infinity)) {
           for (const { name: consumer, position } of consumers) {
-            // Nothing waits for these, and their names keep changing.
+            // Skip listeners: their backlog blocks nothing, and their names keep changing.
             if (!isListenerConsumer(consumer))
               gauge.inc({ group: name, consumer }, next - position);
           }

@@ -8,17 +8,17 @@ import { CrashLoopDetector, required, startService, ThreadLoad } from '@azimuth/
 import type { MetadataPeer, OnClose, StoreError } from '@azimuth/common';
 import { currentHostOf, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
-import { ALERT_MS, createRpcTransport, MetadataDriver } from '@azimuth/raft';
+import { createRpcTransport, MetadataDriver, QUIESCE_AFTER_MS } from '@azimuth/raft';
 import type { PeerGate, RaftGroup, RaftPeer, RaftRpcTransport, VolumeReserve } from '@azimuth/raft';
 import {
   encodeRecord,
-  greetingSchema,
+  handshakeSchema,
   historySchema,
   holdsGroup,
   isIndexHost,
   rootIndexOf,
 } from '@azimuth/records';
-import type { Greeting, MetadataNodeEntry } from '@azimuth/records';
+import type { Handshake, MetadataNodeEntry } from '@azimuth/records';
 import {
   dialedAddress,
   metadataService,
@@ -41,16 +41,21 @@ import type { FindingsLog } from './integrity/findings-log';
 import { HistoryGuard } from './integrity/history-guard';
 import { IntegrityGuard } from './integrity/integrity-guard';
 import { MembershipReconciler } from './membership/membership-reconciler';
-import { PeerBook } from './membership/peer-book';
-import { askHolders, askPeers, decodeWith, PeerGreeter } from './membership/peer-questions';
+import { PeerList } from './membership/peer-list';
+import {
+  confirmLogIsReplicated,
+  decodeWith,
+  HandshakeClient,
+  resolveEmptyLog,
+} from './membership/peer-queries';
 import type { MetadataConfig } from './metadata-config';
 import {
   groupsIn,
-  keepCopyOfReplica,
-  markStatesDamaged,
+  markStatesCorrupt,
   openMachine,
   openNodeDisk,
   openSnapshotDisk,
+  quarantineReplica,
   readGroupCount,
   removeGroupFiles,
   removeUnclosedState,
@@ -60,14 +65,14 @@ import {
 import { LOAD_SAMPLE_MS } from './sessions/kept-bodies';
 import { SessionService } from './sessions/session-service';
 
-/** A node that was silent must send steady heartbeats for this long before it counts as up. */
+/** How long a down storage node must send steady heartbeats before it is marked up. */
 const STEADY_MS = 1_000;
-/** How long a suspected storage node has to answer a probe. */
+/** How long a suspected storage node has to respond to a probe. */
 const PROBE_MS = 200;
 
 export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
   readonly listenHost: string;
-  /** The founders of the cluster. A joining node asks them for the present metadata nodes. */
+  /** The cluster's initial members. A joining node gets the current members from them. */
   readonly peers: readonly MetadataPeer[];
   readonly settings: ClusterSettings;
   readonly findings: FindingsLog;
@@ -84,7 +89,7 @@ type Machine<T extends CommandSet> = GroupStateMachine<T>;
 
 /** The connections of a node to the other nodes. */
 interface Network {
-  readonly book: PeerBook;
+  readonly peerList: PeerList;
   readonly transport: RaftRpcTransport;
   readonly client: MetadataAdministration;
 }
@@ -93,7 +98,7 @@ interface Network {
 export class MetadataNode {
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly indexes = new Map<string, GroupEndpoint<IndexCommandSet>>();
-  /** Also has the state of a child that has not started yet. */
+  /** The index state machines, including those of split children that have not started yet. */
   readonly #machines = new Map<string, Machine<IndexCommandSet>>();
   readonly service: SessionService;
   readonly #driver: MetadataDriver;
@@ -122,8 +127,8 @@ export class MetadataNode {
     this.#network = network;
     this.#starts = starts;
     this.#groupCount = readGroupCount(options.files, options.dataDirectory) || 0;
-    const { client, book } = network;
-    this.time = new ClusterClock({ ...options, client, book, driver, root: () => this.root });
+    const { client, peerList } = network;
+    this.time = new ClusterClock({ ...options, client, peerList, driver, root: () => this.root });
     this.root = this.#endpointOf('root', driver.addGroup('root', root), root);
     this.#history = this.#openHistory();
     const parts = { ...options, root: this.root, indexes: this.indexes, driver, client };
@@ -131,7 +136,7 @@ export class MetadataNode {
     this.#reconciler = new MembershipReconciler({
       ...parts,
       onCorrupt,
-      founders: () => options.peers.map(founderOf),
+      initialMembers: () => options.peers.map(initialMemberOf),
       isTrusted: () => this.#history.isTrusted,
       dropReplica: (group) => this.#dropIndex(group),
     });
@@ -149,14 +154,14 @@ export class MetadataNode {
       onIntent: (request) => this.#reconciler.onIntent(request),
       onSkip: (endpoint, entry) => this.guard.skipEntry(endpoint, entry),
       onStopping: () => this.#controller.runRound(),
-      onGreet: (request) => this.#history.answer(request),
+      onHandshake: (request) => this.#history.respond(request),
       onCorrupt,
     });
     this.guard = new IntegrityGuard({
       ...parts,
       endpoints: () => this.endpoints(),
       periodMs: options.scrubPeriodMs,
-      askPeers: () => client.statusOf(this.#neighbours().map(({ nodeId }) => nodeId)),
+      fetchPeerStatuses: () => client.statusOf(this.#neighbours().map(({ nodeId }) => nodeId)),
       onCorrupt,
     });
     this.#controller = new Controller({
@@ -171,9 +176,9 @@ export class MetadataNode {
   }
 
   #endpointOf<T extends CommandSet>(name: string, group: RaftGroup, machine: Machine<T>) {
-    // Leases are renewed in an idle cluster too.
+    // Any command unquiesces the node, except lease renewals, which an idle cluster also sends.
     const onCommand = (command: string): void => {
-      if (command !== 'AcquireLease') this.#driver.alert();
+      if (command !== 'AcquireLease') this.#driver.unquiesce();
     };
     const { random } = this.#options;
     const clocks = { clock: this.time.majority, clusterClock: this.time };
@@ -201,8 +206,8 @@ export class MetadataNode {
   }
 
   async #dropIndex(group: string): Promise<void> {
-    // A backup still reads it.
-    if (this.service.loans.isLent(group)) return;
+    // Keep the replica while a backup has pinned its snapshot.
+    if (this.service.pins.isPinned(group)) return;
     const machine = required(this.#machines.get(group), 'state of the group');
     this.indexes.delete(group);
     await this.#driver.dropGroup(group);
@@ -218,7 +223,7 @@ export class MetadataNode {
     const { nodeId: self } = this.#options;
     const held = [...(state.get('metadata', self)?.groups ?? []), ...this.indexes.keys()];
     const voters = this.endpoints().flatMap((endpoint) => endpoint.voters);
-    return this.#network.book.peers.filter(({ nodeId }) => {
+    return this.#network.peerList.peers.filter(({ nodeId }) => {
       const node = state.get('metadata', nodeId);
       const isSharing =
         voters.includes(nodeId) || held.some((group) => node?.groups?.includes(group));
@@ -241,14 +246,14 @@ export class MetadataNode {
       driver: this.#driver,
       seen: nodes.seen,
       commitsElsewhere: () => this.#reconciler.commitsElsewhere,
-      // An old copy may have forgotten nodes that the settings name.
-      greeter: new PeerGreeter(options, () => [...options.peers, ...this.#neighbours()]),
-      onPeer: (greeting) => this.#learnPeers(greeting),
+      // A rolled-back replica may have forgotten nodes that the settings name.
+      handshakes: new HandshakeClient(options, () => [...options.peers, ...this.#neighbours()]),
+      onPeer: (handshake) => this.#learnPeers(handshake),
       onStale: (staleness) => nodes.onStale(staleness),
     });
   }
 
-  /** A failed startup releases its locks and files, so that the process may try again. */
+  /** Starts a node. A failed startup releases its locks and files, so the caller may retry. */
   static start(options: MetadataNodeOptions): Promise<MetadataNode> {
     const starts = new CrashLoopDetector(join(options.dataDirectory, 'state.starts'), options);
     return starts.guard(async (isCrashLoop) => {
@@ -267,8 +272,8 @@ export class MetadataNode {
   ): Promise<MetadataNode> {
     const { dataDirectory } = options;
     requireOwnStates(options.files, dataDirectory);
-    if (isStateSuspected) markStatesDamaged(options);
-    const isStateWhole = takeStateClosed(options.files, dataDirectory);
+    if (isStateSuspected) markStatesCorrupt(options);
+    const wasCleanShutdown = takeStateClosed(options.files, dataDirectory);
     const root = await openMachine(
       options,
       'root',
@@ -276,11 +281,16 @@ export class MetadataNode {
     );
     let node: MetadataNode | null = null;
     onFailure(() => (node === null ? root.close().catch(() => undefined) : node.#closeState()));
-    const book = new PeerBook(options.files, dataDirectory, options.peers);
+    const peerList = new PeerList(options.files, dataDirectory, options.peers);
     const gate = gateOf(() => required(node, 'node').#history);
     const onUnreachable = (peer: Address): void => options.local.nodes.onUnreachable(peer);
-    const transport = createRpcTransport({ ...options, gate, onUnreachable, peers: book.peers });
-    const client = createMetadataClient({ ...options, peers: book.peers });
+    const transport = createRpcTransport({
+      ...options,
+      gate,
+      onUnreachable,
+      peers: peerList.peers,
+    });
+    const client = createMetadataClient({ ...options, peers: peerList.peers });
     onFailure(() => Promise.all([transport.close(), client.close()]));
     const disk = await openNodeDisk(join(dataDirectory, 'log'), options);
     const driver = new MetadataDriver({
@@ -289,31 +299,31 @@ export class MetadataNode {
       disk,
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
-        founded: foundedGroups(options, root.commands),
-        // Once `root` has a group, it says who holds it.
+        initial: initialGroups(options, root.commands),
+        // A split child is opened unconditionally only until `root` records it and its hosts.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
       },
-      whenEmpty: await askPeers(options, disk),
-      isStateWhole,
+      whenEmpty: await resolveEmptyLog(options, disk),
+      wasCleanShutdown,
       isStateSuspected,
       compactionBytesMin: options.snapshotLogBytes,
       transport,
-      isHeldByOthers: (group, tail) => askHolders(options, book.peers, group, tail),
-      beforeForget: () => keepCopyOfReplica(options),
+      isHeldByOthers: (group, tail) => confirmLogIsReplicated(options, peerList.peers, group, tail),
+      beforeForget: () => quarantineReplica(options),
       onFinding: (finding) => options.findings.add(finding),
       volume: options.reserve,
       admits: (...message) => required(node, 'node').#history.admits(...message),
-      alertMs: ALERT_MS,
+      quiesceAfterMs: QUIESCE_AFTER_MS,
       silenceMs: options.peerSilenceMs,
-      onSilence: (peer, isSilent) => {
-        if (node !== null) node.#onSilence(peer, isSilent);
+      onSuspicion: (peer, isSuspected) => {
+        if (node !== null) node.#onSuspicion(peer, isSuspected);
       },
       onFatal: (error) => node?.fail(error),
     });
     onFailure(() => driver.close());
-    const network = { book, transport, client };
+    const network = { peerList, transport, client };
     node = new MetadataNode(options, driver, network, root, starts);
     await driver.start();
     await node.#serve();
@@ -323,7 +333,7 @@ export class MetadataNode {
   async #serve(): Promise<void> {
     const { nodeId, zone, host, listenHost, rpcPort, local, dataDirectory } = this.#options;
     this.#history.holdVotes();
-    // A crash may have interrupted a deletion.
+    // Finish any replica deletion that a crash interrupted.
     for (const group of groupsIn(this.#options.files, dataDirectory, 'snapshots')) {
       if (this.#driver.isDropped(group))
         await removeGroupFiles(this.#options.files, dataDirectory, group);
@@ -355,15 +365,12 @@ export class MetadataNode {
     return this.#server?.port ?? 0;
   }
 
-  /** See {@link MetadataDriver.snapshotBytes}. */
+  /** Disk space for this node's snapshots. See {@link MetadataDriver.snapshotBytes}. */
   get snapshotBytes(): number {
     return this.#driver.snapshotBytes;
   }
 
-  /**
-   * True while `root` and the groups of this node know a leader. Those that arrive or leave do not
-   * count.
-   */
+  /** True while `root` and all local index groups, except moving ones, know their leader. */
   get isReady(): boolean {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
     const { nodeId } = this.#options;
@@ -399,19 +406,19 @@ export class MetadataNode {
     await this.guard.close();
     await this.#network.client.close();
     await this.#server?.close();
-    this.service.loans.close();
+    this.service.pins.close();
     await this.#driver.close();
-    this.#options.local.nodes.silentPeers.clear();
+    this.#options.local.nodes.unresponsivePeers.clear();
     await this.#closeState();
     this.#starts.reset();
   }
 
-  /** Closes all state machines. If one cannot be made durable, the next start rebuilds it. */
+  /** Closes all state machines. If one cannot be made durable, the next startup rebuilds it. */
   async #closeState(): Promise<void> {
     const { dataDirectory, logger } = this.#options;
     const closings = Array.from(this.#machines.values(), (each) => each.close());
     await Promise.allSettled(closings);
-    // Last, because its lock keeps a new process from deleting the others.
+    // Close `root` last: its lock keeps a new process from deleting the other state machines.
     closings.push(this.root.machine.close());
     await Promise.allSettled(closings);
     try {
@@ -419,40 +426,40 @@ export class MetadataNode {
       // After a failed startup, some states may not have been recovered yet.
       if (this.#server !== null) markStateClosed(this.#options.files, dataDirectory);
     } catch (error) {
-      logger.warn({ error }, 'state could not be made durable; the next start rebuilds it');
+      logger.warn({ error }, 'state could not be made durable; the next startup rebuilds it');
     }
   }
 
-  /** The whole machine or zone of a silent peer may be frozen or cut off. */
-  #onSilence(peer: string, isSilent: boolean): void {
+  /** Probes the zone of an unresponsive peer, since all of it may be frozen or cut off. */
+  #onSuspicion(peer: string, isSuspected: boolean): void {
     const { local, logger } = this.#options;
-    local.nodes.silentPeers.set(peer, isSilent);
+    local.nodes.unresponsivePeers.set(peer, isSuspected);
     const entry = this.root.commands.state.get('metadata', peer);
-    if (!isSilent || entry === null) return;
+    if (!isSuspected || entry === null) return;
     logger.info({ peer }, 'metadata node missed its heartbeats');
     this.#controller.suspectZone(entry.zone);
   }
 
   #rebuild(group: string, error: StoreError): void {
     const endpoint = group === 'root' ? this.root : this.indexes.get(group);
-    // A scan of a replica that is being deleted fails in any way.
+    // Ignore errors from a replica that is being deleted.
     if (endpoint === undefined) return;
-    endpoint.machine.markDamaged();
+    endpoint.machine.markCorrupt();
     this.fail(error);
   }
 
   /** Connects to the metadata nodes that `root` names, and updates the list after each change. */
   #followPeers(): void {
     if (this.#closed.signal.aborted) return;
-    const { book, transport, client } = this.#network;
+    const { peerList, transport, client } = this.#network;
     const { state, watchLog } = this.root.commands;
     const nodes = state.metadataNodes();
     const { mapVersion } = state.counters;
-    if (book.follow(nodes, mapVersion, this.root.group.isReplayed(rootIndexOf(mapVersion)))) {
-      transport.setPeers(book.peers);
-      this.#options.logger.info({ peers: book.peers }, 'metadata nodes changed');
+    if (peerList.follow(nodes, mapVersion, this.root.group.isReplayed(rootIndexOf(mapVersion)))) {
+      transport.setPeers(peerList.peers);
+      this.#options.logger.info({ peers: peerList.peers }, 'metadata nodes changed');
     }
-    if (!book.isAheadOf(mapVersion)) client.follow(nodes.map((node) => book.located(node)));
+    if (!peerList.isAheadOf(mapVersion)) client.follow(nodes.map((node) => peerList.located(node)));
     const count = nodes.some(({ groups }) => groups !== undefined)
       ? this.#recordedGroups().length
       : 0;
@@ -465,14 +472,16 @@ export class MetadataNode {
     });
   }
 
-  /** A node that missed a change of members may know none of the leaders. It learns them here. */
-  #learnPeers({ members, mapVersion }: Greeting): void {
-    const { book, transport } = this.#network;
-    const isNews = members.some(({ nodeId }) => !book.peers.some((peer) => peer.nodeId === nodeId));
+  /** Adopts a peer's newer member list. A node that missed a change may know no leader. */
+  #learnPeers({ members, mapVersion }: Handshake): void {
+    const { peerList, transport } = this.#network;
+    const isNews = members.some(
+      ({ nodeId }) => !peerList.peers.some((peer) => peer.nodeId === nodeId),
+    );
     const isNewer = mapVersion > this.root.commands.state.counters.mapVersion;
     if (this.#closed.signal.aborted || !isNews || !isNewer) return;
     this.#failOnError(() => {
-      if (book.learn(members, mapVersion, this.root.voters)) transport.setPeers(book.peers);
+      if (peerList.learn(members, mapVersion, this.root.voters)) transport.setPeers(peerList.peers);
     });
   }
 
@@ -498,7 +507,7 @@ export class MetadataNode {
           };
           const preface = prefaceOf(call);
           let admit: (() => void) | undefined;
-          // A malformed preface refuses each request, and does not end the process.
+          // Decode lazily, so that a malformed preface fails requests instead of the process.
           const check = (): void => {
             admit ??= this.#history.admission(
               preface === null ? NO_HISTORY : decodeWith(historySchema, preface),
@@ -515,23 +524,23 @@ export class MetadataNode {
 
 function gateOf(history: () => HistoryGuard): PeerGate {
   return {
-    greeting: () => encodeRecord(history().greeting()),
-    hear: (nodeId, bytes) => history().hear({ ...decodeWith(greetingSchema, bytes), nodeId }),
+    handshake: () => encodeRecord(history().handshake()),
+    hear: (nodeId, bytes) => history().hear({ ...decodeWith(handshakeSchema, bytes), nodeId }),
     trusts: (nodeId) => history().trusts(nodeId),
   };
 }
 
-/** The entry of a member in a cluster that has no record of its metadata nodes yet. */
-function founderOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNodeEntry {
+/** Returns the `root` record for an initial member. */
+function initialMemberOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNodeEntry {
   return { nodeId, zone, host, port, incarnation: null, state: 'voter', mayLead: true };
 }
 
-/** An empty group that a changed setting had opened would later pass for the child of a split. */
-function foundedGroups({ settings, logger }: MetadataNodeOptions, root: RootCommandSet): string[] {
+/** Returns the initial index groups. Ignores a raised setting: extras would pass for children. */
+function initialGroups({ settings, logger }: MetadataNodeOptions, root: RootCommandSet): string[] {
   const { indexGroups, foundedIndexGroups = indexGroups } = root.state.settings() ?? settings;
   if (settings.indexGroups > indexGroups) {
     const hint = 'run `azimuth metadata split`';
-    logger.warn({ indexGroups, hint }, 'the setting `indexGroups` counts only at the founding');
+    logger.warn({ indexGroups, hint }, 'the setting `indexGroups` applies only at bootstrap');
   }
   return indexGroupNames(Math.min(foundedIndexGroups, settings.indexGroups));
 }

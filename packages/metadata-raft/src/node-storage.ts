@@ -3,14 +3,14 @@ import { basename, join } from 'node:path';
 import {
   DiskKeyValueStore,
   GroupStateMachine,
-  markStoreDamaged,
+  markStoreCorrupt,
   SeparatedStore,
 } from '@azimuth/catalog';
 import type { CommandSet, CommandSetFactory, KeyValueStore } from '@azimuth/catalog';
 import {
   invalidArgument,
   isResourceExhaustion,
-  makeSetAside,
+  makeQuarantineFolder,
   ReserveFile,
   StoreError,
   writeDurably,
@@ -22,28 +22,22 @@ import { LogDisk, SnapshotStore, STATE_FILE_NAME } from '@azimuth/raft';
 import type { LogIndex, VolumeReserve } from '@azimuth/raft';
 import type { NodeRuntime } from '@azimuth/runtime';
 
-/**
- * For all index groups together, while they are small: the data that LevelDB collects before it
- * writes a table. See `WriteBuffer` for why this is large.
- */
+/** Minimum LevelDB write buffer, shared by all index groups. `WriteBuffer` says why it is large. */
 const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
-/** Share of the volume's reserve. A start writes the collected data and needs room for it. */
+/** Caps the base write buffer at this share of the volume reserve, since startup must flush it. */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
-/** The buffer of a large group grows up to this. A start after a crash replays it. */
+/** Maximum write buffer of one index group. Crash recovery replays this much. */
 const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
-/** For the grown buffers, divided by the number of groups that the node has when one opens. */
+/** Share of memory for grown write buffers, divided among the node's index groups at open time. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
-/** That start copies the log, and writes a table from it. */
-const ROOM_PER_BUFFERED_BYTE = 1.5;
-/** An empty file, as in `state/index-1/index-1.group`. */
+/** Disk space reserved per byte of write buffer. Crash recovery copies the log and flushes it. */
+const RECOVERY_SPACE_FACTOR = 1.5;
+/** Suffix of the empty file that names a directory's Raft group: `state/index-1/index-1.group`. */
 const NAME_SUFFIX = '.group';
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
-/**
- * It has the number of index groups, once this node may lack some. A recovery needs to know them
- * all.
- */
+/** The file that tells a recovery the index group count, once this node may not host them all. */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<
@@ -52,10 +46,10 @@ export interface NodeStorageOptions extends Pick<
 > {
   readonly dataDirectory: string;
   readonly scrubPeriodMs: number;
-  readonly reserve: Pick<VolumeReserve, 'reserveBytes' | 'room'>;
+  readonly reserve: Pick<VolumeReserve, 'reserveBytes' | 'spaceLevel'>;
 }
 
-/** Opens a directory of this node. The disk fails when the faults of the process say so. */
+/** Opens a directory as a `LogDisk`, with the process's fault injection. */
 export function openNodeDisk(
   directory: string,
   { files, faults, clock }: Pick<NodeStorageOptions, 'files' | 'faults' | 'clock'>,
@@ -63,14 +57,11 @@ export function openNodeDisk(
   return LogDisk.create(files, directory, { faults: faults && { faults, clock } });
 }
 
-/**
- * Marks the state of all groups as damaged, because it is unknown which store ended the process.
- * Each state is rebuilt from this disk.
- */
-export function markStatesDamaged({ files, dataDirectory, logger }: NodeStorageOptions): void {
+/** After a crash loop, marks every state machine for a local rebuild: the culprit is unknown. */
+export function markStatesCorrupt({ files, dataDirectory, logger }: NodeStorageOptions): void {
   logger.warn({}, 'crash loop detected; all state is rebuilt as a precaution');
   for (const group of groupsIn(files, dataDirectory, 'state')) {
-    markStoreDamaged(files, stateDirectory(dataDirectory, group));
+    markStoreCorrupt(files, stateDirectory(dataDirectory, group));
   }
 }
 
@@ -102,8 +93,8 @@ export function groupsIn(
 }
 
 /**
- * Only its name tells a half of a split which keys it owns. With the files of the other half, a
- * group would say that its keys do not exist, and that their blobs are unreferenced.
+ * Checks that no Raft group's directory was renamed. A split half knows its keys only by its name,
+ * so with the other half's files it would report keys as missing and blobs as unreferenced.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -144,7 +135,7 @@ export async function removeGroupFiles(
   }
 }
 
-/** 0 while every node holds all groups. NaN for a damaged file. */
+/** Reads the persisted index group count: 0 while every node hosts all groups, NaN if corrupt. */
 export function readGroupCount(files: FileSystem, dataDirectory: string): number {
   const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
   return files.existsSync(path)
@@ -161,16 +152,16 @@ export function writeGroupCount(
 }
 
 /**
- * Sets aside the log and the snapshots before a replica is rebuilt from its peers. The
- * peers may be the ones that are wrong. Hard links make this fast at any size.
+ * Quarantines the log and the snapshots before a replica is rebuilt from its peers, which may be
+ * the ones that are wrong. Hard links make this fast at any size.
  */
-export function keepCopyOfReplica({
+export function quarantineReplica({
   files,
   dataDirectory,
   clock,
   logger,
 }: Pick<NodeStorageOptions, 'files' | 'dataDirectory' | 'clock' | 'logger'>): void {
-  const folder = makeSetAside(files, dataDirectory, clock.wallMs());
+  const folder = makeQuarantineFolder(files, dataDirectory, clock.wallMs());
   const keep = (path: string): void => {
     const [from, to] = [join(dataDirectory, path), join(folder, path)];
     const { kind } = files.statSync(from);
@@ -180,7 +171,7 @@ export function keepCopyOfReplica({
       files.fsyncSync(to);
     }
     if (kind !== 'file') return;
-    // Only the file with the votes is overwritten in place.
+    // Copy the hard state file, which alone is overwritten in place. Link all others.
     if (basename(path) !== STATE_FILE_NAME) files.linkSync(from, to);
     else files.writeFileSync(to, files.readFileSync(from), { mode: 0o600, flush: true });
   };
@@ -191,9 +182,9 @@ export function keepCopyOfReplica({
 }
 
 /**
- * Opens the directory for the snapshots of a group whose state is open.
+ * Opens the snapshot directory of a Raft group whose state machine is open.
  *
- * @throws StoreError INVALID_ARGUMENT without hard links. The first snapshot would end the node.
+ * @throws StoreError INVALID_ARGUMENT without hard link support, which snapshots need
  */
 export async function openSnapshotDisk(
   options: NodeStorageOptions,
@@ -269,8 +260,8 @@ export async function openMachine<T extends CommandSet>(
 }
 
 /**
- * The reserve of the volume covers only the minimum. The room for more is held in the directory of
- * the state, which `removeUnclosedState` deletes just before that room is needed.
+ * Returns an index group's write buffer limits. The volume reserve covers only the minimum. Growth
+ * is backed by a file in the state directory, which `removeUnclosedState` frees for crash recovery.
  */
 export function writeBufferOf(
   { files, process, reserve }: NodeStorageOptions,
@@ -282,9 +273,10 @@ export function writeBufferOf(
   const memoryBytes = WRITE_BUFFER_MEMORY_SHARE * process.usableMachine().memoryBytes;
   const file = new ReserveFile(files, join(directory, 'reserve'));
   const mayGrowTo = (bytes: number): boolean => {
-    const roomBytes = Math.ceil(ROOM_PER_BUFFERED_BYTE * (bytes - minBytes));
+    const neededBytes = Math.ceil(RECOVERY_SPACE_FACTOR * (bytes - minBytes));
     return (
-      file.heldBytes >= roomBytes || (reserve.room === 'ample' && file.fill(roomBytes) >= roomBytes)
+      file.heldBytes >= neededBytes ||
+      (reserve.spaceLevel === 'ample' && file.fill(neededBytes) >= neededBytes)
     );
   };
   const maxBytes = Math.min(WRITE_BUFFER_BYTES_MAX, memoryBytes / indexGroups);

@@ -1,4 +1,4 @@
-/** Work on the replica of a stopped node. See docs/decisions/0029-recovery.md. */
+/** Offline inspection and recovery of a stopped node. See docs/decisions/0029-recovery.md. */
 import { join } from 'node:path';
 
 import { decodeEntry, encodeEntry } from '@azimuth/catalog';
@@ -28,12 +28,12 @@ import {
 import type { History, RecoverArgs, Recovery } from '@azimuth/records';
 
 import { takeStateClosed } from './integrity/closed-state';
-import { PEERS_FILE_NAME } from './membership/peer-book';
+import { PEERS_FILE_NAME } from './membership/peer-list';
 import {
   GROUP_COUNT_FILE_NAME,
   groupsIn,
-  keepCopyOfReplica,
   openSnapshots,
+  quarantineReplica,
   readGroupCount,
   removeGroupFiles,
   snapshotDirectory,
@@ -42,21 +42,21 @@ import {
 const COPY_BYTES = 8 * 1024 * 1024;
 
 export interface StoppedReplica {
-  /** It has the log and the snapshots of a node, or only snapshots. */
+  /** The node's data directory, with its log and snapshots, or only snapshots. */
   readonly directory: string;
   /** The directories of other stopped nodes. A group is taken from where it is newest. */
   readonly others?: readonly string[];
-  /** At the founding. The replica must have these, and knows the others by itself. */
+  /** The index group count at bootstrap. These must exist; later groups are discovered. */
   readonly indexGroups: number;
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** The end of what a replica has of one group, committed or not. */
+/** The last log position, committed or not, of one replica of a Raft group. */
 export interface GroupEnd {
   readonly group: string;
-  /** Where this replica is. */
+  /** The data directory that holds this replica. */
   readonly directory: string;
   /** A directory whose log has an older term, but more entries. The two may have forked. */
   readonly longerIn?: string;
@@ -64,15 +64,14 @@ export interface GroupEnd {
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
   /**
-   * The last time that `root` has on any node with this very end of the group. Those nodes know
-   * nothing later. Null when their logs do not tell.
+   * The last `root` command time on any node whose log of this group ends here; null if unknown.
    */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
   readonly isDamaged: boolean;
-  /** True when its newest snapshot has a damaged file. */
-  readonly isRotten?: boolean;
+  /** True if the newest snapshot has a corrupt file. */
+  readonly isCorrupt?: boolean;
 }
 
 interface OpenGroup extends GroupEnd {
@@ -90,11 +89,11 @@ interface OpenDirectory {
 }
 
 /**
- * Returns the end of each group, `root` first. It reads the newest snapshots, to find rot, and
+ * Returns each Raft group's last log position, `root` first. It verifies the newest snapshots and
  * changes no file.
  *
  * @throws StoreError INVALID_ARGUMENT when no directory has a group, or when the newest replica is
- *   in another directory and rotten; STATE_CORRUPT
+ *   in another directory and corrupt; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
   return withLogsOf(replica.files, [replica.directory, ...(replica.others ?? [])], (all) =>
@@ -102,10 +101,10 @@ export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupE
   );
 }
 
-async function hasRot(snapshots: SnapshotStore): Promise<boolean> {
+async function hasCorruption(snapshots: SnapshotStore): Promise<boolean> {
   for (const file of snapshots.newest?.files ?? [])
     if (!(await snapshots.isSound(file).catch(() => false))) return true;
-  return snapshots.isRotten;
+  return snapshots.isCorrupt;
 }
 
 /**
@@ -130,7 +129,7 @@ export async function recoverReplica(
       copyNewerGroups(replica, wal, others),
     );
     const groups = await newestEnds(replica, [{ directory, wal }]);
-    // The state may be ahead of a damaged log, and would then pass over the new entries.
+    // Force a state rebuild: a state ahead of its truncated log would skip the new entries.
     if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(files, directory);
     const voter = { ...node, incarnation: wal.incarnation, state: 'voter', mayLead: true } as const;
     const writes = groups.map((end) =>
@@ -168,7 +167,7 @@ function firstTermOf({ epoch }: Recovery): number {
   return epoch * TERMS_PER_RECOVERY;
 }
 
-/** Opens the logs only to read them. */
+/** Runs `work` with each directory's WAL opened read-only. */
 async function withLogsOf<Result>(
   files: FileSystem,
   directories: readonly string[],
@@ -188,30 +187,32 @@ async function withLogsOf<Result>(
 }
 
 /**
- * Of each group the newest replica (paper, 5.4.1), `root` first. Among equals, a sound one and then
- * our own.
+ * Picks each Raft group's most up-to-date replica (Raft paper, 5.4.1), `root` first. Ties go to an
+ * intact replica, then to our own.
  */
 async function newestEnds(
   replica: StoppedReplica,
   all: readonly OpenDirectory[],
-  findsRot = false,
+  verifiesSnapshots = false,
 ): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
   for (const each of all) {
     // Without a log, a restore has just written and verified the snapshots.
-    const isRead = findsRot && each.wal !== null;
+    const isRead = verifiesSnapshots && each.wal !== null;
     for (const end of await endsIn(each, replica))
-      ends.push({ ...end, isRotten: isRead && (await hasRot(end.snapshots)) });
+      ends.push({ ...end, isCorrupt: isRead && (await hasCorruption(end.snapshots)) });
   }
-  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isRotten);
+  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isCorrupt);
   const counts = all.map(({ directory }) => requireGroupCount(replica.files, directory));
   const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
   const best = ends.toSorted((a, b) => b.term - a.term || b.index - a.index || harm(a) - harm(b));
   const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
   const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
-  const rotten = found.find((end) => end?.isRotten === true && end.directory !== replica.directory);
-  if (rotten !== undefined) {
-    const reason = `the snapshot of ${rotten.group} in ${rotten.directory} is damaged`;
+  const corrupt = found.find(
+    (end) => end?.isCorrupt === true && end.directory !== replica.directory,
+  );
+  if (corrupt !== undefined) {
+    const reason = `the snapshot of ${corrupt.group} in ${corrupt.directory} is corrupt`;
     throw invalidArgument(
       reason,
       'leave that directory out, recover on its server, or restore a backup',
@@ -246,7 +247,7 @@ function withRival(end: OpenGroup, ends: readonly OpenGroup[]): OpenGroup {
 function requireGroupCount(files: FileSystem, directory: string): number {
   const count = readGroupCount(files, directory);
   if (!Number.isNaN(count)) return count;
-  const reason = `${join(directory, GROUP_COUNT_FILE_NAME)} is damaged`;
+  const reason = `${join(directory, GROUP_COUNT_FILE_NAME)} is corrupt`;
   throw invalidArgument(reason, 'write the number of index groups into it');
 }
 
@@ -257,10 +258,10 @@ async function endsIn(
   const marked = await groupsToRebuild(
     new LogDisk(files, join(directory, 'log'), { isReadOnly: true }),
   );
-  // A dropped group has nothing here, but it exists.
+  // Include dropped groups: they have no data here, but exist elsewhere.
   const known = wal?.groups() ?? [];
   const ends: OpenGroup[] = [];
-  // After a restore, only its snapshot tells of a group.
+  // After a restore, a Raft group has a snapshot but no log.
   for (const group of new Set([...known, ...groupsIn(files, directory, 'snapshots')])) {
     const disk = new LogDisk(files, snapshotDirectory(directory, group), { isReadOnly: true });
     const snapshots = await SnapshotStore.open(disk, random);
@@ -283,15 +284,12 @@ async function copyNewerGroups(
   const ends = await newestEnds(replica, [{ directory, wal }, ...others], others.length > 0);
   const foreign = ends.filter((end) => end.directory !== directory);
   if (foreign.length === 0) return;
-  keepCopyOfReplica({ dataDirectory: directory, files, clock, logger: silentLogger });
+  quarantineReplica({ dataDirectory: directory, files, clock, logger: silentLogger });
   takeStateClosed(files, directory);
   for (const end of foreign) await copyGroup(end, replica, wal);
 }
 
-/**
- * Replaces our replica of a group by that of another directory. After a crash, ours is older or
- * whole.
- */
+/** Replaces our replica with another directory's. A crash leaves ours older or complete. */
 async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
   const { directory, files } = replica;
   const { group, log, snapshots } = end;
@@ -337,7 +335,7 @@ function endOf(
   };
 }
 
-/** Passes over the command of a recovery that was interrupted. */
+/** Returns the time of the log's last command, ignoring those of an interrupted recovery. */
 function lastCommandMs(log: GroupLog): number | null {
   for (let index = log.lastIndex(); index > log.snapshotIndex(); index -= 1) {
     const [entry] = log.entries(index, index + 1, 0);

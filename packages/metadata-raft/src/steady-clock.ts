@@ -4,7 +4,7 @@ import { StoreError } from '@azimuth/common';
 import { CLOCK_TOLERANCE_MS } from '@azimuth/records';
 import type { ClockJump } from '@azimuth/records';
 
-/** A wall clock that moves by less than this against the monotonic clock has held its time. */
+/** Drift between the wall clock and the monotonic clock that still counts as stable. */
 const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
@@ -12,7 +12,7 @@ const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
 const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
-  /** The clock of the majority. Every method passes on its errors. */
+  /** The majority's clock. Its errors propagate from every `SteadyClock` method. */
   readonly clock: TimeSource;
   /** The time of this node's replica of `root`. */
   readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
@@ -54,7 +54,7 @@ export class SteadyClock {
     if (Math.max(1, root.epoch) === this.#epoch)
       this.#offsetMs = Math.max(this.#offsetMs, root.steadyMs - readMs);
     if (this.#isStarting && Math.abs(wallOffsetMs - this.#offsetMs) <= CLOCK_TOLERANCE_MS) {
-      // Otherwise a few quick restarts would add up to a jump.
+      // Absorb a short downtime at once, or a few quick restarts would add up to a jump.
       this.#offsetMs = Math.max(this.#offsetMs, wallOffsetMs);
       this.#isStarting = false;
     }
@@ -75,7 +75,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True when a difference has held for long enough. Small ones count, or they would add up. */
+  /** True once a clock offset has been stable for `holdMs`. Small ones count, or they add up. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;

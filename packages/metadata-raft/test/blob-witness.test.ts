@@ -78,12 +78,12 @@ describe('witnesses of blobs', () => {
       const open = () => DiskKeyValueStore.open(systemHost, directory, () => undefined);
       const blobs = Array.from({ length: 40 }, (_, number) => blobOf(`key-${number}`, number));
       const healthy = await IndexDriver.open();
-      const rotten = await IndexDriver.open(await open());
+      const corrupt = await IndexDriver.open(await open());
       for (const number of blobs.keys()) {
         await healthy.run('CommitVersion', commit(`key-${number}`, number));
-        await rotten.run('CommitVersion', commit(`key-${number}`, number));
+        await corrupt.run('CommitVersion', commit(`key-${number}`, number));
       }
-      await rotten.machine.close();
+      await corrupt.machine.close();
       const store = await open();
       const references = store.range({ from: Buffer.from('b'), to: Buffer.from('c') });
       const [[key]] = (await references.next(1)) as [[Buffer, Buffer]];
@@ -92,11 +92,11 @@ describe('witnesses of blobs', () => {
       await store.close();
       const ids = blobs.map(({ blobId }) => blobId);
       const again = await openIndex(await open());
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         [again, healthy.machine].map((machine) => ask(serviceOver(machine), ids)),
       );
-      const [lost, kept] = answers.map((answer) =>
-        answer.ok ? (answer.result as BlobWitness).isReferenced : [],
+      const [lost, kept] = responses.map((response) =>
+        response.ok ? (response.result as BlobWitness).isReferenced : [],
       );
       expect(lost).toContain(false);
       expect(kept).not.toContain(false);

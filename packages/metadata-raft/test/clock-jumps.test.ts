@@ -33,7 +33,7 @@ function groupOver(machine: GroupStateMachine<CommandSet>): RaftGroup {
     propose: async (data: Buffer) =>
       (await machine.apply([{ index: machine.lastApplied() + 1, term: 1, data }]))[0],
     status: () => ({ role: 'leader' }),
-    room: () => 'ample',
+    spaceLevel: () => 'ample',
     membership: () => ({ configuration: { voters: ['m'] } }),
   } as unknown as RaftGroup;
 }
@@ -50,8 +50,8 @@ async function begin(applyVersion = CLOCK_READINGS_SINCE, clockHoldMs = HOUR_MS)
     const time: ClusterClock = new ClusterClock({
       nodeId: 'm',
       clock: { ...systemClock, wallMs, monotonicMs, schedule: () => () => undefined },
-      book: { peers: [] },
-      client: { askLeaders: () => [] },
+      peerList: { peers: [] },
+      client: { queryLeaders: () => [] },
       root: () => root,
       clockHoldMs,
       logger: silentLogger,

@@ -84,7 +84,7 @@ const everyone = (last: number) =>
   Object.fromEntries([...mapOf().nodes.keys()].map((nodeId) => [nodeId, [last]]));
 
 describe('plan of the root leader for nodes', () => {
-  it('marks down who was silent for longer than the time-out, and only those', () => {
+  it('marks down who was unresponsive for longer than the time-out, and only those', () => {
     const times = { ...everyone(9_000), 'b-2': [6_999] };
     const plan = planNodes(input({ sightings: heard(times).sightings }));
     expect(plan).toMatchObject([{ name: 'SetNodeState', args: { nodeId: 'b-2', state: 'down' } }]);
@@ -189,7 +189,7 @@ describe('plan of the root leader for nodes', () => {
       const sightings = new Map([
         ['b-1', { ...monitor.sightings.get('b-1')!, steadySinceMs: 0, downs }],
       ]);
-      const probed = { startedMs: 9_800, silent: new Set(['probed']) };
+      const probed = { startedMs: 9_800, unresponsive: new Set(['probed']) };
       return planNodes(
         input({ map: { ...map, nodes }, sightings, probed, nowMs, listeningSinceMs: 9_900 }),
       );
@@ -236,7 +236,7 @@ describe('plan of the root leader for nodes', () => {
     expect(planNodes(input({ ...known, nowMs: 64_000 }))).toHaveLength(6);
   });
 
-  it('C3: says for how much longer a node that answers is kept out', () => {
+  it('C3: says for how much longer a node that responds is kept out', () => {
     const monitor = heard({ 'a-1': [0], 'b-1': [0] });
     for (let downs = 1; downs <= 6; downs += 1) {
       monitor.noteDown('a-1', 20_000 * downs);
@@ -248,12 +248,12 @@ describe('plan of the root leader for nodes', () => {
         ({ nodeId }) => nodeId === 'a-1',
       )?.holdDown;
     expect(at(131_500)).toEqual({ leftMs: 31_000, downs: 6 });
-    // Silent again, and taken back.
+    // The node misses its heartbeats again, and later recovers.
     expect(at(140_000)).toBeUndefined();
     expect(at(131_500, mapOf())).toBeUndefined();
   });
 
-  it('C3: a node that starts again and again is held down, though it is never silent', () => {
+  it('C3: a node that starts again and again is held down, though it is never unresponsive', () => {
     const monitor = heard(everyone(0));
     const nodeId = 'a-1';
     const disks: never[] = [];
@@ -268,7 +268,7 @@ describe('plan of the root leader for nodes', () => {
       const { sightings } = monitor;
       return planNodes(input({ map: { ...map, nodes }, sightings, nowMs, listeningSinceMs: 0 }));
     };
-    // Whoever restarts a node once may.
+    // A single restart causes no hold-down.
     expect(planAt(1_000, 'i2', 'up')).toEqual([]);
     for (const [life, nowMs] of [2_000, 3_000, 4_000].entries()) {
       const incarnation = `i${3 + life}`;
@@ -286,7 +286,7 @@ describe('plan of the root leader for nodes', () => {
   });
 
   describe('C7: a node that has flapped six times', () => {
-    /** Its last heartbeat came after a gap. The others are steady. */
+    /** Plans for a node whose last heartbeat came after a gap, while the others are steady. */
     function plan(
       map: ClusterMap,
       { flapping = ['a-1'], restartedMs = -Infinity, dead = '' } = {},

@@ -23,9 +23,9 @@ function groupOver(machine: IndexMachine): RaftGroup {
     },
     readIndex: () => Promise.resolve(),
     failedEntry: () => null,
-    lendSnapshot: () => Promise.reject(new Error('no snapshots')),
+    pinSnapshot: () => Promise.reject(new Error('no snapshots')),
     snapshotCounts: () => null,
-    hasRottenFile: () => false,
+    hasCorruptFile: () => false,
     skipEntry: () => Promise.resolve(),
     status: () => {
       const indexes = { commitIndex: 0, lastApplied: 0 };
@@ -38,7 +38,7 @@ function groupOver(machine: IndexMachine): RaftGroup {
         ...indexes,
       };
     },
-    room: () => 'ample',
+    spaceLevel: () => 'ample',
     isReplayed: () => false,
     leader: () => 'm1',
     onLeadershipChange: () => () => undefined,

@@ -11,7 +11,7 @@ describe('an entry at which a replica of three has halted', () => {
     [['halted', 'past', 'behind'], 'wait'],
     [['halted', 'past'], 'wait'],
     [['halted'], 'wait'],
-  ])('with the answers %j: %s', (states, remedy) => {
+  ])('with the responses %j: %s', (states, remedy) => {
     const replicas = new Map(states.map((state, index) => [`n${index}`, STATES[state]]));
     expect(majorityPast(7, replicas, 3).length > 0).toBe(remedy === 'rebuild');
     const skip = expect(() => requireMajorityHalted(7, replicas, 3));

@@ -5,7 +5,7 @@ import { chooseSuccessor } from '../src/membership/hand-over';
 it.each([
   ['the voter with the longest log', {}, 'c'],
   ['one that has applied its log, before one that only has it', { lagging: ['c'] }, 'b'],
-  ['never one that is silent', { silent: ['c'] }, 'b'],
+  ['never one that is unresponsive', { silent: ['c'] }, 'b'],
   ['one that may lead, before one in maintenance', { barred: ['c'] }, 'b'],
   ['one in maintenance, before none', { barred: ['c'], silent: ['b'] }, 'c'],
   ['never a learner, or the leader itself', { silent: ['b', 'c'] }, null],

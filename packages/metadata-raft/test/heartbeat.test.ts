@@ -25,12 +25,12 @@ const entry = (nodeId: string) => ({
 function leader(isTermApplied: boolean): RaftGroup {
   return {
     propose: () => Promise.reject(new StoreError('UNAVAILABLE')),
-    // Whoever waits for a quorum here makes every node look silent after a stall.
+    // ReadIndex hangs: waiting for a quorum would make every node look dead after a stall.
     readIndex: () => new Promise(() => undefined),
     failedEntry: () => null,
-    lendSnapshot: () => Promise.reject(new Error('no snapshots')),
+    pinSnapshot: () => Promise.reject(new Error('no snapshots')),
     snapshotCounts: () => null,
-    hasRottenFile: () => false,
+    hasCorruptFile: () => false,
     skipEntry: () => Promise.resolve(),
     status: () => ({
       role: 'leader',
@@ -41,7 +41,7 @@ function leader(isTermApplied: boolean): RaftGroup {
       isTermApplied,
       isDamaged: false,
     }),
-    room: () => 'ample',
+    spaceLevel: () => 'ample',
     isReplayed: () => false,
     leader: () => 'm1',
     onLeadershipChange: () => () => undefined,
@@ -68,9 +68,9 @@ describe('heartbeats of storage nodes', () => {
     const group = leader(isTermApplied);
     const common = { clock: systemClock, random: seededRandom(1), logger: silentLogger };
     const service = new SessionService({
-      driver: { alert: () => undefined, isQuiet: false },
+      driver: { unquiesce: () => undefined, isQuiesced: false },
       onStopping: () => Promise.resolve(),
-      onGreet: () => {
+      onHandshake: () => {
         throw new Error('not asked');
       },
       nodeId: 'm1',
@@ -92,8 +92,8 @@ describe('heartbeats of storage nodes', () => {
     });
     const heartbeat = { nodeId, incarnation: 'i1', disks: [] };
     const body = encodeRecord({ kind: 'heartbeat', heartbeat });
-    const answer = decodeRecord(await service.handle(body, { ...STORAGE, nodeId }));
-    return (answer as Extract<SessionResponse, { ok: true }>).result;
+    const response = decodeRecord(await service.handle(body, { ...STORAGE, nodeId }));
+    return (response as Extract<SessionResponse, { ok: true }>).result;
   }
 
   it('a leader that has just been elected hears them, and tells no old list of metadata nodes', async () => {

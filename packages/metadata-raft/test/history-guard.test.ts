@@ -36,7 +36,7 @@ it('H6: marks the history of root once after an index group has committed, here 
     root: { commands, group, isLeader: true, propose },
     driver: { logs: () => [{ group: 'index-0', committed }] },
     commitsElsewhere: () => elsewhere,
-    greeter: { hangUp: () => undefined },
+    handshakes: { disconnect: () => undefined },
     seen,
     clock,
     files: systemFiles,
@@ -67,7 +67,7 @@ it('tells that the only voter is older than what its disks have seen', async () 
     dataDirectory,
     root: { commands: { history: { epochs: [], index: 10 } }, group },
     driver: { logs: () => [] },
-    greeter: { hangUp: () => undefined },
+    handshakes: { disconnect: () => undefined },
     seen,
     clock,
     files: systemFiles,
@@ -96,7 +96,7 @@ describe('one of three voters', () => {
   });
 
   /** Starts a guard on the directory. `applied` is the history of its state. */
-  function start(applied: History, greet = () => Promise.resolve([])) {
+  function start(applied: History, exchange = () => Promise.resolve([])) {
     const [clock, seen] = [new VirtualClock(), new SeenHistory()];
     const configuration = { voters: ['n1', 'n2', 'n3'], learners: [] };
     const state = { metadataNodes: () => [], counters: {} };
@@ -108,7 +108,7 @@ describe('one of three voters', () => {
       root: { commands, group: { ...group, membership: () => ({ configuration }) } },
       driver: { logs: () => [], droppedEnds: () => [] },
       commitsElsewhere: () => 0,
-      greeter: { greet, hangUp: () => undefined },
+      handshakes: { exchange, disconnect: () => undefined },
       seen,
       clock,
       files: systemFiles,
@@ -129,8 +129,8 @@ describe('one of three voters', () => {
 
     member.restart();
     const { guard } = start(NO_HISTORY);
-    expect(guard.greeting().history).toMatchObject(history);
-    // The leader of two old copies. Its stream was opened before its history showed the fork.
+    expect(guard.handshake().history).toMatchObject(history);
+    // A leader elected by two rolled-back replicas. Its stream opened before the fork was visible.
     const term = last.term + 1;
     const message = {
       ...{ type: 'AppendEntries', from: 'n2', to: 'n1', term, prevLogIndex: 0, prevLogTerm: 0 },
@@ -139,14 +139,14 @@ describe('one of three voters', () => {
     expect(guard.admits('root', member.node, message)).toBe(false);
   });
 
-  it('goes on recording while a peer does not answer its greeting', async () => {
-    let answer = (): void => undefined;
-    const answers = new Promise<never[]>((resolve) => (answer = () => resolve([])));
-    const { clock, seen, commands } = start({ epochs: [], index: 10 }, () => answers);
+  it('goes on recording while a peer does not respond to its handshake', async () => {
+    let response = (): void => undefined;
+    const responses = new Promise<never[]>((resolve) => (response = () => resolve([])));
+    const { clock, seen, commands } = start({ epochs: [], index: 10 }, () => responses);
     await clock.runUntil(5_000);
     commands.history = { epochs: [], index: 11 };
     await clock.runUntil(6_000);
-    answer();
+    response();
     expect(seen.current.index).toBe(11);
   });
 });

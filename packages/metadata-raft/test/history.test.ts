@@ -1,5 +1,5 @@
 import { EPOCHS_MAX, TERMS_PER_RECOVERY } from '@azimuth/records';
-import type { Epoch, Greeting, History } from '@azimuth/records';
+import type { Epoch, Handshake, History } from '@azimuth/records';
 
 import { epochsAfter } from '../../catalog/src/root-group/epochs';
 import { NO_FLOOR } from '../../raft/src/core/vote-floor';
@@ -22,7 +22,7 @@ function historyOf(text: string): History {
   return { epochs, index: Number(words.at(-1)) };
 }
 
-function nodeOf(text: string, log: Partial<Greeting['logs'][number]> = {}): Greeting {
+function nodeOf(text: string, log: Partial<Handshake['logs'][number]> = {}): Handshake {
   const history = historyOf(text.replace('alone ', ''));
   const last = { term: 1, index: history.index };
   const logs = [
@@ -96,7 +96,7 @@ it('a voter that only lags is not stale, nor the only voter that still replays i
 
 it('a node has forgotten what a peer remembers of it, or what only its disks have seen', () => {
   const [own, nothing] = [nodeOf('a1 4'), historyOf('0')];
-  const peerWith = (index: number): Greeting => {
+  const peerWith = (index: number): Handshake => {
     const peer = nodeOf('a1 9');
     return { ...peer, history: { ...peer.history, peers: [[own.nodeId, index]] } };
   };
@@ -142,8 +142,8 @@ it('a node guards its votes in the groups that it has, and in those that the new
   ];
   const other = { ...nodeOf('a1 9', { group: 'index-1' }), members, mapVersion: 9 };
   expect(Object.fromEntries(groupsToGuard(own, [other]))).toEqual({
-    'index-0': { voters: ['a1 4', 'x'], heirs: ['y'] },
-    'index-2': { voters: ['a1 4', 'y'], heirs: [] },
+    'index-0': { voters: ['a1 4', 'x'], newHosts: ['y'] },
+    'index-2': { voters: ['a1 4', 'y'], newHosts: [] },
   });
 });
 
@@ -158,7 +158,7 @@ it('a node that lacks its group also asks a voter that leaves, which may have en
   expect(groupsToGuard(own, [other]).get('index-1')?.voters).toEqual([own.nodeId, 'y']);
 });
 
-it('a node that has given a group away still raises the floor of old copies', () => {
+it('a node that has given a group away still raises the floor of rolled-back replicas', () => {
   const [old, end] = [
     { term: 1, index: 4 },
     { term: 2, index: 40 },

@@ -15,7 +15,7 @@ const GROUP_BYTES = 100;
 
 const addressOf = (nodeId: string) => ({ nodeId, zone: nodeId.slice(0, 1), host: 'h', port: 1 });
 
-/** The record and the groups, as they follow the plan. A silent node catches up with nothing. */
+/** A model of the nodes and Raft groups that follows the plan. A down node never catches up. */
 class Cluster {
   nodes: readonly MetadataNodeEntry[] = VOTERS.map((nodeId) => ({
     ...addressOf(nodeId),
@@ -36,18 +36,18 @@ class Cluster {
 
   change(add: readonly string[], remove: readonly string[], hosts?: 'always'): void {
     const intent = { kind: 'change', add: add.map(addressOf), remove } as const;
-    const alive = new Set(this.#answering());
+    const alive = new Set(this.#responsive());
     this.#record(planIntent(this.nodes, { ...intent, ...(hosts && { hosts }) }, alive, ZONES));
   }
 
-  /** Returns whether there was a step. */
+  /** Runs one planning round. Returns whether it produced a step. */
   round(): boolean {
     const steps = planMetadata({
       nodes: this.nodes,
       short: new Set(),
       gone: this.gone,
       spareBytes: new Map(
-        this.#answering().map((id) => [id, this.small.has(id) ? GROUP_BYTES : Infinity]),
+        this.#responsive().map((id) => [id, this.small.has(id) ? GROUP_BYTES : Infinity]),
       ),
       groups: [...this.members.keys()].map((group) => this.view(group)),
       groupCount: this.members.size,
@@ -92,7 +92,7 @@ class Cluster {
     return { group, leader: voters[0]!, term: 3, commitIndex: 50, membership, slots };
   }
 
-  #answering(): string[] {
+  #responsive(): string[] {
     return this.nodes.map(({ nodeId }) => nodeId).filter((id) => !this.silent.has(id));
   }
 
@@ -127,7 +127,7 @@ it('A3: a group does not move while one of its replicas is down, nor to a volume
   expect(cluster.settle().loads).toEqual({ a0: 1, a1: 1, b0: 2, c0: 2 });
 });
 
-it('A2: a silent node keeps its groups for the grace period, and then loses them within its zone', () => {
+it('A2: an unresponsive node keeps its groups for the grace period, and then loses them within its zone', () => {
   const cluster = new Cluster(2, 'a1').settle();
   for (const nodeId of ['a1', 'b0']) cluster.silent.add(nodeId);
   expect(cluster.settle().loads).toMatchObject({ a0: 1, a1: 1 });

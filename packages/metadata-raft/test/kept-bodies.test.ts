@@ -1,6 +1,6 @@
 import { MemoryKeyValueStore } from '@azimuth/catalog';
 import { decodeRecord, encodeRecord } from '@azimuth/records';
-import type { IndexQueries, VolumeRoom } from '@azimuth/records';
+import type { IndexQueries, SpaceLevel } from '@azimuth/records';
 import type { PeerIdentity } from '@azimuth/rpc';
 
 import { SeparatedStore } from '../../catalog/src/engine/separated-store';
@@ -11,7 +11,7 @@ import { FOLLOWER, serviceOver } from './session-fixture';
 
 const GIB = 2 ** 30;
 
-it.each<[string, boolean, VolumeRoom, number, number, number]>([
+it.each<[string, boolean, SpaceLevel, number, number, number]>([
   ['a node with time to spare keeps what it was told', false, 'ample', 12, 1, 1],
   ['a busy node keeps as much as its volume has left', true, 'ample', 12, 1, 10],
   ['its groups share that', true, 'ample', 12, 4, 2.5],
@@ -20,7 +20,7 @@ it.each<[string, boolean, VolumeRoom, number, number, number]>([
   ['so do the volumes of the other replicas', true, 'short', 12, 1, 1],
 ])('%s', (_, isBusy, room, freeGib, indexGroups, keptGib) => {
   const volume = { room, capacityBytes: 2 ** 50, freeBytes: freeGib * GIB, neededBytes: 2 * GIB };
-  expect(keptBodyBytes(GIB, { isBusy, room, volume, indexGroups })).toBe(keptGib * GIB);
+  expect(keptBodyBytes(GIB, { isBusy, spaceLevel: room, volume, indexGroups })).toBe(keptGib * GIB);
 });
 
 it('offers an old body only when clients leave time for its move', async () => {
@@ -35,8 +35,8 @@ it('offers an old body only when clients leave time for its move', async () => {
     const service = serviceOver(driver.machine, [], group, { load: { isBusy: () => isBusy } });
     const args = { keptBytes: 0, isRewound: false };
     const request = encodeRecord({ kind: 'query', group: 'index-0', name: 'NextOldBodies', args });
-    const answer = await service.handle(request, { role: 'curator' } as PeerIdentity);
-    return (decodeRecord(answer) as IndexQueries['NextOldBodies']).result;
+    const response = await service.handle(request, { role: 'curator' } as PeerIdentity);
+    return (decodeRecord(response) as IndexQueries['NextOldBodies']).result;
   };
   expect(await offered(true)).toEqual({ bodies: [], isAtEnd: true });
   expect(await offered(false)).toMatchObject({ bodies: [{ key: 'k' }] });

@@ -38,7 +38,7 @@ describe('who holds the entries that the rebuild of a replica would drop', () =>
     expect(held(ledBy('n2', 5, { ...five, n4: 7, n5: 7 }))).toBe(false);
   });
 
-  it('one that is behind, or silent, holds nothing: the entry would be on one disk alone', () => {
+  it('one that is behind, or unresponsive, holds nothing: the entry would be on one disk alone', () => {
     expect(held(ledBy('n2', 5, { n1: 100, n2: 100, n3: 99 }))).toBe(false);
     expect(held(ledBy('n2', 5, { n1: 100, n2: 100, n3: null }))).toBe(false);
   });
@@ -56,7 +56,7 @@ describe('who holds the entries that the rebuild of a replica would drop', () =>
     expect(held()).toBe(false);
     expect(held(ledBy('n2', 4, { n1: 100, n2: 100, n3: 100 }))).toBe(false);
     expect(held(ledBy('n2', 5, { n1: 100, n2: 100, n3: 100 }, false))).toBe(false);
-    // The newest leader has the word, not one that was deposed.
+    // The newest leader's view counts, not a deposed one's.
     const old = ledBy('n3', 5, { n1: 100, n2: 100, n3: 100 });
     expect(held(old, ledBy('n2', 7, { n1: 100, n2: 120, n3: 99 }))).toBe(false);
   });

@@ -21,7 +21,7 @@ const knowing = (incarnation: string | null): PeerSession => ({
 const silent: PeerSession = { call: () => Promise.reject(new StoreError('UNAVAILABLE')) };
 
 describe('an empty log directory', () => {
-  it('is a new node when no peer knows of anything, and when none answers', async () => {
+  it('is a new node when no peer knows of anything, and when none responds', async () => {
     for (const peers of [[], [silent, silent], [peer(0, 0), silent]]) {
       expect(await meaningOfEmptyLog(node('bootstrap'), diskWith(), peers)).toBe('bootstrap');
     }
@@ -49,7 +49,7 @@ describe('an empty log directory', () => {
         detail: { hint: expect.stringContaining('azimuth metadata replace n1') as string },
       });
     }
-    // An operator who knows may say so; one that was only announced has had no log.
+    // An operator may force a rejoin. A node that was only announced never had a log.
     expect(await meaningOfEmptyLog(node('rejoin'), diskWith(), [knowing('x')])).toBe('rejoin');
     expect(await meaningOfEmptyLog(node('join'), diskWith(), [knowing(null)])).toBe('join');
   });

@@ -14,9 +14,9 @@ function errorOfMajority(errors: readonly (number | null)[]): number {
     nodeId: 'm0',
     voters: () => voters,
     clock: { ...systemClock, wallMs: () => wallOf(0), monotonicMs: () => real.monotonicMs() },
-    book: { peers: [] },
+    peerList: { peers: [] },
     client: {
-      askLeaders(listener) {
+      queryLeaders(listener) {
         voters.forEach((nodeId, node) => {
           if (errors[node] === null) return;
           listener(nodeId, [{ group: 'root', term: 1, leader: null, wallMs: wallOf(node) }]);
@@ -44,7 +44,7 @@ describe('O-26: the time of log entries', () => {
     expect(errorOfMajority(errors)).toBe(expected);
   });
 
-  it('is unknown until a majority has answered', () => {
+  it('is unknown until a majority has responded', () => {
     expect(() => errorOfMajority([1, null, null])).toThrow('UNAVAILABLE');
   });
 });

@@ -57,7 +57,7 @@ const input = (
   isSteady,
 });
 
-/** Record and groups as they would follow the plan; nodes that are dead catch up with nothing. */
+/** A model of the nodes and Raft groups that follows the plan. A dead node never catches up. */
 class ModelCluster {
   readonly dead = new Set<string>();
   nodes: readonly MetadataNodeEntry[];
@@ -74,7 +74,7 @@ class ModelCluster {
     );
   }
 
-  get isQuiet(): boolean {
+  get isSettled(): boolean {
     return this.nodes.every(({ state }) => state === 'voter') && this.#steps().length === 0;
   }
 
@@ -83,7 +83,7 @@ class ModelCluster {
       this.nodes.map(({ nodeId }) => nodeId).filter((id) => !this.dead.has(id)),
     );
     this.#record(planIntent(this.nodes, intent, alive, ['a', 'b', 'c']));
-    // Whoever is alive says which log it has.
+    // Every live node registers its log incarnation.
     this.nodes = this.nodes.map((each) =>
       this.dead.has(each.nodeId) ? each : { ...each, incarnation: `log of ${each.nodeId}` },
     );
@@ -106,7 +106,7 @@ class ModelCluster {
   }
 
   #steps(): MetadataStep[] {
-    // Who died meanwhile is seen to be dead.
+    // The leaders notice the nodes that have died meanwhile.
     const groups = this.groups.map(({ group, membership: { voters, learners } }) =>
       this.#view(group, voters, learners),
     );
@@ -265,7 +265,7 @@ describe('the intent of an operator', () => {
     expect(refused(['a3'], ['a2'], new Set(['b1']), leaving)).toContain('no majority');
   });
 
-  it('answers the same change, asked for again, without changing anything', () => {
+  it('responds to the same change, asked for again, without changing anything', () => {
     const voters = [node('b1'), node('c1')];
     const changing = [
       node('a1', { state: 'leaving' }),
@@ -304,9 +304,9 @@ describe('the intent of an operator', () => {
         cluster.intend(isTakenBack ? change([], ['a2']) : change(['a3'], ['a2']));
         cluster.settle();
         // A node that died cannot come back into groups that it had left: another one can.
-        if (!cluster.isQuiet) cluster.intend(change(['a3'], ['a1']));
+        if (!cluster.isSettled) cluster.intend(change(['a3'], ['a1']));
         cluster.settle();
-        expect(cluster.isQuiet).toBe(true);
+        expect(cluster.isSettled).toBe(true);
         const names = cluster.nodes.map(({ nodeId }) => nodeId).sort();
         expect([old, ['a3', 'b1', 'c1']]).toContainEqual(names);
         for (const { membership } of cluster.groups) {

@@ -13,13 +13,13 @@ import { join } from 'node:path';
 import { IndexCommandSet } from '@azimuth/catalog';
 import { NO_FAULTS, silentLogger, systemFiles } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
-import type { VolumeRoom } from '@azimuth/records';
+import type { SpaceLevel } from '@azimuth/records';
 import { systemHost } from '@azimuth/runtime';
 
 import { BUCKET_ID, draftOf, IndexDriver, inlineData } from '../../catalog/test/index-fixture';
 import type { IndexMachine } from '../../catalog/test/index-fixture';
 import {
-  keepCopyOfReplica,
+  quarantineReplica,
   openMachine,
   openSnapshotDisk,
   openSnapshots,
@@ -29,7 +29,7 @@ import {
 } from '../src/node-storage';
 import type { NodeStorageOptions } from '../src/node-storage';
 
-/** Larger than what stays in the ordered store. */
+/** A body large enough to go to a value file instead of the ordered store. */
 const BODY = 'x'.repeat(700);
 
 let directory: string;
@@ -47,7 +47,7 @@ beforeEach(async () => {
     ...{ dataDirectory: directory, scrubPeriodMs: 1_000_000 },
     ...{ ...systemHost, logger: silentLogger },
     faults: { current: () => faults, close: () => undefined },
-    reserve: { reserveBytes: 0, room: 'ample' },
+    reserve: { reserveBytes: 0, spaceLevel: 'ample' },
   };
   machine = await open();
 });
@@ -97,12 +97,12 @@ it('after a crash, deletes a state only when a snapshot can bring it back', asyn
   });
 });
 
-it('lets a write buffer grow only with the room for its replay, which a full volume keeps', () => {
+it('lets a write buffer grow only with the space for its replay, which a full volume keeps', () => {
   const MIB = 2 ** 20;
-  const reserve = { reserveBytes: 0, room: 'ample' as VolumeRoom };
+  const reserve = { reserveBytes: 0, spaceLevel: 'ample' as SpaceLevel };
   const { minBytes, mayGrowTo } = writeBufferOf({ ...options, reserve }, directory, 1);
   expect(mayGrowTo?.(minBytes + 2 * MIB)).toBe(true);
-  reserve.room = 'short';
+  reserve.spaceLevel = 'short';
   expect([1, 2, 3].map((mib) => mayGrowTo?.(minBytes + mib * MIB))).toEqual([true, true, false]);
   expect(readFileSync(join(directory, 'reserve'))).toHaveLength(3 * MIB);
 });
@@ -111,7 +111,7 @@ it('keeps the log and the votes of a replica that is dropped', () => {
   const log = join(directory, 'log');
   for (const each of [log, join(directory, 'snapshots')]) mkdirSync(each);
   for (const name of ['raft-state', 'segment']) writeFileSync(join(log, name), name);
-  keepCopyOfReplica(options);
+  quarantineReplica(options);
   writeFileSync(join(log, 'raft-state'), 'overwritten');
   rmSync(join(log, 'segment'));
 

@@ -7,7 +7,7 @@ import type { RootDriver } from '../../catalog/test/root-fixture';
 import { planPlacement } from '../src/control/control-plan';
 import type { PlannedCommand } from '../src/control/control-plan';
 import { PlacementControl } from '../src/control/placement-control';
-import { answerPlanRequests, INLINE_DISKS_MAX, Planner } from '../src/control/planner';
+import { createPlanHandler, INLINE_DISKS_MAX, Planner } from '../src/control/planner';
 import type { PlannerThread, PlanRequest } from '../src/control/planner-protocol';
 
 const FACTS = { isSettled: true, nowMs: 0, nodeGraceMs: 1 };
@@ -26,11 +26,11 @@ async function openLargeCluster(): Promise<RootDriver> {
 describe('Planner', () => {
   const requests: PlanRequest[] = [];
   function startThread(): PlannerThread {
-    const answer = answerPlanRequests();
+    const handle = createPlanHandler();
     return {
       plan(request) {
         requests.push(request);
-        return Promise.resolve(answer(request));
+        return Promise.resolve(handle(request));
       },
       close: () => undefined,
     };

@@ -35,15 +35,15 @@ it('a range query that has waited 10 s for its turn is dropped, while the others
   const service = new SessionService({ ...serviceOptions(), clock, indexes, onCorrupt: jest.fn() });
   const args = { bucketId: BUCKET_ID, prefix: '', delimiter: '', after: null, limit: 10 };
   const request = encodeRecord({ kind: 'query', group: name, name: 'ListObjects', args });
-  const answers: unknown[] = [];
-  const list = async () => answers.push(decodeRecord(await service.handle(request, GATEWAY)));
+  const responses: unknown[] = [];
+  const list = async () => responses.push(decodeRecord(await service.handle(request, GATEWAY)));
 
   store.delay = () => clock.sleep(15_000);
   const lists = Array.from({ length: 5 }, list);
   await clock.runUntil(10_000);
-  expect(answers).toMatchObject([{ ok: false, code: 'OVERLOADED' }]);
+  expect(responses).toMatchObject([{ ok: false, code: 'OVERLOADED' }]);
 
   await clock.runUntil(60_000);
   await Promise.all(lists);
-  expect(answers.slice(1)).toMatchObject(Array(4).fill({ ok: true }));
+  expect(responses.slice(1)).toMatchObject(Array(4).fill({ ok: true }));
 });

@@ -123,7 +123,7 @@ async function recover(epoch: number, recoveredMs = START_MS - 3_600_000) {
   return recoverReplica(replica, NODE, recovery);
 }
 
-/** Applies the log as a start does. Returns the voters, and a way to apply more commands. */
+/** Applies the log as startup does. Returns the voters, and a way to apply more commands. */
 async function replay(group: string, machine: GroupStateMachine<CommandSet>) {
   const { entries, hardState } = await withWal((wal) => {
     const log = wal.group(group);
@@ -136,8 +136,8 @@ async function replay(group: string, machine: GroupStateMachine<CommandSet>) {
   const run = async <Result>(name: string, args: object): Promise<Result> => {
     const command = commandOf(name, args, machine.nowMs);
     const entry = entryOf(machine.lastApplied() + 1, 0, command);
-    const [answer] = await machine.apply([{ ...entry, term: hardState.currentTerm }]);
-    return (decodeRecord(answer!) as { result: Result }).result;
+    const [response] = await machine.apply([{ ...entry, term: hardState.currentTerm }]);
+    return (decodeRecord(response!) as { result: Result }).result;
   };
   return { voters: [...decodeConfiguration(entries.at(-1)!.data).voters], hardState, run };
 }
@@ -201,7 +201,7 @@ function filesIn(directory: string): string[] {
 }
 
 it.each<[string, (bytes: Buffer) => Buffer, boolean]>([
-  ['whole', (bytes) => bytes, false],
+  ['intact', (bytes) => bytes, false],
   ['torn', (bytes) => Buffer.concat([bytes, Buffer.from('half a record')]), false],
   ['damaged', (bytes) => bytes.subarray(0, -1), true],
 ])(
@@ -224,12 +224,12 @@ it.each<[string, (bytes: Buffer) => Buffer, boolean]>([
 );
 
 it.each<[string, (path: string) => void, boolean]>([
-  ['whole', () => undefined, false],
+  ['intact', () => undefined, false],
   ['changed', (path) => writeFileSync(path, 'fable'), true],
   ['missing', (path) => rmSync(path), true],
 ])(
   'a plan reads a file of a snapshot that is %s, and takes a sound one',
-  async (_, spoil, isRotten) => {
+  async (_, spoil, isCorrupt) => {
     const bytes = Buffer.from('table');
     const file = { id: 'a'.repeat(24), name: '1.ldb', sizeBytes: 5, checksum: crc32c(bytes) };
     const configuration = configurationRecord(staticConfiguration(['x']));
@@ -240,17 +240,17 @@ it.each<[string, (path: string) => void, boolean]>([
     const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
     cpSync(replica.directory, other, { recursive: true });
     spoil(join(snapshotDirectory(replica.directory, 'root'), file.id));
-    expect((await inspectReplica(replica))[0]).toMatchObject({ isRotten });
+    expect((await inspectReplica(replica))[0]).toMatchObject({ isCorrupt });
     const [chosen] = await inspectReplica({ ...replica, others: [other] });
     expect(chosen).toMatchObject({
-      isRotten: false,
-      directory: isRotten ? other : replica.directory,
+      isCorrupt: false,
+      directory: isCorrupt ? other : replica.directory,
     });
 
     await recover(1);
     const fromNewer = inspectReplica({ ...replica, directory: other, others: [replica.directory] });
     expect(await fromNewer.then(() => 'taken', String)).toContain(
-      isRotten ? 'is damaged' : 'taken',
+      isCorrupt ? 'is corrupt' : 'taken',
     );
     rmSync(other, { recursive: true });
   },
@@ -368,7 +368,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
     dataDirectory: replica.directory,
     faults: null,
     scrubPeriodMs: Infinity,
-    reserve: { reserveBytes: 0, room: 'ample' as const },
+    reserve: { reserveBytes: 0, spaceLevel: 'ample' as const },
   };
   const machines: IndexMachine[] = [];
   const open = async (group: string): Promise<IndexMachine> => {
@@ -390,7 +390,7 @@ it('gives the recovery to the child of a split that the survivor had not applied
       nodeId: NODE.nodeId,
       voters: [LOST.nodeId],
       whenEmpty: 'join',
-      isStateWhole: false,
+      wasCleanShutdown: false,
     },
     disk: await LogDisk.create(systemFiles, join(replica.directory, 'log')),
     openSnapshotDisk: (group) => openSnapshotDisk(storage, group),

@@ -8,21 +8,21 @@ import { FindingsLog } from '../src/integrity/findings-log';
 import { SessionService } from '../src/sessions/session-service';
 import type { SessionServiceOptions } from '../src/sessions/session-service';
 
-/** A group that is not led from here: a witness speaks for its own replica. */
+/** A stub of a follower replica. Witness requests need no leader. */
 export const FOLLOWER: RaftGroup = {
   propose: () => Promise.reject(new StoreError('NOT_LEADER')),
   readIndex: () => Promise.reject(new StoreError('NOT_LEADER')),
   failedEntry: () => null,
-  lendSnapshot: () => Promise.reject(new Error('no snapshots')),
+  pinSnapshot: () => Promise.reject(new Error('no snapshots')),
   snapshotCounts: () => null,
-  hasRottenFile: () => false,
+  hasCorruptFile: () => false,
   skipEntry: () => Promise.resolve(),
   status: () => {
     const indexes = { commitIndex: 0, lastApplied: 0 };
     const flags = { isTermApplied: false, isDamaged: false };
     return { role: 'follower', term: 1, leader: null, ...flags, ...indexes };
   },
-  room: () => 'ample',
+  spaceLevel: () => 'ample',
   leader: () => null,
   isReplayed: () => false,
   onLeadershipChange: () => () => undefined,
@@ -51,9 +51,9 @@ export function serviceOver(
 
 export function serviceOptions(): Omit<SessionServiceOptions, 'indexes' | 'onCorrupt'> {
   return {
-    driver: { alert: () => undefined, isQuiet: false },
+    driver: { unquiesce: () => undefined, isQuiesced: false },
     onStopping: () => Promise.resolve(),
-    onGreet: () => {
+    onHandshake: () => {
       throw new Error('not asked');
     },
     nodeId: 'm2',

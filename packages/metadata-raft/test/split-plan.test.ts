@@ -47,8 +47,13 @@ it.each<[string, Parent, Partial<SplitPlanInput>, string | undefined]>([
     { settings: WANTED },
     'wait',
   ],
-  ['so does a volume without room', {}, { settings: WANTED, short: new Set(['m1']) }, 'wait'],
-  ['so does rot', {}, { settings: WANTED, unsound: [{ nodeId: 'm1', group: 'index-0' }] }, 'wait'],
+  ['so does a volume without space', {}, { settings: WANTED, short: new Set(['m1']) }, 'wait'],
+  [
+    'so does corruption',
+    {},
+    { settings: WANTED, unsound: [{ nodeId: 'm1', group: 'index-0' }] },
+    'wait',
+  ],
   ['so does a sweep', { isSweeping: true }, { settings: WANTED }, 'wait'],
   ['a split is recorded in spite of all (P2)', { split: 2, isAlive: false }, {}, 'record'],
   [
@@ -57,7 +62,7 @@ it.each<[string, Parent, Partial<SplitPlanInput>, string | undefined]>([
     { settings: { indexGroups: 2, foundedIndexGroups: 1 } },
     'split',
   ],
-  ['founded groups have never split', {}, { settings: { indexGroups: 2 } }, undefined],
+  ['initial groups have never split', {}, { settings: { indexGroups: 2 } }, undefined],
   ['there is a last split', { versions: 11 }, { settings: { indexGroups: 64 } }, undefined],
 ])('%s', (_rule, parent, change, kind) => {
   expect(planSplit(inputOf(parent, change))?.kind).toBe(kind);

@@ -1,6 +1,6 @@
 import { NO_HISTORY } from '@azimuth/cluster-client';
 import { ABSTAIN } from '@azimuth/raft';
-import type { Greeting } from '@azimuth/records';
+import type { Handshake } from '@azimuth/records';
 
 import { planVotes } from '../src/integrity/vote-plan';
 import type { GroupVote, VoteEvidence } from '../src/integrity/vote-plan';
@@ -9,8 +9,8 @@ import type { GroupVote, VoteEvidence } from '../src/integrity/vote-plan';
 function node(
   nodeId: string,
   index: number,
-  log: Partial<Greeting['logs'][number]> = {},
-): Greeting {
+  log: Partial<Handshake['logs'][number]> = {},
+): Handshake {
   const last = { term: 1, index };
   const roles = { canLead: true, hasLeader: false, voters: ['a', 'b', 'c'] };
   const logs = [{ group: 'root', last, committed: last, ...roles, ...log }];

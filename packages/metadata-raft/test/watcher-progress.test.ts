@@ -34,7 +34,7 @@ describe('changes settle', () => {
     const change = settle(7);
     await clock.runUntil(10);
     progress.hear(a, 7);
-    // It asks again, but from before the change.
+    // Watcher b polls again, but still from a version before the change.
     progress.hear(b, 6);
     await clock.runUntil(20);
     expect(change.atMs).toBeNull();
@@ -82,7 +82,7 @@ describe('changes settle', () => {
     expect(progress.size).toBe(0);
   });
 
-  it('without those who have been silent for three seconds', async () => {
+  it('without those who have been unresponsive for three seconds', async () => {
     const { clock, progress, settle } = begin();
     progress.hear({}, 5);
     await clock.runUntil(2_999);

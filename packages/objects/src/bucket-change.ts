@@ -6,18 +6,17 @@ import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-
 import type { ObjectContext } from './object-context';
 import { requireFreshView } from './require-writes';
 
-/** How long we wait until a change is visible in the view of this process. */
+/** Longest wait for a committed bucket change to appear in this process's cluster view. */
 const VIEW_WAIT_MS_MAX = 2_000;
 const VIEW_WAIT_STEP_MS = 250;
-/** Configurations that have a meaning only while the bucket makes versions (R-1). */
+/** Bucket configurations that require versioning to be enabled (R-1). */
 const NEED_VERSIONS = ['object-lock', 'replication'];
-/** How often a change is computed again because another change came first. */
+/** Limit on compare-and-swap attempts for one configuration update. */
 const ATTEMPTS_MAX = 20;
 
 /**
- * Stores a configuration, or removes it with null, and waits until this process uses the change. A
- * client that has put a configuration relies on it, so the old one must not answer its next
- * request.
+ * Stores a bucket configuration, or removes it with null. Then waits for this process's cluster
+ * view to catch up, so that the client's next request sees the change.
  *
  * @throws S3Error NoSuchBucket, MaxMessageLengthExceeded, TooManyConfigurations, SlowDown;
  *   OperationAborted when the configuration needs versioning, which was suspended meanwhile.
@@ -33,11 +32,9 @@ export function changeConfiguration<Name extends BucketConfigurationName>(
 }
 
 /**
- * Changes a part of a configuration. The new value is computed from the current one, and computed
- * again when another change came first, so that no change is lost.
+ * Updates a bucket configuration by compare-and-swap, so that no concurrent change is lost.
  *
- * @throws S3Error as `changeConfiguration`; OperationAborted when other changes came first each
- *   time.
+ * @throws S3Error as `changeConfiguration`; OperationAborted when every attempt conflicts.
  */
 export async function updateConfiguration<Name extends BucketConfigurationName>(
   bucket: BucketRecord,
@@ -57,21 +54,18 @@ export async function updateConfiguration<Name extends BucketConfigurationName>(
     const change = { name, bucketId, configuration, document, expected };
     try {
       await commit(bucket, 'SetBucketConfiguration', change, context);
-      await otherDocument(change, context);
+      await awaitConfigurationChange(change, context);
       return;
     } catch (error) {
       const isOvertaken = error instanceof S3Error && error.code === 'OperationAborted';
       if (!isOvertaken || attempt === ATTEMPTS_MAX) throw error;
     }
-    await otherDocument(change, context);
+    await awaitConfigurationChange(change, context);
     current = await context.view.bucket(name);
   }
 }
 
-/**
- * As `changeConfiguration`, for kinds of which a bucket may have several. Takes the full name and
- * the text.
- */
+/** Stores or removes a serialized bucket configuration by full name, such as `analytics/ID`. */
 export async function changeDocument(
   bucket: BucketRecord,
   configuration: string,
@@ -90,19 +84,19 @@ export async function changeDocument(
     needsVersions ? { ...change, versioning: 'enabled' } : change,
     context,
   );
-  await otherDocument({ name, bucketId, configuration, expected }, context);
+  await awaitConfigurationChange({ name, bucketId, configuration, expected }, context);
 }
 
 type DocumentChange = Record<'name' | 'bucketId' | 'configuration', string> & {
   readonly expected: string | null;
 };
 
-/** Waits until the document in the view of this process differs from the previous one. */
-function otherDocument(
+/** Waits until the configuration in this process's cluster view differs from `expected`. */
+function awaitConfigurationChange(
   { name, bucketId, configuration, expected }: DocumentChange,
   context: ObjectContext,
 ): Promise<void> {
-  return seen(
+  return awaitView(
     name,
     (record) =>
       record?.bucketId !== bucketId ||
@@ -112,10 +106,10 @@ function otherDocument(
 }
 
 /**
- * V-1: a bucket can never become `unversioned` again.
+ * Enables or suspends versioning. A bucket can never become `unversioned` again (V-1).
  *
- * @throws S3Error NoSuchBucket, SlowDown; OperationAborted when a configuration that needs versions
- *   was put meanwhile.
+ * @throws S3Error NoSuchBucket, SlowDown; OperationAborted when a configuration that needs
+ *   versioning was added concurrently.
  */
 export async function changeVersioning(
   bucket: BucketRecord,
@@ -127,7 +121,7 @@ export async function changeVersioning(
   const { name, bucketId } = bucket;
   const without = versioning === 'suspended' ? NEED_VERSIONS : [];
   await commit(bucket, 'SetBucketVersioning', { name, bucketId, versioning, without }, context);
-  await seen(
+  await awaitView(
     name,
     (record) => record?.bucketId !== bucketId || record.versioning !== bucket.versioning,
     context,
@@ -149,7 +143,7 @@ async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioni
       throw new S3Error('NoSuchBucket', { BucketName: name }, { cause: error });
     }
     if (hasCode(error, 'INVALID_ARGUMENT') && error.detail['isShared'] === true) {
-      const message = 'The account has used up its room for the configurations of buckets.';
+      const message = 'The account has used up its quota for bucket configurations.';
       throw new S3Error('TooManyConfigurations', {}, { message, cause: error });
     }
     // The document is the only argument that a client can make too large.
@@ -163,7 +157,7 @@ async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioni
   }
 }
 
-async function seen(
+async function awaitView(
   name: string,
   isNew: (record: BucketRecord | null) => boolean,
   { view, clock }: ObjectContext,

@@ -23,7 +23,7 @@ import { preserveUncopied } from './write/preserve-uncopied';
 export interface DeleteConditions {
   /** ETags without quotes, or `*`. */
   readonly ifMatch: readonly string[] | null;
-  /** In whole seconds. */
+  /** The expected Last-Modified time, truncated to whole seconds. */
   readonly lastModifiedMs: number | null;
   readonly sizeBytes: number | null;
 }
@@ -33,7 +33,7 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
-  /** The result of `deletableKeys`. Deleting a version by its id ignores it. */
+  /** Which keys the metadata quota still allows to delete. Ignored when `versionId` is set. */
   readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
@@ -55,7 +55,7 @@ export async function deleteVersion(
   const { versionId, conditions, replica, deletable = 'any' } = target;
   const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
   if (versionId !== null || deletable === 'any') return commit(target);
-  // The replica of a marker may land below the current version, and then hides nothing.
+  // Over quota, reject replicated delete markers: one may be noncurrent, and then hides nothing.
   if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
   // A conditional delete stores nothing unless the key has an object.
   if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);

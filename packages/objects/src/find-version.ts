@@ -10,7 +10,7 @@ import type { Caller, ObjectContext } from './object-context';
 import { isVersioned, objectTarget } from './object-location';
 import type { ObjectLocation } from './object-location';
 
-/** A version or a delete marker, and the location of its bytes if that was asked for. */
+/** A version or delete marker, with the location of its data if the query requested it. */
 export type FoundVersion = NonNullable<IndexQueries['GetVersion']['result']> &
   Partial<Pick<SourceVersion, 'read'>>;
 
@@ -27,10 +27,10 @@ export interface VersionQuery {
   readonly describes?: boolean;
 }
 
-/** The access decision must also hold for the version that is found. */
+/** The caller fields needed to recheck authorization against the version that is found. */
 type Decided = Pick<Caller, 'access' | 'decision' | 'signal'>;
 
-/** After this many attempts the client must retry: others change the version each time. */
+/** Limit on write attempts when the authorized version keeps changing concurrently. */
 const ATTEMPTS_MAX = 5;
 
 /**
@@ -49,8 +49,8 @@ export async function findVersion(
   const version = found === 'gone' ? null : found;
   const decided = decision.confirm(version?.head ?? null);
   if (decided !== undefined) await decided;
-  if (location.past !== undefined && version !== null) {
-    // A policy can deny single versions, and only the look-up has told which one a time selects.
+  if (location.asOf !== undefined && version !== null) {
+    // Authorize again: a policy can deny a specific version, which is known only after the lookup.
     const { head } = version;
     const target = objectTarget(location, head.versionId, () => Promise.resolve(head));
     await access.require('s3:GetObjectVersion', target);
@@ -66,15 +66,15 @@ function lookUpVersion(
   signal: AbortSignal,
   context: ObjectContext,
 ): Promise<FoundVersion | null | 'gone'> {
-  const { bucket, group, address, past } = location;
+  const { bucket, group, address, asOf } = location;
   const { metadata } = context;
   const source = sourceOf(bucket, context);
-  if (past !== undefined) {
-    const lookUpPast = () =>
-      metadata.queryIndex(group, 'GetVersionAt', { ...address, ...past, withBody }, { signal });
-    if (source === undefined) return lookUpPast();
+  if (asOf !== undefined) {
+    const lookUpAsOf = () =>
+      metadata.queryIndex(group, 'GetVersionAt', { ...address, ...asOf, withBody }, { signal });
+    if (source === undefined) return lookUpAsOf();
     // The version of that time may not have been imported yet.
-    return lookUpPast().then((found) => found ?? source.fetch(location).then(lookUpPast));
+    return lookUpAsOf().then((found) => found ?? source.fetch(location).then(lookUpAsOf));
   }
   const lookUpHere = () =>
     metadata.queryIndex(group, 'GetVersion', { ...address, versionId, withBody }, { signal });
@@ -88,11 +88,11 @@ async function readThrough(
 ): Promise<FoundVersion | null> {
   const here = await lookUpHere();
   if (here !== null && here.head.isImported !== true) return here;
-  // A client may have taken the key over since the first look.
+  // If the source has nothing newer, look here again: a client may have written the key meanwhile.
   return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 
-/** A decision that is not taken yet. It looks up the version only when a rule needs it. */
+/** Creates an access decision that looks up the version lazily, only if a rule needs it. */
 export function decisionOn(
   locate: () => ObjectLocation,
   { versionId, signal }: Pick<VersionQuery & Caller, 'versionId' | 'signal'>,
@@ -139,12 +139,11 @@ export async function requireVersion(
 }
 
 /**
- * Runs a write that replaces, changes or deletes a version. `write` sends the condition of the
- * access decision with the command, so that it never changes a version that the decision did not
- * cover. When another write came first, access is decided again and the write is repeated.
+ * Runs a write that replaces, changes or deletes a version. `write` must attach the given condition
+ * to its command, so that only the authorized version is affected. After a concurrent change, the
+ * write is re-authorized and retried.
  *
- * `needs` says what the effect depends on: the version that it names, or all versions of the key. An
- * import brings them first.
+ * `needs` says what must first be fetched during an import: the named version, or all of the key's.
  *
  * @throws S3Error as `findVersion`; StoreError VERSION_CHANGED.
  */
@@ -185,7 +184,7 @@ export async function requireReading(
   { access, decision }: Pick<Caller, 'access' | 'decision'>,
 ): Promise<void> {
   // V-13: the action depends on whether the caller names a version.
-  const isCurrent = versionId === null && location.past === undefined;
+  const isCurrent = versionId === null && location.asOf === undefined;
   const action = isCurrent ? 's3:GetObject' : 's3:GetObjectVersion';
   await decision.require((object) =>
     access.require(action, objectTarget(location, versionId, object)),

@@ -8,17 +8,17 @@ interface BucketKey {
   readonly key: string;
 }
 
-/** A version that has not arrived yet. */
+/** A version in the import source that has not been copied yet. */
 export interface SourceVersion {
   readonly head: VersionHead;
   readonly body: null;
   readonly read: RangeReader;
 }
 
-/** The store that buckets are imported from. Each call throws S3Error ServiceUnavailable. */
+/** The store that buckets are imported from. Any call may throw S3Error ServiceUnavailable. */
 export interface ImportSource {
   /**
-   * Returns the version that a reader must get instead of `here`; null when the index is right.
+   * Returns the source's version if it supersedes the local version `here`, or else null.
    *
    * @param versionId null for the current version
    */
@@ -27,7 +27,7 @@ export interface ImportSource {
     { versionId, here }: { readonly versionId: string | null; readonly here: VersionHead | null },
     signal: AbortSignal,
   ): Promise<SourceVersion | null>;
-  /** Returns all remaining objects, or more than `limit`, without the keys of clients. */
+  /** Lists source objects past `limit` or to the end, omitting keys that clients wrote here. */
   list(
     bucket: BucketRecord,
     query: Omit<IndexQueries['ListObjects']['args'], 'bucketId'>,
@@ -47,7 +47,7 @@ export interface ImportSource {
   ): Promise<void>;
 }
 
-/** Undefined unless the bucket is being imported. */
+/** Returns the import source if the bucket is being imported, or else undefined. */
 export function sourceOf(
   bucket: BucketRecord,
   { importSource }: { readonly importSource?: ImportSource | undefined },

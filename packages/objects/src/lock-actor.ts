@@ -4,14 +4,14 @@ import { objectLockOf, trackingOf } from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from './object-context';
 
-/** For an account with a quota. Backup programs extend each retention about once a day. */
+/** Daily lock trail entries per version of quota. Backup tools extend retentions about daily. */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
-/** What an entry counts against a size quota. Most are smaller. */
+/** Bytes of size quota per Object Lock trail entry. Most entries are smaller. */
 const TRAIL_ENTRY_BYTES = 1_024;
 const AUTHOR_LENGTH_MAX = 200;
 
-/** The author for the lock trail. Commands for other buckets leave it out to stay small. */
+/** Returns the `actor` argument for the Object Lock audit trail, if the bucket has Object Lock. */
 export function actorOf(
   bucket: BucketRecord,
   { arn }: Principal,
@@ -30,14 +30,14 @@ export function actorOf(
   return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
 }
 
-/** Names the caller in the history of a bucket. The keys of sessions change, so they have the ARN. */
+/** Returns the history tracking argument. The author is the access key, or a session's ARN. */
 export function trackingFor(
   bucket: BucketRecord,
   { kind, accessKeyId, service, arn }: Principal,
   { view }: Pick<ObjectContext, 'view'>,
 ): ReturnType<typeof trackingOf> {
   const author = accessKeyId ?? service ?? (kind === 'anonymous' ? kind : arn);
-  // An upload can take hours, and the bucket may have got a recovery window meanwhile.
+  // Use the latest bucket record: a recovery window may have been set during a long upload.
   const known = view.knownBucket(bucket.name);
   const windowDays = (known?.bucketId === bucket.bucketId ? known : bucket).windowDays;
   return trackingOf(

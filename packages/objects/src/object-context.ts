@@ -18,29 +18,29 @@ export interface ObjectContext {
   readonly random: Random;
   readonly region: string;
   readonly keys: ObjectKeys;
-  /** False stores a version in clear, unless its writer or its bucket asks for encryption. */
+  /** If false, versions are stored in plaintext unless the writer or bucket requires encryption. */
   readonly encryptByDefault: boolean;
   readonly accountQuotas: Documents<Quota>;
   readonly accountUsage: AccountUsage;
   readonly quotaAllowances: QuotaAllowances;
   readonly changeLimiter: ChangeLimiter;
-  /** Without it, a caller sees only what has arrived of an import. */
+  /** Read-through access to an import's source. If absent, only imported versions are visible. */
   readonly importSource?: ImportSource;
 }
 
-/** Who reads or writes. The action itself is already allowed. */
+/** The requester of a read or write whose main action is already authorized. */
 export interface Caller {
   readonly principal: Principal;
-  /** Decides on the further actions that follow from it, such as the use of a KMS key. */
+  /** Authorizes dependent actions, such as the use of a KMS key. */
   readonly access: RequestAccess;
-  /** The permission for the object that the caller names. Every lookup of it must use this. */
+  /** The access decision for the addressed object. Every version lookup must confirm it. */
   readonly decision: VersionDecision;
   readonly signal: AbortSignal;
-  /** Receives the size of the written bytes, also when their commit is refused. */
+  /** Receives the written size for the access log, even if the commit is rejected. */
   readonly notes?: { sizeBytes?: number };
 }
 
-/** Adds the limits that all callers of a process share. */
+/** Completes an object context with the process-wide quota state and change limiter. */
 export function objectContextOf(
   parts: Omit<
     ObjectContext,

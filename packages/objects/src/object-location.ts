@@ -1,24 +1,24 @@
 import type { AccessTarget, AccountDirectory } from '@azimuth/iam';
 import { indexGroupOfSlot } from '@azimuth/placement';
 import { indexSlotOfKey } from '@azimuth/records';
-import type { BucketRecord, PastTime, VersionHead } from '@azimuth/records';
+import type { BucketRecord, PointInTime, VersionHead } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
 
-/** A key in a bucket, and the place of its versions in the index. */
+/** An object's bucket and key, and the index slot and index group that hold its versions. */
 export interface ObjectLocation {
   readonly bucket: BucketRecord;
   readonly key: string;
   /** The address that metadata commands take. */
   readonly address: { readonly bucketId: string; readonly key: string };
   readonly indexSlot: number;
-  /** Index group, `index-0` … */
+  /** The index group that holds the key, such as `index-0`. */
   readonly group: string;
-  /** Set for a read of the key as it was. Its "current" version is then the one of that time. */
-  readonly past?: PastTime;
+  /** Set for a point-in-time read. The "current" version is then the one at that time. */
+  readonly asOf?: PointInTime;
 }
 
-/** Finds the place of a key in the index. It does no I/O. */
+/** Maps a key to its index slot and index group, without I/O. */
 export function locateObject(
   bucket: BucketRecord,
   key: string,
@@ -39,10 +39,7 @@ export function isVersioned(bucket: BucketRecord): boolean {
   return bucket.versioning !== 'unversioned';
 }
 
-/**
- * An object as a target of authorization. `object` is given when a policy may ask for the tags or
- * the ACL of the stored object.
- */
+/** Returns an object's authorization target. `object` lazily loads its stored tags and ACL. */
 export function objectTarget(
   { bucket, key }: Pick<ObjectLocation, 'bucket' | 'key'>,
   versionId: string | null,
@@ -52,20 +49,17 @@ export function objectTarget(
   return object === undefined ? target : { ...target, object };
 }
 
-/** The target for an object that the request creates. */
+/** Returns the authorization target for an object that the request creates. */
 export function newObjectTarget(location: Pick<ObjectLocation, 'bucket' | 'key'>): AccessTarget {
   return { isNew: true, ...objectTarget(location, null) };
 }
 
-/** The target for the bucket of an object. */
+/** Returns the authorization target for a bucket. */
 export function bucketTarget({ bucket }: Pick<ObjectLocation, 'bucket'>): AccessTarget {
   return { bucket, bucketName: bucket.name, key: null, versionId: null };
 }
 
-/**
- * Compares with the account id and the canonical id, because clients of some other stores know only
- * canonical ids.
- */
+/** Whether `name` is the bucket owner's account id, or the canonical id that some clients send. */
 export function isOwnedBy(
   { owner }: BucketRecord,
   name: string,

@@ -12,9 +12,8 @@ import { openVersionKey } from './version-key';
 const NOTE_TIMEOUT_MS = 1_000;
 
 /**
- * Opens the plain bytes of a version or part that was found with its body. The reader pushes a
- * range of them into a sink, and rejects as `DataPath.read`, or with InvalidObjectState for data
- * whose loss was accepted.
+ * Returns a plaintext range reader for a version or part that was looked up with its body. Reads
+ * reject as `DataPath.read`, or with InvalidObjectState for data whose loss was accepted.
  *
  * @throws as `openVersionKey`
  */
@@ -57,7 +56,7 @@ export function notRestored({ storageClass, accessTier }: VersionHead): S3Error 
   });
 }
 
-/** Records the first read of each day for INTELLIGENT_TIERING. If that fails, the next does. */
+/** Records a version's first read of the day for INTELLIGENT_TIERING. Best effort. */
 export async function noteRead(
   { group, address }: ObjectLocation,
   head: VersionHead,

@@ -6,19 +6,15 @@ import { toS3Error } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 
-/**
- * How long a write may wait before it is refused. A read waits as long for a leader when the
- * gateway is cut off.
- */
+/** Longest delay before a stale-view write is rejected. It matches the timeout for stuck reads. */
 const REFUSAL_WAIT_MS = 1_000;
-/** We must poll, because a view that is confirmed without a change wakes nobody. */
+/** Poll interval for the cluster view's age. A refresh without changes emits no event. */
 const REFUSAL_POLL_MS = 100;
 
 /**
- * Every write of objects and uploads calls this function before it reads the body. A gateway that
- * has lost its watch refuses the write here, because its view of buckets and groups may be long out
- * of date. A passive region takes only replicas. Its buckets can still be configured, because no
- * other region does that for it.
+ * Checks that this gateway may accept an object or upload write; call it before reading the body.
+ * The cluster view must be fresh, and a passive region accepts only replicas. Bucket configuration
+ * is still allowed in a passive region, because it is not replicated.
  *
  * @throws S3Error ServiceUnavailable; StoreError REGION_PASSIVE
  */
@@ -32,12 +28,11 @@ export async function requireWrites(
 }
 
 /**
- * Refuses a write when the view is too old. The request was authorized by that old view, so the
- * client must send it again, even when the view is confirmed meanwhile. The refusal is delayed
- * until the view is fresh again or REFUSAL_WAIT_MS has passed. Otherwise a client that retries at
- * once would use up all its retries during one short election.
+ * Rejects a write if the cluster view is stale. That view authorized the request, so the client
+ * must resend it even if the view is refreshed meanwhile. The rejection waits for a fresh view, up
+ * to REFUSAL_WAIT_MS, so that a client does not exhaust its retries during one short election.
  *
- * @throws S3Error ServiceUnavailable when the cluster view is too old for writes.
+ * @throws S3Error ServiceUnavailable
  */
 export async function requireFreshView(
   { view, clock }: ObjectContext,

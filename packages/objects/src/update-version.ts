@@ -18,19 +18,16 @@ export type VersionChange = Pick<
 export interface VersionUpdate {
   /** The version that the caller names; null for the current one. */
   readonly versionId: string | null;
-  /**
-   * Makes the change. Called with null first, and again with the version that is found after the
-   * first one was deleted or replaced.
-   */
+  /** Builds the change. Gets null at first, and the newly found version on each retry. */
   readonly changeOf: (found: VersionHead | null) => VersionChange;
 }
 
-/** After this many attempts the client must retry: others replace the version each time. */
+/** Limit on update attempts when the version keeps being replaced concurrently. */
 const ATTEMPTS_MAX = 5;
 
 /**
- * Changes tags, ACL or lock of a version without a new one (V-23). A missing version and a
- * delete marker are refused as in a read of the tags or the ACL.
+ * Changes a version's tags, ACL or lock in place (V-23). A missing version or a delete marker fails
+ * as in a read of the tags or ACL.
  *
  * @throws S3Error NoSuchKey, NoSuchVersion, MethodNotAllowed; OperationAborted when the version was
  *   replaced during each attempt; QuotaExceeded
@@ -75,7 +72,7 @@ export async function updateVersion(
   }
 }
 
-/** Changes of locks are left out: the lock trail has its own allowance. */
+/** Checks the metadata quota for a tag or ACL change. Lock changes have their own limit. */
 async function requireQuota(
   bucket: BucketRecord,
   { tags, acl }: VersionChange,
@@ -87,9 +84,9 @@ async function requireQuota(
 }
 
 /**
- * Applies tags, ACL and lock that another region sends for a version that is already here. Of two
- * changes, the later one stays, whichever region made it (V-23). A version that nobody has changed
- * is only looked up, so that the sender knows whether it must send the version itself.
+ * Applies replicated tags, ACL and lock to an existing version. The last writer wins, in whichever
+ * region (V-23). Without a change, it only checks that the version exists, so that the sender knows
+ * whether to send it.
  *
  * @throws S3Error NoSuchVersion, QuotaExceeded
  */
@@ -104,7 +101,7 @@ export async function updateReplica(
   const args = {
     ...address,
     versionId,
-    // Another version can get the id `null`.
+    // The version id `null` is reused, so the sequence number must identify the version.
     ...(versionId === 'null' ? { sequence } : {}),
     ...(changed === undefined
       ? {}

@@ -10,7 +10,7 @@ import type { BucketEncryption } from '@azimuth/s3-protocol';
 import type { Caller, ObjectContext } from './object-context';
 import type { ObjectLocation } from './object-location';
 
-/** What a writer asks for. The default of the bucket fills in the rest (E-2). */
+/** The encryption that a writer requests. Absent fields take the bucket default (E-2). */
 export type WantedEncryption =
   | { readonly mode: 'SSE-C'; readonly customerKey: Buffer }
   | {
@@ -23,14 +23,14 @@ export type WantedEncryption =
 /** How a new version or upload gets its data key. */
 export interface KeyChoice {
   readonly encryption?: WantedEncryption | undefined;
-  /** E-5. A replica has the ETag of its source, however this region encrypts it. */
+  /** A replica's source ETag key, which preserves its ETag under any local encryption (E-5). */
   readonly etagKey?: Buffer | null | undefined;
-  /** A replica that arrives as ciphertext brings its own key, which nobody here can open. */
+  /** The wrapped key of an SSE-C replica received as ciphertext. Only a client can unwrap it. */
   readonly received?: VersionEncryption | undefined;
 }
 
 /**
- * Creates the data key of a new version or upload; null when it is stored in clear.
+ * Creates the data key for a new version or upload, or returns null to store plaintext.
  *
  * @throws S3Error as `requireKmsUse`; the errors of `Kms`
  */
@@ -63,7 +63,7 @@ async function wrappingOf(
   requireSigned(caller);
   const { keyId } = wanted.mode === undefined ? byDefault : wanted;
   const usesBucketKey = mode === 'SSE-KMS' && (wanted.usesBucketKey ?? byDefault.usesBucketKey);
-  // As in AWS, an alias names a key of the caller, also in the default of another's bucket.
+  // As in AWS, an alias resolves in the caller's account, even in another owner's bucket default.
   const kmsKey = await context.keys.kms.keyring.resolve(caller.principal.accountId, keyId);
   const kmsContext = kmsContextOf(location, usesBucketKey, wanted.context);
   await requireKmsUse('GenerateDataKey', kmsKey, kmsContext, caller, context);
@@ -71,9 +71,9 @@ async function wrappingOf(
 }
 
 /**
- * Opens the data key of a version or upload; null when it is stored in clear.
+ * Unwraps the data key of a version or upload, or returns null if it is stored in plaintext.
  *
- * @param customerKey the key of SSE-C that the caller has for this version.
+ * @param customerKey the SSE-C key that the caller supplied.
  * @throws S3Error InvalidRequest for a missing or needless `customerKey`; AccessDenied for a wrong
  *   one and without `kms:Decrypt`; the errors of `Kms`
  */
@@ -105,11 +105,11 @@ export async function openVersionKey(
   }
 }
 
-/** Rejects when the KMS key may not decrypt in this context. */
+/** Authorizes `kms:Decrypt` on a KMS key in an encryption context, and rejects if it is denied. */
 type RequireDecrypt = (kmsKey: KeyRecord, context: EncryptionContext) => Promise<void>;
 
 /**
- * As `openVersionKey`, for background work that has its own rule for KMS keys.
+ * Unwraps a version's data key with a custom KMS permission check, as background jobs need.
  *
  * @throws as `requireDecrypt` and `ObjectKeys.open`
  */

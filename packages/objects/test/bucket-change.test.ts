@@ -4,16 +4,16 @@ import { changeConfiguration, changeVersioning } from '@azimuth/objects';
 import type { ObjectContext } from '../src/object-context';
 import { BUCKET, ObjectFixture } from './object-fixture';
 
-/** A view that shows a change only after a number of answers of its watch. */
+/** Sets up a cluster view that shows a change only after some watch responses. */
 async function lagging(
-  answers: number,
+  responses: number,
 ): Promise<{ at: ObjectFixture; context: ObjectContext; waits: () => number }> {
   const at = await ObjectFixture.open();
   const before = await at.metadata.view.bucket(BUCKET);
   let waits = 0;
   const view: Partial<ClusterView> = {
     ageMs: () => 0,
-    bucket: (name) => (waits < answers ? Promise.resolve(before) : at.metadata.view.bucket(name)),
+    bucket: (name) => (waits < responses ? Promise.resolve(before) : at.metadata.view.bucket(name)),
     waitForChange(timeoutMs) {
       waits += 1;
       return at.advance(timeoutMs);
@@ -24,7 +24,7 @@ async function lagging(
 }
 
 describe('a change of a bucket', () => {
-  it('is answered when this process acts on it', async () => {
+  it('returns once this process acts on it', async () => {
     for (const change of [
       async (context: ObjectContext) =>
         changeConfiguration((await context.view.bucket(BUCKET))!, 'accelerate', 'Enabled', context),

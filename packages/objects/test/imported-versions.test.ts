@@ -1,4 +1,4 @@
-/** The state machine decides between an import and clients, also when the importer has an old view. */
+/** The state machine resolves races between import and clients, even with a stale importer. */
 import { SEQUENCES_PER_MS } from '@azimuth/records';
 
 import { locateObject } from '../src/object-location';
@@ -41,7 +41,7 @@ it('shows the id, the time and the ETag of the source, and finds an older versio
 
 it.each<[string, () => Promise<unknown>, string, number]>([
   ['its id is taken', () => Promise.resolve(), NEWER, 500],
-  ['its place is taken', () => Promise.resolve(), OLDER, 1_000],
+  ['its position is taken', () => Promise.resolve(), OLDER, 1_000],
   ['it would cover a write of a client', () => store.put(KEY, 'ours'), OLDER, -500],
   ['a client has removed a version', () => store.delete(KEY, { versionId: NEWER }), NEWER, 1_000],
   [

@@ -14,7 +14,7 @@ const CHUNK_BYTES = 1000;
  */
 export class MemoryDataPath implements DataPath {
   readonly blobs = new Map<string, Buffer>();
-  /** The group for bodies that may be stored in one zone. Groups in `groupsOut` cannot be read. */
+  /** The placement group for one-zone bodies. Those in `groupsOut` cannot be read. */
   oneZoneGroup = 1;
   readonly groupsOut = new Set<number>();
   /** Runs once, before the next read looks up its blobs. */

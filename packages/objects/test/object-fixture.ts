@@ -49,7 +49,7 @@ export type Attributes = Partial<NewVersion['attributes']>;
 type Put = Partial<Omit<VersionIntent, 'attributes'>> & {
   bucket?: string;
   attributes?: Attributes;
-  /** For a write through another gateway. */
+  /** Overrides the context, to simulate a write through another gateway. */
   context?: ObjectContext;
 };
 

@@ -46,7 +46,7 @@ it('far below the quota, a busy bucket seldom asks all index groups', async () =
   expect(commands.mock.calls.length).toBeLessThan(610);
 });
 
-it('A1, A2: no other gateway gets the room of an allowance, until that has expired', async () => {
+it('A1, A2: no other gateway gets the quota of an allowance, until that has expired', async () => {
   await write(30);
   expect(await putElsewhere(QUOTA_BYTES - 30)).toBe('SlowDown');
   await at.advance(60_000);
@@ -71,7 +71,7 @@ it('an allowance is spent only once', async () => {
   expect((await usage()).bytes).toBeLessThanOrEqual(QUOTA_BYTES);
 });
 
-it('A3: near the quota, each write reserves its own room, so all of it can be used', async () => {
+it('A3: near the quota, each write reserves its own quota, so all of it can be used', async () => {
   await at.configure('quota', { bytes: 100 });
   await write(100);
   expect(await codeOf(at.put('more', 'x'))).toBe('QuotaExceeded');
@@ -118,7 +118,7 @@ it.each(['bucket', 'account'])(
   },
 );
 
-it('a write goes on when its question for an allowance fails, and nothing is granted', async () => {
+it('a write goes on when its request for an allowance fails, and nothing is granted', async () => {
   await write(20);
   jest.spyOn(at.metadata, 'index').mockRejectedValueOnce(new StoreError('OUTCOME_UNKNOWN'));
   await write(1);

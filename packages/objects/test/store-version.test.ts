@@ -9,7 +9,7 @@ import { codeOf, ObjectFixture } from './object-fixture';
 let at: ObjectFixture;
 beforeEach(async () => (at = await ObjectFixture.open()));
 
-/** Too large for the metadata of the reference model. */
+/** Content too large to be inlined in the metadata. */
 const CONTENT = Buffer.alloc(3_000, 'plain');
 const IF_ABSENT = { ifMatch: null, ifNoneMatch: ['*'] };
 

@@ -1,15 +1,15 @@
-/** Losses beyond the parity. Pure. See docs/decisions/0044-accepting-a-loss.md. */
+/** Pure predicates for data loss beyond parity. See docs/decisions/0044-accepting-a-loss.md. */
 import { intentsOf, isDiskReadable } from './cluster-map';
 import type { ClusterMap, DiskId, PlacementGroup } from './cluster-map';
 
-/** True for a disk that is lost or removed, or unreachable and replaced or retired by an operator. */
+/** True for a disk that is lost or removed, or is unreachable and being replaced or retired. */
 export function isDiskGone(map: ClusterMap, diskId: DiskId): boolean {
   if (isDiskReadable(map, diskId)) return false;
   if ((map.disks.get(diskId)?.state ?? 'lost') === 'lost') return true;
   return intentsOf(map, diskId).some(({ kind }) => kind === 'replace' || kind === 'retire');
 }
 
-/** True when the `missing` shard indexes and the slots on disks that are gone exceed the parity. */
+/** True when more than m shards are `missing` or on permanently lost disks. */
 export function isBeyondParity(
   map: ClusterMap,
   { slots, profile }: Pick<PlacementGroup, 'slots' | 'profile'>,
@@ -20,8 +20,8 @@ export function isBeyondParity(
 }
 
 /**
- * True for a group beyond its parity when an operator has accepted the loss of each disk that is
- * gone. Its slots may then move although fewer than k can be read.
+ * True if a placement group has lost more than m disks, and an operator has accepted each loss. Its
+ * shard slots may then move although fewer than k are readable.
  */
 export function isLossAccepted(map: ClusterMap, group: PlacementGroup): boolean {
   const { slots, acceptedLoss } = group;

@@ -5,10 +5,7 @@ import type { ClusterMap, DiskId, PlacementGroup, StorageNodeEntry, ZoneId } fro
 import { isGivenUp } from './plan-one-zone';
 
 export interface ReaderChoice {
-  /**
-   * Zone of the reader. Shards in it cost no cross-zone traffic. Null when the zone does not
-   * matter.
-   */
+  /** The reader's zone, whose shards cost no cross-zone traffic. Null for no preference. */
   readonly zone: ZoneId | null;
   isSuspect(diskId: DiskId): boolean;
   /** Also returns the shards on disks that are marked down, after all others. */
@@ -28,11 +25,11 @@ export interface ShardReader {
 }
 
 /**
- * Returns all readable shards in the order in which to ask them. The first k serve the read, the
- * others are for hedged reads and replacements. Data shards come before parity, which avoids
- * decoding and lets a range read touch only its blocks. Then the reader's own zone comes first.
- * Disks that failed recently come last. Equal choices are in random order. Fewer than k entries
- * mean that the blob cannot be read now. With k = 1 every copy counts as data.
+ * Returns all readable shards in order of preference. The first k serve the read; the others are
+ * for hedged reads and retries. Data shards come before parity, which avoids decoding and lets a
+ * range read touch only its blocks. Then the reader's own zone comes first. Recently failed disks
+ * come last, and ties are broken at random. Fewer than k entries mean that the blob is unreadable
+ * now. With k = 1 every copy counts as data.
  */
 export function chooseReaders(
   map: ClusterMap,

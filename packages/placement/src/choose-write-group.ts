@@ -1,35 +1,35 @@
 import { lowerBound, required } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
-import { countSlots, isDiskWritable, isGroupWhole, leavingIntent } from './cluster-map';
+import { countSlots, isDiskWritable, isGroupWritable, leavingIntent } from './cluster-map';
 import type { ClusterMap, DiskId, PlacementGroup, Profile, Usage, ZoneId } from './cluster-map';
 import { TopologyCache } from './topology-cache';
 import { failureDomainOf, nodesBesideDomain, promisedNodesOf } from './zone-condition';
 
-/** `erasure` for large bodies, `replica` for small ones. */
+/** The kind of a placement group: `erasure` for large bodies, `replica` for small ones. */
 export type GroupKind = 'erasure' | 'replica';
 
-/** Groups with k = 1 are replica groups, reduced or not. All others hold erasure-coded blobs. */
+/** Returns `replica` for a profile with k = 1, and `erasure` for all others. */
 export function kindOfProfile(profile: Profile): GroupKind {
   return profile.k === 1 ? 'replica' : 'erasure';
 }
 
-/** The profile that the settings have for a kind. It may be one of copies also for `erasure`. */
+/** The configured profile for a placement group kind. Even `erasure` may be set to k = 1. */
 export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profile {
   return kind === 'erasure' ? settings.erasureProfile : settings.replicaProfile;
 }
 
 /**
- * True when a blob of this kind must move from `group` to a normal group later. Inside one zone,
- * copies are not reduced, because its nodes may allow nothing else.
+ * True when a blob of this kind in `group` must be restriped to the full profile later. One-zone
+ * replicas do not count as reduced, because the zone's nodes may allow nothing else.
  */
 export function isReducedIn(group: PlacementGroup, kind: GroupKind): boolean {
   return group.isReduced || (group.zone === undefined && kindOfProfile(group.profile) !== kind);
 }
 
 /**
- * How writes behave when no whole normal group is left. `reduced` continues with the declared
- * reduced profile. `strict` refuses writes until there is a whole normal group.
+ * How writes behave when no full-profile placement group is fully writable. `reduced` continues
+ * with the declared reduced profile. `strict` rejects writes until there is one.
  */
 export type OutagePolicy = 'strict' | 'reduced';
 
@@ -43,14 +43,11 @@ export interface WriteGroupChoice {
   readonly kind: GroupKind;
   /** True for disks that this process recently saw fail, before the cluster map shows it. */
   isSuspect(diskId: DiskId): boolean;
-  /** Allows only normal groups with every slot usable: see `OutagePolicy`. */
-  readonly wholeOnly?: boolean | undefined;
-  /** Groups that this write has already tried. */
+  /** Allows only full-profile placement groups with every disk usable; see `OutagePolicy`. */
+  readonly fullyWritableOnly?: boolean | undefined;
+  /** Ids of the placement groups that this write has already tried. */
   readonly excluded?: ReadonlySet<number> | undefined;
-  /**
-   * Allows groups whose slots are all in one zone, and names the preferred zone. Absent: only
-   * groups that are spread over the zones.
-   */
+  /** Allows one-zone placement groups, preferring this zone. Absent: only multi-zone groups. */
   readonly oneZoneFrom?: ZoneId | undefined;
   readonly random: Random;
 }
@@ -68,11 +65,19 @@ export interface WriteGroupChoice {
  * group.
  */
 export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): PlacementGroup | null {
-  const { kind, wholeOnly = false, oneZoneFrom, excluded, random } = choice;
-  const usual = usualGroups.get(map, `${kind}/${String(wholeOnly)}/${oneZoneFrom ?? ''}`, () =>
-    bestGroups(map, map.groups.values(), { kind, wholeOnly, oneZoneFrom, isSuspect: () => false }),
+  const { kind, fullyWritableOnly = false, oneZoneFrom, excluded, random } = choice;
+  const usual = usualGroups.get(
+    map,
+    `${kind}/${String(fullyWritableOnly)}/${oneZoneFrom ?? ''}`,
+    () =>
+      bestGroups(map, map.groups.values(), {
+        kind,
+        fullyWritableOnly,
+        oneZoneFrom,
+        isSuspect: () => false,
+      }),
   );
-  // What only this writer knows makes no group better, so a usual one that it spares is the best.
+  // Local exclusions never improve a rank, so a cached best group that avoids them is still best.
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const group = draw(usual, random);
     if (group === null) return null;
@@ -88,39 +93,43 @@ function sampleOf(groups: readonly PlacementGroup[], random: Random): Iterable<P
   return new Set(Array.from({ length: RANKED_MAX }, pick));
 }
 
-type Wish = Omit<WriteGroupChoice, 'random'>;
+type GroupCriteria = Omit<WriteGroupChoice, 'random'>;
 
-/** Equally good groups. `ends` adds up their weights; null gives all the same weight. */
+/** The best-ranked placement groups. `ends` has their cumulative weights, or null if uniform. */
 interface Candidates {
   readonly groups: readonly PlacementGroup[];
   readonly ends: readonly number[] | null;
-  /** Also the worse groups that can take the write. */
+  /** All placement groups that can take the write, including the lower-ranked ones. */
   readonly possible: readonly PlacementGroup[];
 }
 
 const usualGroups = new TopologyCache<Candidates>();
-/** After this many groups that a write must avoid, it ranks the groups by itself. */
+/** Random draws from the cached best placement groups before a write ranks groups itself. */
 const DRAWS_MAX = 16;
 /**
- * Of more groups, it ranks a sample, because each write does this while its gateway is cut off from
- * a zone. The sample lacks the best twentieth of the groups once in 500,000 times.
+ * Most placement groups that one write ranks; beyond that it samples. Every write ranks while its
+ * gateway is cut off from a zone. The sample misses the best 5 % once in 500,000 times.
  */
 const RANKED_MAX = 256;
-/** The usage is only an estimate. A disk says by itself when it is full. */
+/** Lower bound on a disk's assumed free fraction. Usage is an estimate; full disks say so. */
 const FREE_SHARE_MIN = 0.01;
 
-function bestGroups(map: ClusterMap, among: Iterable<PlacementGroup>, wish: Wish): Candidates {
+function bestGroups(
+  map: ClusterMap,
+  among: Iterable<PlacementGroup>,
+  criteria: GroupCriteria,
+): Candidates {
   const possible: PlacementGroup[] = [];
   let groups: PlacementGroup[] = [];
   let bestRank = Number.POSITIVE_INFINITY;
   const ids = [...map.disks.keys()];
   const disks = {
-    usable: new Set(ids.filter((id) => isDiskWritable(map, id) && !wish.isSuspect(id))),
+    usable: new Set(ids.filter((id) => isDiskWritable(map, id) && !criteria.isSuspect(id))),
     leaving: new Set(ids.filter((id) => leavingIntent(map, id) !== null)),
   };
   for (const group of among) {
-    if (group.state !== 'active' || wish.excluded?.has(group.pgId) === true) continue;
-    const rank = writeRank(map, group, wish, disks);
+    if (group.state !== 'active' || criteria.excluded?.has(group.pgId) === true) continue;
+    const rank = writeRank(map, group, criteria, disks);
     if (rank === null) continue;
     possible.push(group);
     if (rank > bestRank) continue;
@@ -131,20 +140,24 @@ function bestGroups(map: ClusterMap, among: Iterable<PlacementGroup>, wish: Wish
   return {
     groups,
     possible,
-    ends: map.usage === undefined ? null : addUpRoom(map, map.usage, groups),
+    ends: map.usage === undefined ? null : cumulativeWeights(map, map.usage, groups),
   };
 }
 
-/** A disk shares its free bytes among its slots. The slot with the least room limits a group. */
-function addUpRoom(map: ClusterMap, usage: Usage, groups: readonly PlacementGroup[]): number[] {
-  const room = new Map<DiskId, number>();
+/** Returns cumulative group weights. A weight is the least free space per slot on its disks. */
+function cumulativeWeights(
+  map: ClusterMap,
+  usage: Usage,
+  groups: readonly PlacementGroup[],
+): number[] {
+  const freeOfSlot = new Map<DiskId, number>();
   for (const [diskId, slots] of countSlots(groups)) {
     const capacityBytes = Math.max(1, map.disks.get(diskId)?.capacityBytes ?? 1);
     const freeBytes = capacityBytes - (usage.diskBytes.get(diskId) ?? 0);
-    room.set(diskId, Math.max(freeBytes, FREE_SHARE_MIN * capacityBytes) / slots);
+    freeOfSlot.set(diskId, Math.max(freeBytes, FREE_SHARE_MIN * capacityBytes) / slots);
   }
   let end = 0;
-  const least = (bytes: number, id: DiskId): number => Math.min(bytes, room.get(id) ?? 0);
+  const least = (bytes: number, id: DiskId): number => Math.min(bytes, freeOfSlot.get(id) ?? 0);
   return groups.map(({ slots }) => (end += slots.reduce(least, Number.POSITIVE_INFINITY)));
 }
 
@@ -154,27 +167,24 @@ function draw({ groups, ends }: Candidates, random: Random): PlacementGroup | nu
 }
 
 /**
- * An unusable slot weighs more than a reduced profile, because a blob in a whole group needs no
- * repair. A slot that will move weighs least, because it only adds data to move.
+ * Rank penalties for multi-zone placement groups. An unusable disk costs more than a reduced
+ * profile, because it causes repair. A draining disk costs least: it only adds data to move.
  */
 const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
 const OTHER_KIND_RANK = 1_000;
-/**
- * For groups in one zone. Its nodes often allow only copies, which is no reason to use another
- * zone.
- */
+/** Rank penalty for one-zone replicas instead of erasure coding. Leaving the zone costs more. */
 const COPIES_RANK = 2;
 const OTHER_ZONE_RANK = 4;
 const ONE_ZONE_SLOT_OUT_RANK = 8;
 const SPREAD_RANK = 10_000;
 
-/** Lower is better, 0 is best. Null for a group that cannot take the write. */
+/** Ranks a placement group for a write: 0 is best, and null means that it cannot take it. */
 function writeRank(
   map: ClusterMap,
   group: PlacementGroup,
-  choice: Wish,
+  choice: GroupCriteria,
   disks: Readonly<Record<'usable' | 'leaving', ReadonlySet<DiskId>>>,
 ): number | null {
   const isForAll = group.zone === undefined || group.interim !== undefined;
@@ -186,16 +196,16 @@ function writeRank(
     if (disks.usable.has(diskId)) usable.push(slot);
   });
   const slotsOut = group.slots.length - usable.length;
-  if (choice.wholeOnly === true && (slotsOut > 0 || group.isReduced)) return null;
-  // The zone condition makes a whole spread group safe. The write checks its shards in any case.
-  const isWholeAndSpread = slotsOut === 0 && group.zone === undefined;
-  if (!isWholeAndSpread && !isZoneSafe(map, group, usable)) return null;
+  if (choice.fullyWritableOnly === true && (slotsOut > 0 || group.isReduced)) return null;
+  // A fully writable multi-zone group is zone-safe by construction. The write still checks acks.
+  const isWritableAndSpread = slotsOut === 0 && group.zone === undefined;
+  if (!isWritableAndSpread && !isZoneSafe(map, group, usable)) return null;
   const isLeaving = group.slots.some((diskId) => disks.leaving.has(diskId));
-  const rank = (isLeaving ? LEAVING_RANK : 0) + rankOfPlace(group, choice, slotsOut);
+  const rank = (isLeaving ? LEAVING_RANK : 0) + rankOfLocation(group, choice, slotsOut);
   return isOtherKind ? rank + (group.zone === undefined ? OTHER_KIND_RANK : COPIES_RANK) : rank;
 }
 
-function rankOfPlace(group: PlacementGroup, choice: Wish, slotsOut: number): number {
+function rankOfLocation(group: PlacementGroup, choice: GroupCriteria, slotsOut: number): number {
   if (group.zone !== undefined) {
     const isOtherZone = group.zone !== choice.oneZoneFrom;
     return (isOtherZone ? OTHER_ZONE_RANK : 0) + ONE_ZONE_SLOT_OUT_RANK * slotsOut;
@@ -208,23 +218,27 @@ function rankOfPlace(group: PlacementGroup, choice: Wish, slotsOut: number): num
 }
 
 /**
- * True while a normal group of the kind can take every shard. `strict` buckets wait for this. With
- * the spread `one-zone`, groups in one zone count too.
+ * True if a full-profile placement group of the kind is fully writable, which `strict` buckets
+ * require. With the spread `one-zone`, one-zone groups count too.
  */
-export function hasWholeGroup(map: ClusterMap, kind: GroupKind, spread: Spread = 'zones'): boolean {
-  return wholeGroups.get(map, `${kind}/${spread}`, () => findsWholeGroup(map, kind, spread));
+export function hasWritableGroup(
+  map: ClusterMap,
+  kind: GroupKind,
+  spread: Spread = 'zones',
+): boolean {
+  return writableGroups.get(map, `${kind}/${spread}`, () => findsWritableGroup(map, kind, spread));
 }
 
-const wholeGroups = new TopologyCache<boolean>();
+const writableGroups = new TopologyCache<boolean>();
 
-function findsWholeGroup(map: ClusterMap, kind: GroupKind, spread: Spread): boolean {
+function findsWritableGroup(map: ClusterMap, kind: GroupKind, spread: Spread): boolean {
   for (const group of map.groups.values()) {
     if (group.state !== 'active' || group.isReduced) continue;
     if (group.zone !== undefined) {
-      if (spread === 'one-zone' && isGroupWhole(map, group)) return true;
+      if (spread === 'one-zone' && isGroupWritable(map, group)) return true;
       continue;
     }
-    if (kindOfProfile(group.profile) === kind && isGroupWhole(map, group)) return true;
+    if (kindOfProfile(group.profile) === kind && isGroupWritable(map, group)) return true;
   }
   return false;
 }

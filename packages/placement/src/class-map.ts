@@ -16,15 +16,15 @@ export function groupClassOf(
   return isPlaced ? storageClass : undefined;
 }
 
-/** The `storageClass` of every family of placement groups. The shared family comes first. */
+/** The storage classes with their own placement groups, after `undefined` for the shared ones. */
 export function groupClasses(map: ClusterMap): readonly (string | undefined)[] {
   const names = Object.keys(map.settings.classes ?? {}).map((name) => groupClassOf(map, name));
   return [...new Set([undefined, ...names])];
 }
 
 /**
- * Returns the cluster as one storage class sees it: with its groups, its erasure profile and its
- * pool. So planning and choosing a group work alike for every class.
+ * Returns the cluster map restricted to one storage class: its placement groups, erasure profile
+ * and disk pool. Planning and group selection then work alike for every class.
  */
 export function mapOfClass(map: ClusterMap, storageClass: string | undefined): ClusterMap {
   const { settings } = map;

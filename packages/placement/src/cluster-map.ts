@@ -7,10 +7,7 @@ import { addTo } from '@azimuth/common';
 
 export type NodeId = string;
 export type ZoneId = string;
-/**
- * 32 hexadecimal digits, chosen when the disk is formatted. A disk that is formatted again gets a
- * new id.
- */
+/** 32 hexadecimal digits, chosen anew each time the disk is formatted. */
 export type DiskId = string;
 /** 32 hexadecimal digits. For their meaning, see `blob-id.ts` in `@azimuth/records`. */
 export type BlobId = string;
@@ -27,14 +24,14 @@ export interface StorageNodeEntry {
   readonly nodeId: NodeId;
   readonly zone: ZoneId;
   readonly host: string;
-  /** The address of this incarnation, if it has told one. See {@link currentHostOf}. */
+  /** The node's IP address since its last startup, if reported. See {@link currentHostOf}. */
   readonly ip?: string | undefined;
   /** Port of the HTTP shard server. */
   readonly bulkPort: number;
   /** Port of the gRPC server (sessions, statistics, health). */
   readonly rpcPort: number;
   readonly adminPort: number;
-  /** Changes at every start of the process. */
+  /** Identifies one run of the node's process. It changes at every startup. */
   readonly incarnation: string;
   readonly state: NodeState;
   /** Start of the present outage on the leader's clock; absent while the node is up. */
@@ -59,11 +56,11 @@ export interface DiskEntry {
   readonly zone: ZoneId;
   readonly capacityBytes: number;
   readonly state: DiskState;
-  /** Set while the state is `down`: since when, by the time of the log. */
+  /** When the disk went `down`, in Raft log time. Absent in other states. */
   readonly downSinceMs?: number;
   /** The label by which storage classes choose their disks. Absent for the default pool. */
   readonly pool?: string | undefined;
-  /** When a check proved that a leaving disk holds no referenced data; absent before that. */
+  /** When a check proved that this draining disk holds no referenced data; absent before that. */
   readonly drainedMs?: number;
 }
 
@@ -87,10 +84,7 @@ export interface Intent {
   readonly sinceMs: number;
 }
 
-/**
- * `active` accepts new blobs · `sealed` does not, because a slot is being backfilled or the group
- * is retired.
- */
+/** Placement group state. A `sealed` group takes no new blobs: it is in backfill or retired. */
 export type GroupState = 'active' | 'sealed';
 
 export interface PlacementGroup {
@@ -103,13 +97,11 @@ export interface PlacementGroup {
   readonly slots: readonly DiskId[];
   readonly state: GroupState;
   /**
-   * True for a group that was opened because no whole normal group was left. Its blobs are
-   * re-striped when nodes return.
+   * True for a narrower group, opened because no full-profile group was fully writable. Its blobs
+   * are restriped when nodes return.
    */
   readonly isReduced: boolean;
-  /**
-   * A slot that is moving to another disk. Its shards are rebuilt there before the slot changes.
-   */
+  /** The shard slot being moved, if any. It switches disks once the target has its shards. */
   readonly backfill: { readonly slot: number; readonly targetDiskId: DiskId } | null;
   /**
    * The zone of all slots. The blobs are lost with this zone (storage class ONEZONE_IA). Absent
@@ -117,8 +109,8 @@ export interface PlacementGroup {
    */
   readonly zone?: ZoneId;
   /**
-   * Set for a group inside one `zone` that takes all blobs until the cluster has more zones.
-   * `emptied`: a check has proved that no object refers to it any more.
+   * Set on a one-zone placement group that takes all blobs until the cluster has more zones.
+   * `emptied` means that a check has proved that no object references it any more.
    */
   readonly interim?: 'used' | 'emptied';
   /**
@@ -126,22 +118,22 @@ export interface PlacementGroup {
    * permits no deletion: an upload that began before may still commit.
    */
   readonly isConverted?: true;
-  /** The disks of its slots whose loss an operator has accepted. See `isLossAccepted`. */
+  /** The group's disks whose loss an operator has accepted. See `isLossAccepted`. */
   readonly acceptedLoss?: readonly DiskId[];
-  /** The only class that uses this group. Absent for groups of all classes without a placement. */
+  /** The only storage class that uses this placement group. Absent for shared groups. */
   readonly storageClass?: string;
 }
 
 /** What an operator has chosen for a storage class. */
 export interface ClassSettings {
-  /** With a placement, the class has placement groups of its own. */
+  /** Gives the storage class its own placement groups, with this profile and disk pool. */
   readonly placement?:
     { readonly profile: Profile; readonly pool?: string | undefined } | undefined;
   /** How long a restore takes, by retrieval tier (S-7). */
   readonly restoreSeconds?: Readonly<Record<string, number>> | undefined;
 }
 
-/** Fixed when the cluster is created, except for `zones`, `classes` and `erasureProfile`. */
+/** Cluster-wide layout. Fixed at bootstrap, except for `zones`, `classes` and `erasureProfile`. */
 export interface ClusterSettings {
   readonly clusterId: string;
   readonly region: string;
@@ -156,26 +148,19 @@ export interface ClusterSettings {
   readonly blockBytes: number;
   /** The number of index groups now. Each split adds one. */
   readonly indexGroups: number;
-  /** Their number before the first split. Absent until then. */
+  /** The number of index groups at bootstrap. Absent until the first split. */
   readonly foundedIndexGroups?: number;
-  /** An operator has asked for this many. */
+  /** The number of index groups that an operator has requested. */
   readonly wantedIndexGroups?: number;
-  /**
-   * The loss that acknowledged data survives: a zone, or a zone and then one more node. Absent:
-   * `zone`.
-   */
+  /** The loss that acknowledged data survives: a zone (default), or a zone and one more node. */
   readonly survive?: 'zone' | 'zone+1';
-  /** For trials: the length of a day for lifecycle rules and restores (L-25). Absent: 24 hours. */
+  /** Day length for lifecycle rules and restores, to test them faster (L-25). Absent: 24 hours. */
   readonly lifecycleDaySeconds?: number;
-  /**
-   * True when the cluster may start with one zone and get more. It has interim groups till then.
-   */
+  /** True when the cluster may bootstrap with one zone, using interim groups until it gets more. */
   readonly canGrow?: boolean;
-  /**
-   * Every metadata node applies entries with at least this version. Absent before the first round.
-   */
+  /** Minimum state machine version that every metadata node applies. Absent until first agreed. */
   readonly applyVersion?: number;
-  /** By the name of the storage class. */
+  /** The operator's settings for each storage class, by class name. */
   readonly classes?: Readonly<Record<string, ClassSettings>>;
 }
 
@@ -186,19 +171,19 @@ export interface ClusterMap {
   readonly nodes: ReadonlyMap<NodeId, StorageNodeEntry>;
   readonly disks: ReadonlyMap<DiskId, DiskEntry>;
   readonly groups: ReadonlyMap<number, PlacementGroup>;
-  /** By `intentKey`. Absent when there are no intents. */
+  /** Operator intents, such as drain or maintenance, by `intentKey`. Absent if there are none. */
   readonly intents?: ReadonlyMap<string, Intent>;
-  /** Absent before the first change. The region is then active. */
+  /** Whether the region is active or passive. Absent until the first change, meaning active. */
   readonly regionState?: RegionState;
-  /** Absent until a disk is filled to 1 %. All slots and disks count as empty till then. */
+  /** Last measured disk usage. Absent, meaning all empty, until a disk is 1 % full. */
   readonly usage?: Usage | undefined;
   /** The planner places slots on the disks of this pool. Only `mapOfClass` sets it. */
   readonly pool?: string | undefined;
 }
 
-/** What the disks hold, as it was last measured. It guides placement, and proves nothing. */
+/** Disk usage as last measured. It is a placement hint, and never used for safety decisions. */
 export interface Usage {
-  /** The bytes of one slot, by `pgId`. Groups without bytes are absent. */
+  /** Bytes per shard slot of each placement group, by `pgId`. Empty groups are absent. */
   readonly slotBytes: ReadonlyMap<number, number>;
   /** The used bytes of each disk, with its strays and its garbage. */
   readonly diskBytes: ReadonlyMap<DiskId, number>;
@@ -207,9 +192,9 @@ export interface Usage {
 /** Whether a region takes the writes of clients. A passive region takes only replicas. */
 export interface RegionState {
   readonly mode: 'active' | 'passive';
-  /** The number of changes so far. */
+  /** The number of mode changes so far. */
   readonly epoch: number;
-  /** When the last change was made; 0 before the first. */
+  /** When the mode last changed; 0 if it never has. */
   readonly changedMs: number;
 }
 
@@ -250,9 +235,7 @@ export function intentsOf(map: ClusterMap, diskId: DiskId): readonly Intent[] {
 
 const NO_INTENTS: readonly Intent[] = [];
 
-/**
- * Returns the intent because of which a disk should be emptied; null when the disk may hold slots.
- */
+/** Returns the drain, replace or retire intent that applies to a disk, or null. */
 export function leavingIntent(map: ClusterMap, diskId: DiskId): Intent | null {
   return intentsOf(map, diskId).find(({ kind }) => kind !== 'maintenance') ?? null;
 }
@@ -270,12 +253,12 @@ export function awaitsZones({ settings }: Pick<ClusterMap, 'settings'>): boolean
   return settings.canGrow === true && settings.zones.length === 1;
 }
 
-/** True when every slot of the group can be written now. */
-export function isGroupWhole(map: ClusterMap, group: PlacementGroup): boolean {
+/** True when every disk of the placement group is writable now. */
+export function isGroupWritable(map: ClusterMap, group: PlacementGroup): boolean {
   return group.slots.every((diskId) => isDiskWritable(map, diskId));
 }
 
-/** Counts the slots that these groups have on each disk. */
+/** Counts the shard slots that these placement groups have on each disk. */
 export function countSlots(groups: Iterable<PlacementGroup>): Map<DiskId, number> {
   const counts = new Map<DiskId, number>();
   for (const { slots } of groups) for (const diskId of slots) addTo(counts, diskId);
@@ -287,8 +270,8 @@ export function shardCount(profile: Profile): number {
 }
 
 /**
- * Where to connect to a storage node. A pod has a new address after each start, and for up to half
- * a minute DNS still answers with the old one, at which nobody answers.
+ * The address at which to reach a storage node. Prefers its IP: a restarted pod gets a new address,
+ * and DNS may return the old one for up to half a minute.
  */
 export function currentHostOf({ host, ip }: Pick<StorageNodeEntry, 'host' | 'ip'>): string {
   return ip ?? host;

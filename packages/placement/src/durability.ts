@@ -40,7 +40,7 @@ function riskOf(spareShards: number, m: number): 'none' | 'degraded' | 'at-risk'
   return spareShards < m ? 'degraded' : 'none';
 }
 
-/** Why a group protects less than its profile does on healthy nodes, or may do so soon. */
+/** Why a placement group has less redundancy than its profile promises, or soon may. */
 export type RiskReason =
   | { readonly kind: 'reduced' }
   | { readonly kind: 'zone-down'; readonly zone: ZoneId; readonly slots: number }
@@ -66,7 +66,7 @@ export function groupDurability(
   const allSlots = group.slots.map((_disk, slot) => slot);
   const zones = [...new Set(allSlots.map(zoneOf))].sort().map((zone) => ({
     zone,
-    /** Shards that can be read now, of `slots`. */
+    /** The number of this zone's shards that are readable now. */
     live: live.filter((slot) => zoneOf(slot) === zone).length,
     slots: allSlots.filter((slot) => zoneOf(slot) === zone).length,
   }));
@@ -75,23 +75,23 @@ export function groupDurability(
 }
 
 /**
- * Sorts groups into classes that survive the same: they have one profile, and as many shards on the
- * nodes of each zone. Thousands of groups make a few classes, and each is computed once.
+ * Partitions placement groups into classes with equal fault tolerance: the same profile and shard
+ * distribution over zones and nodes. Thousands of groups form a few classes, each computed once.
  */
 export function survivalClasses(map: ClusterMap, groups: readonly PlacementGroup[]) {
-  const places = new Map<DiskId, { zoneIndex: number; liveNode: NodeId | null }>();
+  const locations = new Map<DiskId, { zoneIndex: number; liveNode: NodeId | null }>();
   const zoneIndexes = new Map<ZoneId, number>();
   for (const { diskId, zone, nodeId } of map.disks.values()) {
     const zoneIndex = getOrAdd(zoneIndexes, zone, () => zoneIndexes.size);
-    places.set(diskId, { zoneIndex, liveNode: isDiskReadable(map, diskId) ? nodeId : null });
+    locations.set(diskId, { zoneIndex, liveNode: isDiskReadable(map, diskId) ? nodeId : null });
   }
   const shapeOf = ({ profile, slots }: PlacementGroup): string => {
-    const own = slots.map((diskId) => places.get(diskId));
-    const labels = own.map((place) => {
-      if (place === undefined) return -1;
+    const own = slots.map((diskId) => locations.get(diskId));
+    const labels = own.map((location) => {
+      if (location === undefined) return -1;
       let live = 0;
-      for (const other of own) if (other?.liveNode === place.liveNode) live += 1;
-      return place.zoneIndex + zoneIndexes.size * (place.liveNode === null ? 0 : live);
+      for (const other of own) if (other?.liveNode === location.liveNode) live += 1;
+      return location.zoneIndex + zoneIndexes.size * (location.liveNode === null ? 0 : live);
     });
     return `${profile.k}+${profile.m} ${labels.sort((a, b) => a - b).join()}`;
   };
@@ -101,18 +101,18 @@ export function survivalClasses(map: ClusterMap, groups: readonly PlacementGroup
   });
 }
 
-/** True when the disk gives each of its groups a reason of risk. */
+/** True when the disk is unknown, unhealthy, or on a node that is down. */
 export function isDiskAtRisk(map: ClusterMap, diskId: DiskId): boolean {
   const disk = map.disks.get(diskId);
   return disk === undefined || !isSafe(disk.state) || map.nodes.get(disk.nodeId)?.state === 'down';
 }
 
-/** A full disk keeps its data as safely as any other. */
+/** True for a disk state that does not endanger data. A full disk is as safe as any other. */
 function isSafe(diskState: string): boolean {
   return diskState === 'online' || diskState === 'full';
 }
 
-/** Sorted by effect, greatest first: zones, nodes, disks, single shards. */
+/** Lists why a placement group is at risk, largest scope first: zones, nodes, disks, shards. */
 function riskReasons(
   map: ClusterMap,
   group: Omit<PlacementGroup, 'pgId' | 'state'>,

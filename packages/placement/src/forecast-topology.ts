@@ -7,7 +7,7 @@ import {
   countSlots,
   intentKey,
   intentsOf,
-  isGroupWhole,
+  isGroupWritable,
   leavingIntent,
   zonesInService,
 } from './cluster-map';
@@ -16,7 +16,7 @@ import { survivalClasses } from './durability';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 import { FILL_MAX, movesAtOnce } from './move-draft';
 import { disksInService } from './place-slots';
-import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
+import { applyPlan, finishBackfills, isEmptyPlan, planGroups } from './plan-groups';
 import { hasSources } from './plan-moves';
 import { isLostInZone, isToBeEmptied } from './plan-one-zone';
 import { reducedProfile } from './reduced-profile';
@@ -42,14 +42,13 @@ export interface ForecastMove {
 
 export type TopologyForecast = ReturnType<typeof forecastTopology>;
 
-/** Maximum number of plans. Each plan moves at most one slot of each group. */
+/** Maximum planner rounds in a forecast. Each moves at most one slot per placement group. */
 const ROUNDS_MAX = 10_000;
 
 /**
- * Predicts the result of a change. It runs the real planner on a copy of the map until there is
- * nothing left to do. The prediction is exact if nothing else changes in the meantime. But a large
- * cluster would need hundreds of plans. There all moves begin at once, so that the real ones may
- * choose other targets. Pure.
+ * Predicts the result of a topology change by running the real planner on a copy of the map until
+ * it converges. The result is exact if nothing else changes meanwhile. A large cluster would need
+ * hundreds of rounds, so there all moves start at once, and the real targets may differ. Pure.
  */
 export function forecastTopology(
   map: ClusterMap,
@@ -57,7 +56,7 @@ export function forecastTopology(
   usedBytes: ReadonlyMap<DiskId, number>,
 ) {
   const start = withIntent(map, change);
-  const run = runToRest(start, { isEven: change.kind === null, usedBytes });
+  const run = runToConvergence(start, { isEven: change.kind === null, usedBytes });
   const { after } = run;
   const lost = [...after.groups.values()].filter((group) => isLostInZone(after, group));
   const isOfChange = (diskId: DiskId): boolean =>
@@ -76,7 +75,7 @@ export function forecastTopology(
     ...run,
     /** Slots that no disk can take. */
     stuck,
-    /** Groups in one zone whose disks will not return. Their blobs are lost. */
+    /** One-zone placement groups whose disks will not return. Their blobs are lost. */
     lost: lost.map(({ pgId }) => pgId),
     meanwhile: survivalMeanwhile(start, run.moves),
     /** The reasons to refuse the change; empty when it is allowed. */
@@ -126,13 +125,13 @@ interface Run {
   readonly moves: readonly ForecastMove[];
   /** Number of placement groups opened during the change. */
   readonly opened: number;
-  /** Groups in one zone whose blobs are copied to other groups, because their slots cannot move. */
+  /** One-zone placement groups that are evacuated, because their shard slots cannot move. */
   readonly emptied: readonly number[];
   /** The map after all moves. */
   readonly after: ClusterMap;
 }
 
-function runToRest(
+function runToConvergence(
   start: ClusterMap,
   options: { readonly isEven: boolean; readonly usedBytes: ReadonlyMap<DiskId, number> },
 ): Run {
@@ -160,12 +159,12 @@ function runToRest(
     }
     opened += plan.open.length;
     emptied.push(...plan.remove.map(({ pgId }) => pgId));
-    map = finishBackfills(carryOutPlan(map, plan));
+    map = finishBackfills(applyPlan(map, plan));
   }
   return { moves, opened, emptied, after: map };
 }
 
-/** Groups to empty whose blobs can still be read and copied to other groups. */
+/** The placement groups to evacuate whose blobs are still readable. */
 function groupsToEmpty(map: ClusterMap): ReadonlySet<number> {
   const groups = [...map.groups.values()].filter(
     (group) => isToBeEmptied(group) && hasSources(map, group),
@@ -189,8 +188,8 @@ function slotBytesOf(
 }
 
 /**
- * What the blobs of the moving groups survive during the moves, with the number of groups for each
- * text. A slot is read at its old place until it has moved, so only slots that are out are missing.
+ * Counts the moving placement groups by the fault tolerance that they have during the moves. A slot
+ * is read from its old disk until it has moved, so only unreachable slots are missing.
  */
 function survivalMeanwhile(map: ClusterMap, moves: readonly ForecastMove[]) {
   const moving = [...new Set(moves.map(({ pgId }) => pgId))].flatMap(
@@ -273,6 +272,7 @@ function writeProblem(
   const ofKind = [...after.groups.values()].filter(isNormal);
   const had = [...before.groups.values()].some(isNormal);
   if (!had || change.kind === 'replace') return null;
-  if (ofKind.some((group) => group.state === 'active' && isGroupWhole(after, group))) return null;
-  return `no whole ${kind} group would remain for writes`;
+  if (ofKind.some((group) => group.state === 'active' && isGroupWritable(after, group)))
+    return null;
+  return `no fully writable ${kind} group would remain for writes`;
 }

@@ -7,12 +7,12 @@ import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, Usage } fr
 import { FILL_MAX } from './move-draft';
 import { disksInService } from './place-slots';
 
-/** Above `FILL_MAX`, so that a change that was allowed can end also on uneven disks. */
+/** Disk fill limit for profile conversion. Above `FILL_MAX`, so it can finish on uneven disks. */
 const CONVERSION_FILL_MAX = 0.95;
 
 /**
- * True for a normal group of large bodies whose profile is not that of the map. It is repaired, but
- * takes no new blobs. For the groups of a storage class, use the map of that class.
+ * True for a full-width erasure-coded placement group with an outdated profile. It is repaired, but
+ * takes no new blobs. For a storage class's groups, pass that class's map.
  */
 export function hasFormerProfile(
   { settings }: Pick<ClusterMap, 'settings'>,
@@ -32,7 +32,7 @@ export function isSuperseded(map: Pick<ClusterMap, 'settings'>, group: Placement
   return hasFormerProfile(map, group);
 }
 
-/** The groups whose blobs have still to be converted to the profile of the cluster. */
+/** The placement groups whose blobs are not yet converted to the cluster's erasure profile. */
 export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
   return [...map.groups.values()]
     .filter(({ storageClass, isConverted }) => storageClass === undefined && isConverted !== true)
@@ -40,15 +40,15 @@ export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
 }
 
 /**
- * True for a disk that gets no converted shards. The old ones stay until they are collected, so the
- * conversion could take the last room from the writes of clients.
+ * True if a disk is too full to receive converted shards. Old shards stay until garbage collection,
+ * so the conversion could take the last free space from client writes.
  */
 export function isTooFullToConvert({ disks, usage }: ClusterMap, diskId: DiskId): boolean {
   const capacityBytes = disks.get(diskId)?.capacityBytes ?? Infinity;
   return (usage?.diskBytes.get(diskId) ?? 0) > CONVERSION_FILL_MAX * capacityBytes;
 }
 
-/** Returns why the conversion must wait for room; null unless each of its targets is too full. */
+/** Returns why profile conversion must wait: every target group has a too-full disk. Else null. */
 export function conversionObstacle(cluster: ClusterMap): string | null {
   const map = mapOfClass(cluster, undefined);
   let full: DiskEntry | undefined;
@@ -94,7 +94,7 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
     problems.push(`not enough capacity: the disks would be ${percent} % full`);
   }
   return {
-    /** The groups of other profiles that still have blobs, and the bytes of these blobs. */
+    /** The number of placement groups still to convert. */
     groupsLeft: left.length,
     objectBytes,
     capacityBytes,

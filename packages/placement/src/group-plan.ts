@@ -3,18 +3,15 @@ import type { SlotMove } from './move-draft';
 import type { MoveOptions } from './plan-moves';
 
 export interface GroupPlanOptions extends MoveOptions {
-  /** The least number of active normal groups of each kind. Many disks get more. */
+  /** Minimum active full-profile placement groups of each kind. Large clusters get more. */
   readonly groupsPerKind: number;
-  /** The least number of groups that are opened when no whole group is left. */
+  /** Minimum number of placement groups to open when none is fully writable. */
   readonly groupsPerOutage: number;
-  /**
-   * Desired number of groups of each kind in each zone. Zones with many disks get more. 0 means
-   * none.
-   */
+  /** Desired one-zone placement groups per kind and zone; 0 for none. Large zones get more. */
   readonly oneZoneGroupsPerKind: number;
-  /** The storage classes that need such groups also when they have a placement of their own. */
+  /** Storage classes that need one-zone groups even when they have their own placement. */
   readonly oneZoneClasses?: readonly string[];
-  /** Sealed groups that were proven to be empty and unreferenced. */
+  /** Sealed placement groups that were proven to be empty and unreferenced. */
   readonly drainedGroups: ReadonlySet<number>;
 }
 
@@ -26,23 +23,23 @@ export const DEFAULT_GROUP_PLAN_OPTIONS = {
   nodeGraceMs: 15 * 60_000,
 } as const;
 
-/** Limit of the groups of one kind that one plan opens. The next plan continues. */
+/** Most placement groups of one kind that one plan opens. The next plan continues. */
 export const OPEN_PER_PLAN_MAX = 400;
 
-/** As many disks share the rebuild of one. Moves can then even out disks to a few percent. */
+/** Most shard slots per disk. Enough to spread a rebuild, and balance disks to a few percent. */
 const SLOTS_PER_DISK_MAX = 54;
-/** Up to this many disks, the least number of groups is enough. Each group costs background work. */
+/** Up to this many disks, the minimum of placement groups suffices. Each adds background work. */
 const FEW_DISKS = 12;
 
-/** Returns how many slots for large bodies each of so many disks should have. */
+/** Returns the target number of large-body shard slots per disk in a cluster of `disks` disks. */
 export function slotsPerDisk(disks: number): number {
   return Math.max(0, Math.min(SLOTS_PER_DISK_MAX, disks - FEW_DISKS));
 }
 
-/** Small bodies are a small part of all bytes, so they get this share of the slots. */
+/** Shard slots for small bodies, relative to those for large ones, which hold most bytes. */
 const SMALL_SLOTS_SHARE = 1 / 6;
 
-/** Returns the number of normal groups that gives each disk its slots for large or small bodies. */
+/** Returns the number of placement groups that gives each disk its target number of slots. */
 export function groupsToSpread(disks: number, { k, m }: Profile, isSmall: boolean): number {
   const slots = Math.floor(slotsPerDisk(disks) * (isSmall ? SMALL_SLOTS_SHARE : 1));
   return Math.floor((disks * slots) / (k + m));

@@ -1,16 +1,16 @@
 /**
- * Which index group has which keys. The groups split by linear hashing (Litwin, VLDB 1980), so
- * their number alone says who has a slot. See docs/decisions/0038-groups-that-split.md.
+ * Maps index slots to index groups. Groups split by linear hashing (Litwin, VLDB 1980), so their
+ * count alone determines a slot's owner. See docs/decisions/0038-groups-that-split.md.
  */
 export const INDEX_SLOT_COUNT = 256;
-/** A page of a list costs a call to each group. */
+/** Maximum number of index groups. Each page of a listing costs one call to every group. */
 export const INDEX_GROUPS_MAX = 64;
 
 export function indexGroupNames(indexGroups: number): string[] {
   return Array.from({ length: indexGroups }, (_, number) => `index-${number}`);
 }
 
-/** Returns the group that has an index slot: `index-0` … `index-(G-1)`. */
+/** Returns the index group that owns an index slot: `index-0` … `index-(G-1)`. */
 export function indexGroupOfSlot(slot: number, indexGroups: number): string {
   const half = highestBit(indexGroups);
   const number = slot % (2 * half);
@@ -26,7 +26,7 @@ export function groupsOfSplit(split: number): { readonly parent: string; readonl
   return { parent: `index-${child - highestBit(child)}`, child: `index-${child}` };
 }
 
-/** Returns the splits that took a cluster from `before` to `after` groups, in order. */
+/** Returns the splits that took a cluster from `before` to `after` index groups, in order. */
 export function splitsBetween(before: number, after: number): number[] {
   return Array.from({ length: after - before }, (_, at) => before + 1 + at);
 }

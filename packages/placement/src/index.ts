@@ -5,7 +5,7 @@ export {
   intentsOf,
   isDiskReadable,
   isDiskWritable,
-  isGroupWhole,
+  isGroupWritable,
   leavingIntent,
   regionStateOf,
   shardCount,
@@ -39,7 +39,7 @@ export { chooseReaders } from './choose-readers';
 export type { ShardReader } from './choose-readers';
 export {
   chooseWriteGroup,
-  hasWholeGroup,
+  hasWritableGroup,
   isZoneSafe,
   isReducedIn,
   kindOfProfile,
@@ -68,7 +68,7 @@ export type { PlacedReplica, SurvivedLosses } from './survived-losses';
 export { DEFAULT_GROUP_PLAN_OPTIONS } from './group-plan';
 export type { GroupPlan, GroupPlanOptions, NewGroup } from './group-plan';
 export {
-  carryOutPlan,
+  applyPlan,
   finishBackfills,
   isEmptyPlan,
   isRemovable,

@@ -4,17 +4,14 @@ import type { ClusterMap, DiskEntry, DiskId, NodeId, PlacementGroup } from './cl
 import { disksInService } from './place-slots';
 import { nodesBesideDomain, promisedNodesOf, zoneConditionProblem } from './zone-condition';
 
-/** Moves fill a disk up to this fraction of its capacity, while another disk has room. */
+/** Moves fill a disk only up to this fraction of its capacity, unless no other has free space. */
 export const FILL_MAX = 0.9;
-/** For this many disks, the cluster runs as many moves at a time as one disk may. */
+/** The cluster-wide limit on concurrent moves grows by `backfillsMax` per this many disks. */
 const DISKS_PER_BUDGET = 16;
-/** An empty slot counts as this fraction of the smallest disk, because it will get its writes. */
+/** Base weight of a shard slot, as a fraction of the smallest disk, to cover future writes. */
 const EMPTY_SLOT_SHARE = 1 / 5_000;
 
-/**
- * A slot that should move to another disk. The reason explains why it leaves its disk and why it
- * goes to the target.
- */
+/** A planned move of a shard slot to another disk. `reason` explains both source and target. */
 export interface SlotMove {
   readonly pgId: number;
   readonly slot: number;
@@ -22,14 +19,14 @@ export interface SlotMove {
   readonly reason: string;
 }
 
-/** An `urgent` move restores lost shards. It waits for no `voluntary` one. */
+/** Move priority. An `urgent` move restores lost shards and never waits for a `voluntary` one. */
 export type MoveKind = 'urgent' | 'voluntary';
 
 interface TargetRules {
-  /** The group must survive this many nodes in addition to a zone. */
+  /** The placement group must survive this many node losses in addition to a zone. */
   readonly floor: number;
   readonly reason: string;
-  /** The one disk to consider. */
+  /** Restricts the move to this target disk. */
   readonly only?: DiskEntry;
 }
 
@@ -62,7 +59,7 @@ export class MoveDraft {
     voluntary: { count: 0, onDisk: new Map<DiskId, number>() },
   };
 
-  /** @param backfillsMax the moves that one disk takes part in at a time */
+  /** @param backfillsMax the maximum number of concurrent moves per disk */
   constructor(map: ClusterMap, backfillsMax: number) {
     this.map = map;
     this.#backfillsMax = backfillsMax;
@@ -78,13 +75,13 @@ export class MoveDraft {
       for (const diskId of group.slots) addTo(this.#bytes, diskId, bytes);
       if (group.backfill !== null) addTo(this.#bytes, group.backfill.targetDiskId, bytes);
     }
-    // Strays and the groups of other storage classes take room too.
+    // Stray shards and other storage classes also use disk space.
     for (const [diskId, usedBytes] of map.usage?.diskBytes ?? []) {
       this.#bytes.set(diskId, Math.max(usedBytes, this.#bytes.get(diskId) ?? 0));
     }
   }
 
-  /** The weight of each slot of a group, in bytes. It is never 0. */
+  /** The weight of each shard slot of a placement group, in bytes. It is never 0. */
   slotBytes({ pgId }: PlacementGroup): number {
     return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
   }
@@ -104,7 +101,7 @@ export class MoveDraft {
     return this.#running.voluntary.count === 0;
   }
 
-  hasRoom(kind: MoveKind): boolean {
+  hasCapacity(kind: MoveKind): boolean {
     return this.#running[kind].count < movesAtOnce(this.#targets.size, this.#backfillsMax);
   }
 
@@ -117,7 +114,7 @@ export class MoveDraft {
     return this.#targets.has(diskId) && !this.isBusy('voluntary', diskId);
   }
 
-  /** True when this plan moves a slot of the group. */
+  /** True when this plan moves a shard slot of the placement group. */
   isMoving({ pgId }: PlacementGroup): boolean {
     return this.#moving.has(pgId);
   }
@@ -125,13 +122,13 @@ export class MoveDraft {
   /** Moves a slot to the best disk. False when there is none, or when the move must wait. */
   move(kind: MoveKind, group: PlacementGroup, slot: number, rules: TargetRules): boolean {
     const from = group.slots[slot] ?? '';
-    if (this.isMoving(group) || !this.hasRoom(kind)) return false;
+    if (this.isMoving(group) || !this.hasCapacity(kind)) return false;
     if (kind === 'voluntary' && this.isBusy(kind, from)) return false;
     const target = this.#chooseTarget(kind, group, slot, rules);
     if (target === null || this.isBusy(kind, target.disk.diskId)) return false;
     const { diskId: targetDiskId } = target.disk;
     const bytes = this.slotBytes(group);
-    // Nothing forces a slot onto the one disk that was offered.
+    // A move to one proposed disk is optional, so it must not overfill that disk.
     if (rules.only !== undefined && this.#fillOf(target.disk, bytes) > FILL_MAX) return false;
     this.count(kind, from, targetDiskId);
     this.#moving.add(group.pgId);
@@ -147,10 +144,9 @@ export class MoveDraft {
   }
 
   /**
-   * Returns the best disk for a slot. The order of preference is: the group survives what is
-   * promised, the disk is in the same zone, its node has the fewest other slots of the group, it
-   * has room, it takes part in no other move, it is the emptiest. Null when every disk would
-   * violate the zone condition or `floor`.
+   * Returns the best disk for a shard slot. In order of preference: the group keeps its promised
+   * fault tolerance, same zone, fewest other slots of the group on the node, enough free space, no
+   * other move, emptiest. Null when every disk would violate the zone condition or `floor`.
    */
   #chooseTarget(
     kind: MoveKind,
@@ -167,17 +163,17 @@ export class MoveDraft {
     let bestRank = [Number.POSITIVE_INFINITY];
     for (const disks of only === undefined ? this.#targetsOfNodes : [[only]]) {
       const first = disks[0] as DiskEntry;
-      const place = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
-      if (isBetter(bestRank.slice(0, 3), [0, ...place])) continue;
-      // The zone condition is the same for all disks of a node, and it costs the most.
+      const locality = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
+      if (isBetter(bestRank.slice(0, 3), [0, ...locality])) continue;
+      // The zone condition is expensive and equal for a node's disks, so check only its best one.
       const free = this.#bestOfNode(kind, group, disks, others);
       if (free === null) continue;
-      if (!isBetter([0, ...place, ...free.rank], bestRank)) continue;
+      if (!isBetter([0, ...locality, ...free.rank], bestRank)) continue;
       const moved = slots.with(slot, free.disk.diskId);
       if (zoneConditionProblem(map, profile, moved, zone) !== null) continue;
       const survived = nodesBesideDomain(map, profile, moved, zone);
       if (survived < floor) continue;
-      const rank = [Math.max(0, promisedNodesOf(map, group) - survived), ...place, ...free.rank];
+      const rank = [Math.max(0, promisedNodesOf(map, group) - survived), ...locality, ...free.rank];
       if (isBetter(rank, bestRank)) [best, bestRank] = [free.disk, rank];
     }
     return best === null ? null : { disk: best, rank: bestRank };

@@ -4,15 +4,13 @@ import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
-/** So few disks have few combinations in any case. */
+/** Failure domains up to this size break ties in disk order: they have few combinations anyway. */
 const UNMIXED_DISKS_MAX = 4;
 
-/**
- * The load of each disk, as slots for each byte of capacity. Disks with less load are preferred.
- */
+/** Each disk's shard slots per byte of capacity. Less loaded disks are preferred. */
 export type DiskLoad = Map<DiskId, number>;
 
-/** Returns the load from the slots of similar groups, which the next one is to even out. */
+/** Converts per-disk shard slot counts to loads, which the next placement group should balance. */
 export function loadOfDisks(map: ClusterMap, slotsOfDisk: ReadonlyMap<DiskId, number>): DiskLoad {
   const load: DiskLoad = new Map();
   for (const [diskId, slots] of slotsOfDisk) addLoad(load, map, diskId, slots);
@@ -37,7 +35,7 @@ export interface SlotRules {
   readonly domains: DisksByDomain;
 }
 
-/** The limit with which a normal group is spread evenly over all zones. */
+/** The most shard slots per failure domain that spreads a placement group evenly over zones. */
 export function slotsPerDomain(map: ClusterMap, { k, m }: Profile): number {
   const zoneCount = Math.max(1, zonesInService(map).length);
   return map.settings.zones.length > 1 ? Math.ceil((k + m) / zoneCount) : m;
@@ -55,8 +53,8 @@ export function placeSlots(rules: SlotRules, load: DiskLoad): readonly DiskId[] 
   const { profile, perDomainMax, rotation, domains } = rules;
   const random = seededRandom(rotation);
   const chosen = new Map<string, DiskEntry[]>();
-  // If equal disks were taken in their order, the same ones would meet in all their groups. Then
-  // a few disks would have to serve the whole rebuild of one.
+  // Break ties at random (declustering). Otherwise the same disks would share all their placement
+  // groups, and a few would serve a failed disk's entire rebuild.
   const nextOf = (domain: string): DiskEntry | null => {
     const [disks, taken] = [domains.get(domain) ?? [], chosen.get(domain) ?? []];
     if (taken.length >= Math.min(perDomainMax, Math.max(1, profile.m))) return null;

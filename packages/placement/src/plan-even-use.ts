@@ -5,7 +5,7 @@ import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, ZoneId } from './cl
 import { keptNodes } from './move-draft';
 import type { MoveDraft } from './move-draft';
 
-/** Random writes make disks differ a little. That must not keep slots moving. */
+/** Relative fill difference that the rebalancer ignores, so random writes cause no moves. */
 const TOLERANCE = 0.02;
 
 interface HeldSlot {
@@ -14,7 +14,7 @@ interface HeldSlot {
   readonly bytes: number;
 }
 
-/** What one disk holds of one family of groups. */
+/** One disk's shard slots and bytes among the placement groups of one kind and zone. */
 interface Share {
   readonly disk: DiskEntry;
   readonly slots: HeldSlot[];
@@ -22,12 +22,11 @@ interface Share {
 }
 
 /**
- * M4. Moves slots from the fullest disks to the emptiest. The measure is the bytes of the slots for
- * each byte of capacity. The used bytes of a disk would mislead, because a slot that has left stays
- * there until its strays are deleted. Groups of each kind and zone are evened out by themselves,
- * because their slots grow alike.
+ * Rebalances (M4): moves shard slots from the fullest disks to the emptiest, measured as slot bytes
+ * per byte of capacity. Used bytes would mislead, because a moved slot's strays remain for a while.
+ * Placement groups of each kind and zone are balanced separately, as they grow alike.
  *
- * After a move, the target is still emptier than the source was, so the planning ends.
+ * After a move, the target is still emptier than the source was, so planning terminates.
  */
 export function planEvenUse(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   const families = groupBy(
@@ -44,7 +43,7 @@ export function planEvenUse(draft: MoveDraft, groups: readonly PlacementGroup[])
       );
       hasMoved = false;
       for (const source of emptiestFirst.reverse()) {
-        if (!draft.hasRoom('voluntary')) return;
+        if (!draft.hasCapacity('voluntary')) return;
         if (draft.isBusy('voluntary', source.disk.diskId)) continue;
         if (relieve(draft, source, targets)) hasMoved = true;
       }
@@ -77,7 +76,7 @@ function fillOf({ bytes, disk }: Share, addedBytes = 0): number {
 
 /** Moves the largest slot of the source that an emptier disk can take. False when there is none. */
 function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, Share[]>): boolean {
-  // Small slots would all leave, and the disk would hardly be emptier.
+  // Skip slots under half the average size: moving them would hardly relieve the disk.
   const bytesMin = source.bytes / source.slots.length / 2;
   const slots = source.slots.filter(
     ({ group, bytes }) => bytes >= bytesMin && !draft.isMoving(group),
@@ -91,7 +90,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
       source.slots.splice(source.slots.indexOf(held), 1);
       source.bytes -= held.bytes;
       target.bytes += held.bytes;
-      // The next round sorts it in again, so that the emptiest disks take turns.
+      // Drop the target until the next round, so that the emptiest disks are used round-robin.
       inZone.splice(inZone.indexOf(target), 1);
       return true;
     }
@@ -99,7 +98,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
   return false;
 }
 
-/** @param targets the disks of one zone, emptiest first */
+/** Moves a slot to the first suitable of `targets`: one zone's disks, emptiest first. */
 function moveToOneOf(
   draft: MoveDraft,
   source: Share,
@@ -115,7 +114,7 @@ function moveToOneOf(
     fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
   for (const target of targets) {
     const { disk: to } = target;
-    // Not even the largest disk would gain at this fill, and the next ones are fuller.
+    // Stop if even the largest disk would not improve the balance. Later targets are fuller.
     if (fillOf(target) + bytes / largestBytes > fillMax(largestBytes)) return null;
     const isOtherZone = to.zone !== from.zone;
     if (isOtherZone && slotsInZone(map, group, to.zone) >= slotsInZone(map, group, from.zone))
@@ -134,7 +133,7 @@ function slotsInZone(map: ClusterMap, { slots }: PlacementGroup, zone: ZoneId): 
   return slots.filter((diskId) => map.disks.get(diskId)?.zone === zone).length;
 }
 
-/** True when the slots of the group are spread at least as evenly over nodes after the move. */
+/** True if the move leaves the placement group spread at least as evenly over nodes. */
 function isAsSpread(
   map: ClusterMap,
   { slots }: PlacementGroup,

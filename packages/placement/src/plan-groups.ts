@@ -3,7 +3,7 @@ import { addTo, sumOf } from '@azimuth/common';
 import { kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import { groupClasses, mapOfClass } from './class-map';
-import { awaitsZones, countSlots, isGroupWhole, shardCount } from './cluster-map';
+import { awaitsZones, countSlots, isGroupWritable, shardCount } from './cluster-map';
 import type { ClusterMap, DiskId, GroupState, PlacementGroup, Profile } from './cluster-map';
 import { hasFormerProfile, isSuperseded } from './former-profile';
 import { groupsToSpread, OPEN_PER_PLAN_MAX, slotsPerDisk } from './group-plan';
@@ -21,13 +21,13 @@ import { hasSlotToMove, planMoves } from './plan-moves';
 import { isToBeEmptied, planOneZone } from './plan-one-zone';
 import { reducedProfile } from './reduced-profile';
 
-/** It stops a faulty planner from filling the root log. */
+/** Maximum number of placement groups. It stops a faulty planner from filling the root log. */
 export const GROUPS_MAX = 65_536;
-/** Groups that only spread the data further end here, so that outages always find room. */
+/** Limit for placement groups opened only to spread data. The rest is reserved for outages. */
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
-/** Limit of the groups that one plan opens, and of those that it seals. The next plan continues. */
+/** Most placement groups that one plan opens, and most that it seals. The next continues. */
 const CHANGES_PER_PLAN_MAX = 1_000;
-/** Enough to bring every live disk into use. */
+/** Shard slots per disk to open in an outage: enough to bring every live disk into use. */
 const OUTAGE_SLOTS_PER_DISK = 2;
 
 /**
@@ -53,12 +53,12 @@ function planClass(
   const map = mapOfClass(cluster, storageClass);
   const seal = planProfile(map, storageClass ?? 'the cluster');
   const sealed =
-    seal.length === 0 ? map : carryOutPlan(map, { open: [], seal, backfill: [], remove: [] });
+    seal.length === 0 ? map : applyPlan(map, { open: [], seal, backfill: [], remove: [] });
   const hasOneZone =
     storageClass === undefined || options.oneZoneClasses?.includes(storageClass) === true;
   const oneZoneGroupsPerKind = hasOneZone ? options.oneZoneGroupsPerKind : 0;
-  const hasRoom = cluster.groups.size < SPREADING_GROUPS_MAX;
-  const plan = planFamily(sealed, { ...options, oneZoneGroupsPerKind }, hasRoom);
+  const hasCapacity = cluster.groups.size < SPREADING_GROUPS_MAX;
+  const plan = planFamily(sealed, { ...options, oneZoneGroupsPerKind }, hasCapacity);
   const open = plan.open.map(({ group, reason }) => ({
     group: storageClass === undefined ? group : { ...group, storageClass },
     reason,
@@ -66,7 +66,7 @@ function planClass(
   return { ...plan, open, seal: [...plan.seal, ...seal] };
 }
 
-/** Seals the groups of a former profile, and takes them again when it comes back. */
+/** Seals placement groups with an outdated profile, and reopens them if it is restored. */
 function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
   const seal: GroupDraft['seal'] = [];
   for (const group of map.groups.values()) {
@@ -80,19 +80,19 @@ function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
   return seal;
 }
 
-/** Plans the groups of a map from `mapOfClass`. */
-function planFamily(map: ClusterMap, options: GroupPlanOptions, hasRoom: boolean): GroupPlan {
+/** Plans the placement groups of one storage class, given its map from `mapOfClass`. */
+function planFamily(map: ClusterMap, options: GroupPlanOptions, hasCapacity: boolean): GroupPlan {
   const { moves: backfill, isAtRest } = planMoves(map, options);
-  // New groups go to the disks with the fewest slots. Before the old slots have spread, those are
-  // the new disks, and these would then get the old slots too.
-  const maySpread = hasRoom && isAtRest && (options.isSettled || map.usage === undefined);
+  // Rebalance before opening more groups. New groups go to the disks with the fewest slots, so new
+  // disks would otherwise get both those and their share of the old slots.
+  const maySpread = hasCapacity && isAtRest && (options.isSettled || map.usage === undefined);
   const { open, seal }: GroupDraft = { open: [], seal: [] };
   for (const kind of ['erasure', 'replica'] as const) {
     planKind(map, options, { kind, maySpread }, { open, seal });
   }
   const oneZone = planOneZone(map, options);
   open.push(...oneZone.open);
-  // A group with a slot that can still move may not have to be emptied afterwards.
+  // Do not seal a one-zone group while a slot move may still make its evacuation unnecessary.
   const moving = new Set(backfill.map(({ pgId }) => pgId));
   seal.push(...oneZone.seal.filter(({ pgId }) => !moving.has(pgId)));
   return {
@@ -105,17 +105,14 @@ function planFamily(map: ClusterMap, options: GroupPlanOptions, hasRoom: boolean
   };
 }
 
-/** True for a group that may be removed once a check has proved that it is empty. */
+/** True for a placement group that may be removed once it is proven empty. */
 export function isRemovable(map: ClusterMap, group: PlacementGroup): boolean {
   const isRetired = group.isReduced && group.state === 'sealed';
   return isRetired || isToBeEmptied(group) || isSuperseded(map, group);
 }
 
-/**
- * Applies a plan to the map like the root state machine does. Planned moves have then started.
- * Pure.
- */
-export function carryOutPlan(map: ClusterMap, plan: GroupPlan): ClusterMap {
+/** Applies a plan to the map as the root state machine does, which starts its moves. Pure. */
+export function applyPlan(map: ClusterMap, plan: GroupPlan): ClusterMap {
   const groups = new Map(map.groups);
   const change = (pgId: number, changed: Partial<PlacementGroup>): void => {
     const group = groups.get(pgId);
@@ -174,23 +171,30 @@ function planKind(
     (group) => group.zone === undefined && kindOfProfile(group.profile) === kind,
   );
   const normal = groups.filter((group) => !group.isReduced && !hasFormerProfile(map, group));
-  const hasWhole = normal.some((group) => group.state === 'active' && isGroupWhole(map, group));
+  const hasWritable = normal.some(
+    (group) => group.state === 'active' && isGroupWritable(map, group),
+  );
 
-  // A group that is being backfilled comes back, so it is not replaced while other groups are
-  // whole.
+  // A group in backfill will reopen, so it is not replaced while others are fully writable.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
   const domains = disksInService(map);
   const isSmall = kindOfProfile(map.settings.erasureProfile) !== kind;
   const spread = maySpread ? groupsToSpread(countDisks(domains), profile, isSmall) : 0;
   const lacking = Math.max(options.groupsPerKind, spread) - lasting.length;
-  const count = hasWhole ? lacking : Math.max(lacking, groupsInOutage(options, profile, domains));
+  const count = hasWritable
+    ? lacking
+    : Math.max(lacking, groupsInOutage(options, profile, domains));
   const opened = openNormal(map, profile, { count, normal, domains }, draft);
 
   const reduced = groups.filter((group) => group.isReduced);
-  if (hasWhole || opened > 0) {
+  if (hasWritable || opened > 0) {
     for (const group of reduced) {
       if (group.state !== 'active') continue;
-      draft.seal.push({ pgId: group.pgId, isSealed: true, reason: 'a whole normal group exists' });
+      draft.seal.push({
+        pgId: group.pgId,
+        isSealed: true,
+        reason: 'a writable normal group exists',
+      });
     }
   } else if (groups.length > reduced.length || options.isSettled) {
     openReduced(map, options, { kind, reduced }, draft);
@@ -244,7 +248,7 @@ function openNormal(
     }
     draft.open.push({
       group: { profile, slots, isReduced: false },
-      reason: isWanted ? 'too few whole normal groups' : 'disks are not used evenly',
+      reason: isWanted ? 'too few writable normal groups' : 'disks are not used evenly',
     });
     if (opened + 1 >= OPEN_PER_PLAN_MAX) return opened + 1;
   }
@@ -275,7 +279,7 @@ function underusedDisks(
   return underused;
 }
 
-/** Reuses sealed reduced groups that are whole again before it opens new ones. */
+/** Provides reduced-profile placement groups, reopening writable sealed ones before adding any. */
 function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,
@@ -289,10 +293,11 @@ function openReduced(
   const profile = reducedProfile(domains, normal, kind);
   if (profile === null) return;
   const usable = reduced.filter(
-    (group) => isGroupWhole(map, group) && group.profile.k >= profile.k && group.backfill === null,
+    (group) =>
+      isGroupWritable(map, group) && group.profile.k >= profile.k && group.backfill === null,
   );
   for (const { pgId } of usable.filter(({ state }) => state === 'sealed')) {
-    draft.seal.push({ pgId, isSealed: false, reason: 'no whole normal group is left' });
+    draft.seal.push({ pgId, isSealed: false, reason: 'no writable normal group is left' });
   }
   const load = loadOfDisks(map, countSlots(usable));
   const wanted = groupsInOutage(options, profile, domains);
@@ -307,7 +312,7 @@ function openReduced(
     for (const diskId of slots) addLoad(load, map, diskId);
     draft.open.push({
       group: { profile, slots, isReduced: true },
-      reason: 'no whole normal group is left',
+      reason: 'no writable normal group is left',
     });
   }
 }

@@ -27,32 +27,32 @@ export interface MoveOptions {
   readonly nowMs: number;
   /** After a node is down for this long, its slots move, unless its whole zone is down. */
   readonly nodeGraceMs: number;
-  /** Groups whose move keeps failing, as the curator reports. */
+  /** Placement groups whose backfill keeps failing, as reported by the curator. */
   readonly stuckGroups?: ReadonlySet<number>;
 }
 
-/** Lower goes first: lost data, then data that may be lost, then slots that only leave. */
+/** Why a shard slot must move. Urgency 0 is lost data, 1 is data at risk, 2 is a planned move. */
 interface Leave {
   readonly urgency: 0 | 1 | 2;
   readonly reason: string;
 }
 
 /**
- * Plans the slots to move now. The limits count the moves that have already started. M1 has limits
- * of its own, so it never waits for the others. All progress is in the map, so the next leader can
- * continue. The order is:
+ * Plans the shard slots to move now. The limits include running moves. M1 has its own limits, so it
+ * never waits for the others. All progress is in the map, so the next leader can continue. The
+ * order is:
  *
  * M1 away from disks that will not return: lost, fenced, in a retired zone, or on a node that is
  *    down for longer than the grace period;
  * M2 away from disks that an operator drains or replaces, or that are in another pool;
- * M3 to disks with which a group survives more, while it survives less than promised;
+ * M3 to disks with which a placement group survives more, while it survives less than promised;
  * M4 to disks that hold less than their share by capacity, once no disk is out.
  *
- * M5: a move that cannot finish never delays M1. It delays M2 to M4 only if its group was whole,
+ * M5: a stuck move never delays M1. It delays M2 to M4 only if all its group's disks are readable,
  * so that failing moves cannot seal all healthy groups.
  *
  * After a move of M2 to M4, a group survives at least as much as before, or as much as promised.
- * Each step of M3 reduces the gap to the promise, so the planning ends.
+ * Each step of M3 reduces the gap to the promise, so planning terminates.
  *
  * `isAtRest` says that no disk is out and no slot moves.
  */
@@ -74,13 +74,13 @@ export function planMoves(
   return { moves, isAtRest: moves.length === 0 };
 }
 
-/** A full disk is not out: it needs M4 the most. */
+/** True for an unwritable disk, unless it is merely full: that one needs rebalancing the most. */
 function isOut(map: ClusterMap, diskId: DiskId): boolean {
   const isFull = map.disks.get(diskId)?.state === 'full' && isDiskReadable(map, diskId);
   return !isFull && !isDiskWritable(map, diskId);
 }
 
-/** A move whose target is out does not count, and a stuck one only as M5 says. */
+/** Counts a running move against the limits, unless blocked, or stuck in a degraded group (M5). */
 function countStarted(draft: MoveDraft, group: PlacementGroup, options: MoveOptions): void {
   const { map } = draft;
   const { pgId, slots, backfill } = group;
@@ -98,19 +98,17 @@ function kindOf(leave: Leave | null): MoveKind {
   return leave !== null && leave.urgency < 2 ? 'urgent' : 'voluntary';
 }
 
-/** True when the group's slots can be rebuilt, or an operator has accepted that they cannot. */
+/** True if a placement group's shards can be rebuilt, or an operator has accepted their loss. */
 export function canMove(map: ClusterMap, group: PlacementGroup): boolean {
   return hasSources(map, group) || isLossAccepted(map, group);
 }
 
-/** False when too few slots of the group can be read to rebuild the others. */
+/** True if at least k disks of the placement group are readable, enough for a rebuild. */
 export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup): boolean {
   return slots.filter((diskId) => isDiskReadable(map, diskId)).length >= profile.k;
 }
 
-/**
- * True for a disk on which a backfill cannot be finished. The backfill may then go to another disk.
- */
+/** True for a disk on which a backfill cannot finish, so that it may be retargeted. */
 export function isUnfitTarget(map: ClusterMap, diskId: DiskId): boolean {
   // A full disk may stay full. The shards that it already received become strays and are deleted.
   const disk = map.disks.get(diskId);
@@ -118,7 +116,7 @@ export function isUnfitTarget(map: ClusterMap, diskId: DiskId): boolean {
   return !isDiskReadable(map, diskId) || leavingIntent(map, diskId) !== null;
 }
 
-/** True when a slot of these groups moves or will move, without regard to grace periods. */
+/** True if a shard slot of these placement groups is or will be moving, ignoring down nodes. */
 export function hasSlotToMove(map: ClusterMap, groups: readonly PlacementGroup[]): boolean {
   const leaveOf = leavesOf(map, NO_GRACE);
   return groups.some(
@@ -126,7 +124,7 @@ export function hasSlotToMove(map: ClusterMap, groups: readonly PlacementGroup[]
   );
 }
 
-/** `reasonToLeave` for the slots of many groups: it asks once for each disk. */
+/** Returns `reasonToLeave` memoised by disk. */
 function leavesOf(map: ClusterMap, grace: Grace): (diskId: DiskId) => Leave | null {
   const leaves = new Map<DiskId, Leave | null>();
   return (diskId) => getOrAdd(leaves, diskId, () => reasonToLeave(map, diskId, grace));
@@ -136,7 +134,7 @@ type Grace = Pick<MoveOptions, 'nowMs' | 'nodeGraceMs'>;
 
 const NO_GRACE = { nowMs: 0, nodeGraceMs: Number.POSITIVE_INFINITY };
 
-/** M1 and M2. */
+/** Plans the moves away from failed disks (M1) and draining disks (M2). */
 function planLeaving(
   draft: MoveDraft,
   groups: readonly PlacementGroup[],
@@ -157,15 +155,14 @@ function planLeaving(
       const leave = leaveOf(diskId);
       if (leave !== null) return [{ group, slot, ...leave }];
       if (group.backfill === null) return [];
-      // The old disk is healthy again, but the group stays sealed until the slot has reached a new
-      // disk.
+      // The old disk is healthy again, but the group stays sealed until the move finishes.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
   });
   leaving.sort((a, b) => a.urgency - b.urgency || a.group.pgId - b.group.pgId || a.slot - b.slot);
   for (const { group, slot, ...leave } of leaving) {
     const kind = kindOf(leave);
-    if (!draft.hasRoom(kind) || !canMove(map, group)) continue;
+    if (!draft.hasCapacity(kind) || !canMove(map, group)) continue;
     const floor = kind === 'urgent' ? 0 : keptNodes(map, group);
     draft.move(kind, group, slot, { floor, reason: leave.reason });
   }
@@ -194,10 +191,7 @@ export function stuckInZone(map: ClusterMap, options: MoveOptions): ReadonlyMap<
   return stuck;
 }
 
-/**
- * True while a backfill should wait for its target: the disk accepts data, or will do so again
- * soon.
- */
+/** True while a backfill should keep its target disk, which accepts data or soon will again. */
 function mayArrive(map: ClusterMap, target: DiskId, options: MoveOptions): boolean {
   return map.disks.get(target)?.state !== 'full' && reasonToLeave(map, target, options) === null;
 }
@@ -259,9 +253,7 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/**
- * The nodes and disks whose slots move because they are down for too long. Time changes no more.
- */
+/** The nodes and disks down for longer than the grace period: time's only effect on a plan. */
 export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
   const nodes = [...map.nodes.values()].filter(
     (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,
@@ -272,7 +264,7 @@ export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): reado
   return [...nodes.map(({ nodeId }) => nodeId), ...disks.map(({ diskId }) => diskId)];
 }
 
-/** 0 for a disk that is not down, and during maintenance. */
+/** Returns how long a disk has been down; 0 if it is not, and during maintenance. */
 function diskDownForMs(map: ClusterMap, { diskId, downSinceMs }: DiskEntry, nowMs: number): number {
   if (downSinceMs === undefined) return 0;
   return intentsOf(map, diskId).some(({ kind }) => kind === 'maintenance')
@@ -284,11 +276,11 @@ function minutes(durationMs: number): string {
   return `${Math.floor(durationMs / 60_000)} min`;
 }
 
-/** M3. */
+/** Plans moves that raise a placement group's fault tolerance towards the promised level (M3). */
 function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   const { map } = draft;
   for (const group of groups) {
-    if (!draft.hasRoom('voluntary')) return;
+    if (!draft.hasCapacity('voluntary')) return;
     const promised = promisedNodesOf(map, group);
     // Only a group inside one zone can lose its zone condition, when a second node joins the zone.
     if (promised === 0 && group.zone === undefined) continue;

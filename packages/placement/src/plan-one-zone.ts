@@ -1,10 +1,10 @@
-import { hasWholeGroup, kindOfProfile, profileOfKind } from './choose-write-group';
+import { hasWritableGroup, kindOfProfile, profileOfKind } from './choose-write-group';
 import type { GroupKind } from './choose-write-group';
 import {
   awaitsZones,
   countSlots,
   isDiskReadable,
-  isGroupWhole,
+  isGroupWritable,
   leavingIntent,
   shardCount,
   zonesInService,
@@ -18,23 +18,23 @@ import { reducedProfile } from './reduced-profile';
 import { TopologyCache } from './topology-cache';
 import { zoneConditionProblem } from './zone-condition';
 
-/** Ensures that every disk of a zone is in some groups. */
+/** Minimum one-zone shard slots per disk, so that every disk of a zone is used. */
 const SLOTS_PER_DISK_MIN = 2;
 
 const profiles = new TopologyCache<Profile | null>();
 
 /**
- * Plans the groups inside each zone, for blobs that need not survive the loss of a zone. Pure.
+ * Plans one-zone placement groups, for blobs that need not survive the loss of a zone. Pure.
  *
  * Z1 Each zone gets the widest profile with which no node has more than m slots. In a zone with a
  *    single node, its disks count as nodes. A zone gets no groups when it cannot keep two shards on
  *    separate nodes or disks.
  * Z2 A group that cannot stay unchanged is sealed and then emptied blob by blob, because its slots
  *    cannot move to another zone one at a time.
- * Z3 Nothing happens without a whole spread group. A starting cluster waits for its nodes, and
- *    blobs that leave a group need a place to go.
- * Z4 A cluster that awaits more zones has only groups inside its zone, with a single copy if need
- *    be. These interim groups are emptied as soon as a spread group can take their blobs.
+ * Z3 Nothing happens without a fully writable multi-zone group. A starting cluster waits for its
+ *    nodes, and evacuated blobs need a target.
+ * Z4 A cluster that awaits more zones has only one-zone groups, with a single copy if need be.
+ *    These interim groups are emptied as soon as a multi-zone group can take their blobs.
  */
 export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDraft {
   const draft: GroupDraft = { open: [], seal: [] };
@@ -42,7 +42,7 @@ export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDr
   const isInterim = awaitsZones(map);
   draft.seal.push(...outgrownGroups(map));
   if (draft.seal.length > 0) return draft;
-  if (!isInterim && !hasWholeGroup(map, kindOfProfile(settings.erasureProfile))) return draft;
+  if (!isInterim && !hasWritableGroup(map, kindOfProfile(settings.erasureProfile))) return draft;
   const stuck = stuckInZone(map, options);
   for (const group of map.groups.values()) {
     if (group.zone === undefined || group.state !== 'active') continue;
@@ -60,25 +60,23 @@ export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDr
   return draft;
 }
 
-/** Z4. A group of copies can take blobs of every size. */
+/** The interim groups to seal once a multi-zone replica group can take blobs of any size (Z4). */
 function outgrownGroups(map: ClusterMap): GroupDraft['seal'] {
   const active = [...map.groups.values()].filter(({ state }) => state === 'active');
   const hasSuccessor = active.some(
-    (group) => group.zone === undefined && group.profile.k === 1 && isGroupWhole(map, group),
+    (group) => group.zone === undefined && group.profile.k === 1 && isGroupWritable(map, group),
   );
   return active
     .filter(({ interim }) => hasSuccessor && interim !== undefined)
     .map(({ pgId }) => ({ pgId, isSealed: true, reason: 'the cluster has more zones now' }));
 }
 
-/** True for a group in one zone whose blobs must be copied to other groups before it is removed. */
+/** True for a one-zone placement group that must be evacuated and then removed. */
 export function isToBeEmptied({ zone, state, backfill }: PlacementGroup): boolean {
   return zone !== undefined && state === 'sealed' && backfill === null;
 }
 
-/**
- * True for such a group when too few shards are left to read. Its blobs are lost with their zone.
- */
+/** True for a sealed one-zone placement group that has fewer than k disks left for good. */
 export function isLostInZone(map: ClusterMap, group: PlacementGroup): boolean {
   if (!isToBeEmptied(group)) return false;
   const kept = group.slots.filter((diskId) => !isGivenUp(map, diskId)).length;
@@ -110,12 +108,12 @@ function reasonToEmpty(
       other.zone === zone &&
       other.state === 'active' &&
       isSame(other.profile, allowed) &&
-      isGroupWhole(map, other),
+      isGroupWritable(map, other),
   );
   return hasSuccessor ? `zone ${zone} allows ${allowed.k}+${allowed.m} now` : null;
 }
 
-/** Z1. Counts all present nodes, up or down, because a node that reboots comes back. */
+/** The widest profile that a zone allows (Z1). Down nodes count, as they may only be rebooting. */
 function oneZoneProfile(map: ClusterMap, zone: ZoneId, kind: GroupKind): Profile | null {
   return profiles.get(map, `${kind}/${zone}`, () => {
     const normal = profileOfKind(map, kind);
@@ -140,7 +138,7 @@ function isSame(a: Profile, b: Profile): boolean {
   return a.k === b.k && a.m === b.m;
 }
 
-/** Returns the desired number of groups of a kind in a zone with this many disks. */
+/** Returns the desired number of one-zone placement groups per kind, for this many disks. */
 export function groupsWantedInZone(
   disks: number,
   profile: Profile,
@@ -158,7 +156,7 @@ function openInZone(
   wanted: {
     readonly zone: ZoneId;
     readonly kind: GroupKind;
-    /** Groups that this plan seals. */
+    /** Ids of the placement groups that this plan seals. */
     readonly sealed: ReadonlySet<number>;
   },
   draft: GroupDraft,

@@ -1,8 +1,6 @@
 import type { Profile } from './cluster-map';
 
-/**
- * A tail block is rounded up to a multiple of this, so that SIMD kernels never read past its end.
- */
+/** Alignment of a tail block's size, so that SIMD kernels never read past its end. */
 const BLOCK_ALIGNMENT_BYTES = 16;
 
 /**
@@ -16,7 +14,7 @@ export interface StripeLayout {
   readonly sizeBytes: number;
   readonly blockBytes: number;
   readonly fullStripes: number;
-  /** 0 when the blob ends with a full stripe. */
+  /** Block size of the final, partial stripe; 0 when the blob ends with a full stripe. */
   readonly tailBlockBytes: number;
   readonly shardSizeBytes: number;
 }

@@ -85,7 +85,7 @@ export function describeSurvival(losses: SurvivedLosses): string {
 
 interface ZoneShape {
   readonly zones: number;
-  /** Replicas on each node of such a zone. */
+  /** The replica count of each node in a zone of this shape. */
   readonly perNode: readonly number[];
 }
 
@@ -98,7 +98,7 @@ function zoneShapes(replicas: readonly PlacedReplica[]): ZoneShape[] {
   return alike.map((same) => ({ zones: same.length, perNode: same[0] ?? [] }));
 }
 
-/** Returns how many of the fullest nodes fit into `spare`; -1 when `spare` is negative. */
+/** Returns the worst-case node losses that `spare` surplus replicas cover; -1 if negative. */
 export function worstNodes(perNode: readonly number[], spare: number): number {
   let left = spare;
   if (left < 0) return -1;

@@ -22,8 +22,8 @@ export function isSameTopology(a: ClusterMap, b: ClusterMap): boolean {
 }
 
 /**
- * Keeps what was computed from a map until its topology changes. Each change of a bucket makes a
- * new map, and must not make all gateways visit all groups again.
+ * Caches values computed from a cluster map until its topology changes. Every bucket change creates
+ * a new map, and must not make all gateways revisit all placement groups.
  */
 export class TopologyCache<Value> {
   readonly #entries = new WeakMap<

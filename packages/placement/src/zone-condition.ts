@@ -99,7 +99,7 @@ export function promisedNodes({ settings }: Pick<ClusterMap, 'settings'>): numbe
   return settings.survive === 'zone+1' ? 1 : 0;
 }
 
-/** The same promise for a group. A group inside one zone only survives the loss of a node. */
+/** Node losses beyond a failure domain that a placement group must survive; 0 if one-zone. */
 export function promisedNodesOf(
   map: Pick<ClusterMap, 'settings'>,
   { zone }: Pick<PlacementGroup, 'zone'>,

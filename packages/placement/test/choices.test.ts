@@ -2,7 +2,7 @@ import { seededRandom } from '@azimuth/common';
 import fc from 'fast-check';
 
 import {
-  carryOutPlan,
+  applyPlan,
   chooseReaders,
   chooseWriteGroup,
   DEFAULT_GROUP_PLAN_OPTIONS,
@@ -20,7 +20,7 @@ const options = {
   drainedGroups: new Set<number>(),
 };
 const empty = buildMap(['a', 'a', 'b', 'b', 'c', 'c'].map((zone) => ({ zone })));
-const healthy = carryOutPlan(empty, planGroups(empty, options));
+const healthy = applyPlan(empty, planGroups(empty, options));
 const random = seededRandom(1);
 const nothingSuspect = { isSuspect: () => false, random };
 
@@ -75,18 +75,18 @@ describe('isZoneSafe', () => {
 });
 
 describe('chooseWriteGroup', () => {
-  it('takes a whole normal group while there is one', () => {
+  it('takes a writable normal group while there is one', () => {
     const map = withStates(healthy, { nodes: { n0: 'down' } });
     const group = chooseWriteGroup(map, { kind: 'replica', ...nothingSuspect });
     expect(group?.isReduced).toBe(false);
     expect(group?.slots).not.toContain('n0d0');
   });
 
-  it('takes a reduced group when no normal one is whole', () => {
+  it('takes a reduced group when no normal one is writable', () => {
     const out = withStates(healthy, { nodes: { n0: 'down' } });
     const meanwhile = chooseWriteGroup(out, { kind: 'erasure', ...nothingSuspect });
     expect(meanwhile).toMatchObject({ isReduced: false, profile: { k: 1, m: 2 } });
-    const map = carryOutPlan(out, planGroups(out, options));
+    const map = applyPlan(out, planGroups(out, options));
     const group = chooseWriteGroup(map, { kind: 'erasure', ...nothingSuspect });
     expect(group).toMatchObject({ isReduced: true, profile: { k: 3, m: 2 } });
   });
@@ -121,7 +121,7 @@ describe('chooseWriteGroup', () => {
 describe('chooseReaders', () => {
   const group = groupOf(healthy, 4);
 
-  it('asks data shards first, in the own zone first', () => {
+  it('reads data shards first, in the own zone first', () => {
     const readers = chooseReaders(healthy, group, { zone: 'a', ...nothingSuspect });
     expect(readers.map(({ shardIndex }) => shardIndex >= 4)).toEqual([
       ...[false, false, false, false],

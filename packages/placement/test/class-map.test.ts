@@ -4,7 +4,7 @@ import { chooseWriteGroup } from '../src/choose-write-group';
 import { classProblem, mapOfClass } from '../src/class-map';
 import type { ClassSettings, ClusterMap } from '../src/cluster-map';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '../src/group-plan';
-import { carryOutPlan, finishBackfills, isEmptyPlan, planGroups } from '../src/plan-groups';
+import { applyPlan, finishBackfills, isEmptyPlan, planGroups } from '../src/plan-groups';
 import { buildMap, withStates } from './map-builder';
 
 const OPTIONS = {
@@ -35,11 +35,11 @@ function withGlacier(map: ClusterMap, placement: ClassSettings['placement']): Cl
 function settled(map: ClusterMap, rounds = 200): ClusterMap {
   const plan = planGroups(map, OPTIONS);
   expect(rounds).toBeGreaterThan(0);
-  return isEmptyPlan(plan) ? map : settled(finishBackfills(carryOutPlan(map, plan)), rounds - 1);
+  return isEmptyPlan(plan) ? map : settled(finishBackfills(applyPlan(map, plan)), rounds - 1);
 }
 
 /** The profiles and pools that large objects of a class get. */
-function placesOf(map: ClusterMap, storageClass: string): readonly string[] {
+function placementsOf(map: ClusterMap, storageClass: string): readonly string[] {
   const choice = { kind: 'erasure', isSuspect: () => false, random: seededRandom(1) } as const;
   const groups = Array.from({ length: 50 }, () =>
     chooseWriteGroup(mapOfClass(map, storageClass), choice)!,
@@ -57,18 +57,18 @@ describe('a storage class with a placement', () => {
   const map = settled(withGlacier(cluster(), { profile: WIDE, pool: 'cold' }));
 
   it('has its profile and its pool to itself', () => {
-    expect(placesOf(map, 'GLACIER')).toEqual(['6+3 cold']);
-    expect(placesOf(map, 'STANDARD')).toEqual(['4+2 default']);
+    expect(placementsOf(map, 'GLACIER')).toEqual(['6+3 cold']);
+    expect(placementsOf(map, 'STANDARD')).toEqual(['4+2 default']);
   });
 
   it('stays in its pool while a zone is out', () => {
     const out = settled(withStates(map, { nodes: { n0: 'down', n1: 'down', n2: 'down' } }));
-    expect(placesOf(out, 'GLACIER')).toEqual(['3+3 cold']);
+    expect(placementsOf(out, 'GLACIER')).toEqual(['3+3 cold']);
   });
 
   it('writes with a new profile, and moves all its slots to a new pool', () => {
     const changed = settled(withGlacier(map, { profile: { k: 2, m: 1 } }));
-    expect(placesOf(changed, 'GLACIER')).toEqual(['2+1 default']);
+    expect(placementsOf(changed, 'GLACIER')).toEqual(['2+1 default']);
     expect(
       [...changed.groups.values()].flatMap(({ slots }) => slots).filter((id) => id.endsWith('d1')),
     ).toEqual([]);

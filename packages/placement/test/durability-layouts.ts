@@ -1,6 +1,6 @@
 import type { LossRates, ObjectLayout } from '../src/index';
 
-/** A world in which a loss takes years, not aeons, so that it can be played. */
+/** Failure rates so high that data is lost within years, which makes simulation feasible. */
 export const HARSH: LossRates = {
   diskFailures: 0.8,
   nodeLosses: 0.2,

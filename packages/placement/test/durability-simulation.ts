@@ -2,7 +2,7 @@ import type { Random } from '@azimuth/common';
 
 import type { LossRates, ObjectLayout } from '../src/index';
 
-type ShardState = 'good' | 'rotten' | 'lost';
+type ShardState = 'good' | 'corrupt' | 'lost';
 
 export interface SimulatedLosses {
   readonly meanYears: number;
@@ -10,12 +10,12 @@ export interface SimulatedLosses {
   readonly zoneShare: number;
 }
 
-/** How long a repair takes: as the model has it, or always the mean. */
+/** The distribution of repair times: exponential as in the model, or always the mean. */
 export type RepairTimes = 'exponential' | 'constant';
 
 /**
- * Plays the lives of single objects, shard by shard on numbered nodes, with a clock for everything
- * that may happen. It shares nothing with the model but the rates.
+ * Monte Carlo simulation of object lifetimes, shard by shard, with a timer for every possible
+ * event. It shares only the rates with the analytic model.
  */
 export function simulateLosses(
   layout: ObjectLayout,
@@ -52,10 +52,10 @@ class ObjectLife {
   readonly #nodeOf: string[] = [];
   readonly #states: ShardState[] = [];
   readonly #gone: Set<number> = new Set();
-  /** Endless processes; an event that meets nothing to break is spent. */
+  /** The recurring failure processes. An event that hits nothing intact has no effect. */
   readonly #timers: Timer[] = [];
-  readonly #rotMends = new Map<number, number>();
-  readonly #zoneMends = new Map<number, number>();
+  readonly #corruptionRepairs = new Map<number, number>();
+  readonly #zoneRepairs = new Map<number, number>();
   #repairAt: number | null = null;
   #now = 0;
 
@@ -108,9 +108,10 @@ class ObjectLife {
       if (next === null || at < next.at) next = { at, fire };
     };
     for (const timer of this.#timers) offer(timer.atYears, timer.fire);
-    for (const [shard, at] of this.#rotMends) offer(at, () => this.#mendRot(shard));
-    for (const [zone, at] of this.#zoneMends) offer(at, () => this.#mendZone(zone));
-    if (this.#repairAt !== null) offer(this.#repairAt, () => this.#mendShard());
+    for (const [shard, at] of this.#corruptionRepairs)
+      offer(at, () => this.#repairCorruption(shard));
+    for (const [zone, at] of this.#zoneRepairs) offer(at, () => this.#repairZone(zone));
+    if (this.#repairAt !== null) offer(this.#repairAt, () => this.#repairShard());
     const due = next as { readonly at: number; readonly fire: () => void } | null;
     if (due === null) throw new Error('nothing can happen');
     this.#now = due.at;
@@ -143,34 +144,34 @@ class ObjectLife {
   #lose(shard: number): void {
     if (this.#gone.has(this.#zoneOf[shard]!)) return;
     this.#states[shard] = 'lost';
-    this.#rotMends.delete(shard);
+    this.#corruptionRepairs.delete(shard);
   }
 
   #rot(shard: number): void {
     if (this.#states[shard] !== 'good') return;
-    this.#states[shard] = 'rotten';
-    this.#rotMends.set(shard, this.#now + this.#after(this.#rates.rotRepairs));
+    this.#states[shard] = 'corrupt';
+    this.#corruptionRepairs.set(shard, this.#now + this.#after(this.#rates.rotRepairs));
   }
 
   #loseZone(zone: number): void {
     if (this.#gone.has(zone)) return;
     this.#shardsOf(zone).forEach((shard) => this.#lose(shard));
     this.#gone.add(zone);
-    this.#zoneMends.set(zone, this.#now + this.#after(this.#rates.zoneRebuilds));
+    this.#zoneRepairs.set(zone, this.#now + this.#after(this.#rates.zoneRebuilds));
   }
 
-  #mendRot(shard: number): void {
-    this.#rotMends.delete(shard);
+  #repairCorruption(shard: number): void {
+    this.#corruptionRepairs.delete(shard);
     this.#states[shard] = 'good';
   }
 
-  #mendZone(zone: number): void {
-    this.#zoneMends.delete(zone);
+  #repairZone(zone: number): void {
+    this.#zoneRepairs.delete(zone);
     this.#gone.delete(zone);
     for (const shard of this.#shardsOf(zone)) this.#states[shard] = 'good';
   }
 
-  #mendShard(): void {
+  #repairShard(): void {
     this.#repairAt = null;
     const zone = this.#worstZone()!;
     this.#states[this.#shardsOf(zone).find((shard) => this.#states[shard] === 'lost')!] = 'good';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 
 import {
-  carryOutPlan,
+  applyPlan,
   DEFAULT_GROUP_PLAN_OPTIONS,
   describeReason,
   groupDurability,
@@ -158,7 +158,7 @@ describe('groupDurability', () => {
     };
     for (const node of ['n0', 'n3', 'n5']) {
       const map = withStates(SIX, { nodes: { [node]: 'down' } });
-      const during = carryOutPlan(map, planGroups(map, options));
+      const during = applyPlan(map, planGroups(map, options));
       expect(during.groups.size).toBeGreaterThan(0);
       for (const group of during.groups.values()) {
         expect(groupDurability(during, group).survival.losses.length).toBeGreaterThan(1);

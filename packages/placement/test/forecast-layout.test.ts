@@ -71,13 +71,13 @@ describe('forecastLayout', () => {
   it('waits for a new disk where the zone has no other', () => {
     const tight = { ...HARDWARE, nodesPerZone: 2, disksPerNode: 1 };
     const forecast = forecastLayout(profile(4, 2), tight, CONDITIONS);
-    const roomy = forecastLayout(profile(4, 2), HARDWARE, CONDITIONS);
-    expect([forecast.isSelfHealing, roomy.isSelfHealing]).toEqual([false, true]);
+    const large = forecastLayout(profile(4, 2), HARDWARE, CONDITIONS);
+    expect([forecast.isSelfHealing, large.isSelfHealing]).toEqual([false, true]);
     const copyHours = (8e12 * 0.5) / 1e8 / 3_600;
     expect(forecast.repairHours.disk).toBeCloseTo(1 + 24 + copyHours, 6);
-    expect(roomy.repairHours.disk).toBeCloseTo(1 + copyHours, 6);
-    expect(roomy.repairHours.node).toBeCloseTo(1 + 24 + 2 * copyHours, 6);
-    expect(roomy.repairHours.zone).toBeCloseTo(1 + 168 + 6 * copyHours, 6);
+    expect(large.repairHours.disk).toBeCloseTo(1 + copyHours, 6);
+    expect(large.repairHours.node).toBeCloseTo(1 + 24 + 2 * copyHours, 6);
+    expect(large.repairHours.zone).toBeCloseTo(1 + 168 + 6 * copyHours, 6);
   });
 
   it.each([
@@ -208,7 +208,7 @@ describe('forecastAvailability', () => {
     const someNodeOut = 1 - (1 - p) ** 3;
     expect(strictly(2, 1, 3, 4)).toBeCloseTo(1 - (1 - noMajority) * (1 - someNodeOut ** 3), 12);
     expect(strictly(1, 2, 3, 2)).toBeCloseTo(1 - (1 - noMajority) * (1 - noMajority ** 3), 12);
-    // The disks of an only node stand for themselves.
+    // In a zone with one node, each disk is its own failure domain.
     expect(strictly(4, 2, 1, 6)).toBeCloseTo(1 - (1 - noMajority) * (1 - p ** 3), 12);
   });
 

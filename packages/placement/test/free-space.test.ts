@@ -1,7 +1,7 @@
 import { countEach, seededRandom } from '@azimuth/common';
 
 import {
-  carryOutPlan,
+  applyPlan,
   chooseWriteGroup,
   DEFAULT_GROUP_PLAN_OPTIONS,
   finishBackfills,
@@ -21,7 +21,7 @@ const options = {
 
 function rest(map: ClusterMap): ClusterMap {
   const plan = planGroups(map, options);
-  return isEmptyPlan(plan) ? map : rest(finishBackfills(carryOutPlan(map, plan)));
+  return isEmptyPlan(plan) ? map : rest(finishBackfills(applyPlan(map, plan)));
 }
 
 const erasureProfile = { k: 2, m: 1 };
@@ -61,7 +61,7 @@ describe('writes', () => {
 });
 
 describe('moves', () => {
-  it('rebuild on a disk that is nearly full only when no other has room', () => {
+  it('rebuild on a disk that is nearly full only when no other has free space', () => {
     const lost = withStates(nine, { disks: { n0d0: 'lost' } });
     const targetsOf = (map: ClusterMap): Set<string> =>
       new Set(planGroups(map, options).backfill.map(({ targetDiskId }) => targetDiskId));
@@ -80,9 +80,9 @@ describe('moves', () => {
     expect([held.length, left.length]).toEqual([4, 2]);
   });
 
-  it('of a lost disk begin while voluntary ones take up all their room', () => {
+  it('of a lost disk begin while voluntary ones take up their entire limit', () => {
     const draining = withIntentOf(nine, 'node', 'n0', 'drain');
-    const busy = carryOutPlan(draining, planGroups(draining, options));
+    const busy = applyPlan(draining, planGroups(draining, options));
     expect(planGroups(busy, options).backfill).toEqual([]);
     const lost = withStates(busy, { disks: { n8d0: 'lost' } });
     expect(planGroups(lost, options).backfill).toHaveLength(options.backfillsMax);

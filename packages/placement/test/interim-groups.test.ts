@@ -3,7 +3,7 @@ import { seededRandom } from '@azimuth/common';
 import { chooseWriteGroup, isZoneSafe } from '../src/choose-write-group';
 import type { ClusterMap } from '../src/cluster-map';
 import { DEFAULT_GROUP_PLAN_OPTIONS } from '../src/group-plan';
-import { carryOutPlan, finishBackfills, planGroups } from '../src/plan-groups';
+import { applyPlan, finishBackfills, planGroups } from '../src/plan-groups';
 import { buildMap } from './map-builder';
 import type { NodeSketch } from './map-builder';
 
@@ -28,7 +28,7 @@ function grow(zones: string): ClusterMap {
     });
     map = { ...map, settings: { ...map.settings, canGrow: true } };
     for (let round = 0; round < 20; round += 1)
-      map = finishBackfills(carryOutPlan(map, planGroups(map, OPTIONS)));
+      map = finishBackfills(applyPlan(map, planGroups(map, OPTIONS)));
   }
   return map;
 }

@@ -6,12 +6,12 @@ import { HARSH, layout, LAYOUTS } from './durability-layouts';
 import { simulateLosses } from './durability-simulation';
 
 const SEED = 20_261;
-/** 1,600 lives: a standard error of 2.5 %, and four of them. */
+/** Simulated object lifetimes. The standard error is 2.5 %, and the tolerance four times that. */
 const TRIALS = 1_600;
 const ERROR_MAX = 0.1;
 
 describe('absorptionOf', () => {
-  it('is the textbook answer for a mirrored pair', () => {
+  it('is the textbook result for a mirrored pair', () => {
     const [fail, repair] = [0.01, 100];
     const { meanTime } = absorptionOf({
       rates: [new Map([[1, 2 * fail]]), new Map([[0, repair]])],
@@ -83,7 +83,7 @@ describe('forecastLoss', () => {
     expect(calm.meanYearsToLoss).toBeGreaterThan(meanYearsToLoss);
   });
 
-  it('gets worse with every rate of breaking and better with every rate of mending', () => {
+  it('gets worse with every rate of breaking and better with every rate of repair', () => {
     const object = layout(4, 2, [2, 2, 2]);
     const usual = forecastLoss(object, HARSH).lossPerYear;
     const breaking = ['diskFailures', 'nodeLosses', 'zoneLosses', 'zoneOutages', 'rot'] as const;

@@ -15,9 +15,9 @@ import type {
 export interface NodeSketch {
   readonly zone: string;
   readonly state?: NodeState;
-  /** One state a disk; default one online disk. */
+  /** The state of each disk. Default: one online disk. */
   readonly disks?: readonly DiskState[];
-  /** Of each of its disks; default 1 TB. */
+  /** The capacity of each disk. Default: 1 TB. */
   readonly capacityBytes?: number;
 }
 
@@ -86,7 +86,7 @@ export function withStates(
   return { ...map, nodes, disks };
 }
 
-/** The map with an intent, or with null without it. */
+/** Returns the map with an operator intent set, or removed if its kind is null. */
 export function withIntentOf(
   map: ClusterMap,
   scope: IntentScope,

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 
 import {
-  carryOutPlan,
+  applyPlan,
   DEFAULT_GROUP_PLAN_OPTIONS,
   finishBackfills,
   isEmptyPlan,
-  isGroupWhole,
+  isGroupWritable,
   kindOfProfile,
   planGroups,
   zoneConditionProblem,
@@ -15,7 +15,7 @@ import { buildMap, withStates } from './map-builder';
 
 const options: GroupPlanOptions = {
   ...DEFAULT_GROUP_PLAN_OPTIONS,
-  // See plan-one-zone.test.ts; the properties below ask of all groups.
+  // One-zone groups are tested in plan-one-zone.test.ts; these properties cover all groups.
   oneZoneGroupsPerKind: 0,
   isSettled: true,
   nowMs: 0,
@@ -25,7 +25,7 @@ const options: GroupPlanOptions = {
 const SIX_NODES = buildMap(['a', 'a', 'b', 'b', 'c', 'c'].map((zone) => ({ zone })));
 
 function grown(map: ClusterMap): ClusterMap {
-  return carryOutPlan(map, planGroups(map, options));
+  return applyPlan(map, planGroups(map, options));
 }
 
 function groupsOf(map: ClusterMap, filter: (group: PlacementGroup) => boolean): PlacementGroup[] {
@@ -126,9 +126,9 @@ describe('planGroups while something is out', () => {
     expect(profilesOf(reduced)).toEqual(['3+2']);
     expect(reduced).toHaveLength(4);
     for (const group of reduced) expect(slotsPerZone(map, group)).toEqual([2, 2, 1]);
-    expect(groupsOf(map, (g) => g.profile.k === 1 && isGroupWhole(map, g)).length).toBeGreaterThan(
-      0,
-    );
+    expect(
+      groupsOf(map, (g) => g.profile.k === 1 && isGroupWritable(map, g)).length,
+    ).toBeGreaterThan(0);
   });
 
   it('opens 2+2, and three copies as 2+1, when a zone is out', () => {
@@ -137,7 +137,7 @@ describe('planGroups while something is out', () => {
     expect(profilesOf(reduced)).toEqual(['2+2', '1+2']);
     for (const group of reduced) {
       expect(slotsPerZone(map, group)).toEqual(group.profile.k === 2 ? [2, 2] : [2, 1]);
-      expect(isGroupWhole(map, group)).toBe(true);
+      expect(isGroupWritable(map, group)).toBe(true);
     }
   });
 
@@ -183,7 +183,7 @@ describe('planGroups for a lost disk', () => {
       for (const { targetDiskId } of plan.backfill) {
         expect(map.disks.get(targetDiskId)?.zone).toBe('a');
       }
-      map = finishBackfills(carryOutPlan(map, plan));
+      map = finishBackfills(applyPlan(map, plan));
     }
     expect(groupsOf(map, ({ slots }) => slots.includes('n0d0'))).toEqual([]);
     // The replacement fills up by backfill; only the outage itself opened a few more.
@@ -239,7 +239,7 @@ describe('planGroups on any map', () => {
     { maxLength: 6 },
   );
 
-  it('never breaks the zone condition, opens only whole groups, and comes to rest', () => {
+  it('never breaks the zone condition, opens only writable groups, and comes to rest', () => {
     fc.assert(
       fc.property(maps, outages, fc.boolean(), (start, changes, isSettled) => {
         let map = start;
@@ -252,11 +252,11 @@ describe('planGroups on any map', () => {
             if (isEmptyPlan(plan)) break;
             expect(round).toBeLessThan(300);
             const before = map.groups;
-            map = carryOutPlan(map, plan);
+            map = applyPlan(map, plan);
             for (const group of map.groups.values()) {
               const { profile: shape, slots, zone } = group;
               expect(zoneConditionProblem(map, shape, slots, zone)).toBeNull();
-              if (!before.has(group.pgId)) expect(isGroupWhole(map, group)).toBe(true);
+              if (!before.has(group.pgId)) expect(isGroupWritable(map, group)).toBe(true);
             }
             map = finishBackfills(map);
             for (const { profile: shape, slots, zone } of map.groups.values()) {
@@ -269,13 +269,13 @@ describe('planGroups on any map', () => {
     );
   });
 
-  it('never opens a reduced group while a whole normal one of the kind is left', () => {
+  it('never opens a reduced group while a writable normal one of the kind is left', () => {
     fc.assert(
       fc.property(maps, (start) => {
         const map = grown(start);
         for (const kind of ['erasure', 'replica'] as const) {
           const groups = groupsOf(map, ({ profile: p }) => kindOfProfile(p) === kind);
-          const hasNormal = groups.some((g) => !g.isReduced && isGroupWhole(map, g));
+          const hasNormal = groups.some((g) => !g.isReduced && isGroupWritable(map, g));
           if (hasNormal) expect(groups.filter(({ isReduced }) => isReduced)).toEqual([]);
         }
       }),

@@ -2,14 +2,14 @@ import { countEach } from '@azimuth/common';
 import fc from 'fast-check';
 
 import {
-  carryOutPlan,
+  applyPlan,
   DEFAULT_GROUP_PLAN_OPTIONS,
   finishBackfills,
   forecastTopology,
   hasSources,
   isDiskWritable,
   isEmptyPlan,
-  isGroupWhole,
+  isGroupWritable,
   isUnfitTarget,
   isZoneSafe,
   kindOfProfile,
@@ -27,7 +27,7 @@ import type { NodeSketch } from './map-builder';
 const GRACE_MS = 15 * 60_000;
 const options: GroupPlanOptions = {
   ...DEFAULT_GROUP_PLAN_OPTIONS,
-  // See plan-one-zone.test.ts; the property below asks of all groups.
+  // One-zone groups are tested in plan-one-zone.test.ts; the property below covers all groups.
   oneZoneGroupsPerKind: 0,
   isSettled: true,
   nowMs: 10 * GRACE_MS,
@@ -36,7 +36,7 @@ const options: GroupPlanOptions = {
 
 const nodesOf = (zones: string): NodeSketch[] => Array.from(zones, (zone) => ({ zone }));
 
-/** Carries plans out until there is none left. */
+/** Applies plans until the planner converges. */
 function rest(map: ClusterMap, changes: Partial<GroupPlanOptions> = {}): ClusterMap {
   let at = map;
   for (let round = 0; ; round += 1) {
@@ -47,7 +47,7 @@ function rest(map: ClusterMap, changes: Partial<GroupPlanOptions> = {}): Cluster
       expect(moves).toBeLessThanOrEqual(options.backfillsMax);
     }
     for (const { reason } of plan.backfill) expect(reason).toMatch(/; the least loaded disk /);
-    at = finishBackfills(carryOutPlan(at, plan));
+    at = finishBackfills(applyPlan(at, plan));
   }
 }
 
@@ -82,8 +82,8 @@ describe('planMoves for what an operator wants', () => {
   it('writes on to what is draining, but rather to groups without it', () => {
     const draining = withIntentOf(nine, 'node', 'n0', 'drain');
     expect(isDiskWritable(draining, 'n0d0')).toBe(true);
-    const during = finishBackfills(carryOutPlan(draining, planGroups(draining, options)));
-    expect([...during.groups.values()].every((group) => isGroupWhole(during, group))).toBe(true);
+    const during = finishBackfills(applyPlan(draining, planGroups(draining, options)));
+    expect([...during.groups.values()].every((group) => isGroupWritable(during, group))).toBe(true);
   });
 
   it('fills it again by capacity when the drain is taken back', () => {
@@ -146,7 +146,7 @@ describe('planMoves for nodes that are down', () => {
     const lost = withStates(twelve, { disks: { n0d0: 'lost' } });
     const plan = planGroups(lost, options);
     const [{ pgId, targetDiskId }] = plan.backfill as [(typeof plan.backfill)[0]];
-    const started = carryOutPlan(lost, plan);
+    const started = applyPlan(lost, plan);
     const nodeId = started.disks.get(targetDiskId)!.nodeId;
     const away = planGroups(down(started, nodeId, options.nowMs), options);
     expect(away.backfill.map((move) => move.pgId)).not.toContain(pgId);
@@ -162,7 +162,7 @@ describe('planMoves when a target is full', () => {
     const lost = withStates(twelve, { disks: { n0d0: 'lost' } });
     const plan = planGroups(lost, options);
     const [{ pgId, targetDiskId }] = plan.backfill as [(typeof plan.backfill)[0]];
-    const full = withStates(carryOutPlan(lost, plan), { disks: { [targetDiskId]: 'full' } });
+    const full = withStates(applyPlan(lost, plan), { disks: { [targetDiskId]: 'full' } });
     expect(isUnfitTarget(full, targetDiskId)).toBe(true);
     const again = planGroups(full, options).backfill.find((move) => move.pgId === pgId);
     expect(again).toBeDefined();
@@ -173,7 +173,7 @@ describe('planMoves when a target is full', () => {
 describe('zone+1: 5+4 on nine nodes', () => {
   const zonePlus = { erasureProfile: { k: 5, m: 4 }, survive: 'zone+1' as const };
   const map = rest(buildMap(nodesOf('aaabbbccc'), zonePlus));
-  /** Two disks a node: a slot can go beside another one of its group. */
+  /** A cluster with two disks per node, so two slots of a placement group can share a node. */
   const full = rest(
     buildMap(
       nodesOf('aaabbbccc').map((node) => ({ ...node, disks: ['online', 'online'] as const })),
@@ -314,7 +314,7 @@ describe('even use of disks of many sizes', () => {
         const nodes = [a, b, c].flatMap((zone, index) =>
           zone.map((tb) => ({ zone: 'abc'[index]!, capacityBytes: tb * 1e12 })),
         );
-        // One slot a zone: nothing but capacity says which disk it is.
+        // With one slot per zone, only capacity decides which disk gets it.
         const start = buildMap(nodes, { erasureProfile: { k: 2, m: 1 } });
         const map = rest(start);
         for (const kind of ['erasure', 'replica'] as const) {
@@ -340,7 +340,7 @@ describe('even use of disks of many sizes', () => {
 });
 
 describe('even use of zones of many sizes', () => {
-  it('puts no second copy into a zone, however much room there is', () => {
+  it('puts no second copy into a zone, however much free space there is', () => {
     const nodes = nodesOf('aabbcc').map((node) =>
       node.zone === 'c' ? { ...node, capacityBytes: 8e12 } : node,
     );
@@ -404,7 +404,7 @@ describe('planMoves after any sequence of changes', () => {
   }
   type fcEvent = typeof event extends fc.Arbitrary<infer E> ? E : never;
 
-  /** By trying every disk: no slot that is to leave could go anywhere. */
+  /** Asserts by brute force that no slot which must move has a valid target disk. */
   function expectNothingLeftToMove(map: ClusterMap): void {
     const targets = [...map.disks.keys()].filter(
       (diskId) => isDiskWritable(map, diskId) && leavingIntent(map, diskId) === null,
@@ -451,15 +451,15 @@ describe('M5: moves that cannot finish', () => {
   const nine = rest(buildMap(nodesOf('aaabbbccc')));
   const movesOf = (map: ClusterMap, stuck: Iterable<number> = []): number[] =>
     planGroups(map, { ...options, stuckGroups: new Set(stuck) }).backfill.map(({ pgId }) => pgId);
-  const start = (map: ClusterMap): ClusterMap => carryOutPlan(map, planGroups(map, options));
+  const start = (map: ClusterMap): ClusterMap => applyPlan(map, planGroups(map, options));
 
-  it('make room for the repair of other groups', () => {
+  it('free capacity for the repair of other groups', () => {
     const lost = down(nine, 'n0', 0);
     expect(movesOf(start(lost))).toEqual([]);
     expect(movesOf(start(lost), movesOf(lost))).toHaveLength(options.backfillsMax);
   });
 
-  it('of whole groups make room for repair, but seal no further whole group', () => {
+  it('of writable groups free capacity for repair, but seal no further writable group', () => {
     const draining = withIntentOf(nine, 'node', 'n0', 'drain');
     const [started, stuck] = [start(draining), movesOf(draining)];
     expect(movesOf(started, stuck)).toEqual([]);

@@ -2,15 +2,15 @@ import { seededRandom } from '@azimuth/common';
 import fc from 'fast-check';
 
 import {
-  carryOutPlan,
+  applyPlan,
   chooseWriteGroup,
   DEFAULT_GROUP_PLAN_OPTIONS,
   finishBackfills,
   forecastTopology,
   groupDurability,
-  hasWholeGroup,
+  hasWritableGroup,
   isEmptyPlan,
-  isGroupWhole,
+  isGroupWritable,
   isLostInZone,
   isToBeEmptied,
   isZoneSafe,
@@ -42,7 +42,7 @@ function rest(map: ClusterMap, changes: Partial<GroupPlanOptions> = {}): Cluster
   for (let round = 0; round < 500; round += 1) {
     const plan = planGroups(at, { ...options, ...changes });
     if (isEmptyPlan(plan)) return at;
-    at = finishBackfills(carryOutPlan(at, plan));
+    at = finishBackfills(applyPlan(at, plan));
   }
   throw new Error('the plan does not come to rest');
 }
@@ -114,7 +114,7 @@ describe('groups inside one zone', () => {
     expect(used.size).toBe(12);
   });
 
-  it('are not opened before a whole spread group is there, nor in a cluster of one zone', () => {
+  it('are not opened before a writable spread group is there, nor in a cluster of one zone', () => {
     const starting = buildMap(nodesOf('aaab'), { zones: ['a', 'b', 'c'] });
     expect(inZone(rest(starting, { isSettled: false }), 'a')).toEqual([]);
     expect(inZone(rest(buildMap(nodesOf('aaaaaa'))), 'a')).toEqual([]);
@@ -160,9 +160,9 @@ describe('writes that may be all in one zone', () => {
     expect(choose(pairs, 'c')).toMatchObject({ zone: 'c', profile: { k: 1, m: 1 } });
   });
 
-  it('keep a strict bucket writable while a zone has a whole group', () => {
-    expect(hasWholeGroup(zoneDown, 'erasure')).toBe(false);
-    expect(hasWholeGroup(zoneDown, 'erasure', 'one-zone')).toBe(true);
+  it('keep a strict bucket writable while a zone has a writable group', () => {
+    expect(hasWritableGroup(zoneDown, 'erasure')).toBe(false);
+    expect(hasWritableGroup(zoneDown, 'erasure', 'one-zone')).toBe(true);
   });
 
   it('are acknowledged only when any one node of the zone may be lost', () => {
@@ -345,7 +345,7 @@ describe('planOneZone on any map', () => {
           expect(zoneConditionProblem(map, profile, slots, zone)).toBeNull();
           if (zone === undefined || !first.groups.has(group.pgId)) continue;
           // Any one node may be lost: what is left decodes.
-          if (isGroupWhole(map, group)) expect(isZoneSafe(map, group, slots.keys())).toBe(true);
+          if (isGroupWritable(map, group)) expect(isZoneSafe(map, group, slots.keys())).toBe(true);
         }
       }),
       { numRuns: 40 },

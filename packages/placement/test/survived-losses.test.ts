@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describeLosses, survivedLosses, weakestLosses } from '../src/index';
 import type { PlacedReplica } from '../src/index';
 
-/** Zone a has nodes of so many replicas each, and so on: `[[1, 1], [2]]`. */
+/** Builds replicas from per-zone lists of per-node counts, such as `[[1, 1], [2]]`. */
 function placed(zones: readonly (readonly number[])[]): PlacedReplica[] {
   return zones.flatMap((nodes, zone) =>
     nodes.flatMap((replicas, node) =>
@@ -25,7 +25,7 @@ function subsets<T>(items: readonly T[]): T[][] {
   return items.reduce<T[][]>((all, item) => [...all, ...all.map((set) => [...set, item])], [[]]);
 }
 
-/** By trying every set of zones with every set of nodes of the others. */
+/** Brute-force oracle for `survivedLosses`: tries every set of zones and of other nodes. */
 function survivedByTrial(replicas: readonly PlacedReplica[], needed: number): number[] {
   if (replicas.length < needed) return [];
   const zones = [...new Set(replicas.map(({ zone }) => zone))];

@@ -24,10 +24,10 @@ export type {
   Finding,
   RaftGroup,
   ResultListener,
-  SnapshotLoan,
+  SnapshotPin,
   StateMachine,
 } from './driver/state-machine';
-export { ALERT_MS } from './driver/ticker';
+export { QUIESCE_AFTER_MS } from './driver/ticker';
 export type { GroupLog, GroupWrite } from './log/log-storage';
 export { MemoryGroupLog } from './log/memory-log';
 export { STATE_FILE_NAME } from './log/state-storage';

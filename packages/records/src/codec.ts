@@ -7,17 +7,17 @@ import { Packr } from 'msgpackr';
  */
 const OPTIONS = { useRecords: false, moreTypes: false, useToJSON: false };
 const packr = new Packr({ ...OPTIONS, mapsAsObjects: true });
-/** `packr` renames `__proto__`. This one keeps it, but it returns Maps and is slower. */
+/** A slower decoder that returns Maps. Unlike `packr`, it preserves the key `__proto__`. */
 const exactPackr = new Packr({ ...OPTIONS, mapsAsObjects: false });
 const PROTO = Buffer.from('__proto__');
 
 /**
- * `packr` returns views of one shared buffer, which grows to four times its largest result and
- * never shrinks. Each small result that somebody keeps would then keep megabytes.
+ * When to replace `packr`'s shared output buffer, and the new size. The buffer grows to four times
+ * the largest result and never shrinks, so each retained small result would pin megabytes.
  */
 const SHARED = { resultBytesMax: 256 * 1024, firstBytes: 8 * 1024 };
 
-/** The result shares its memory with others. Copy it if you keep many for long. */
+/** Encodes a value as MessagePack. The result shares a buffer: copy it to retain many for long. */
 export function encodeRecord(value: unknown): Buffer {
   const bytes = packr.pack(value);
   if (bytes.length > SHARED.resultBytesMax)
@@ -25,10 +25,7 @@ export function encodeRecord(value: unknown): Buffer {
   return bytes;
 }
 
-/**
- * Decodes bytes. The caller must have verified their checksum or received them from a known peer
- * over TLS.
- */
+/** Decodes MessagePack. The bytes must be checksummed, or come from a known peer over TLS. */
 export function decodeRecord(bytes: Uint8Array): unknown {
   return mayNameProto(bytes) ? withObjects(exactPackr.unpack(bytes)) : packr.unpack(bytes);
 }

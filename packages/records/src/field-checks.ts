@@ -7,17 +7,17 @@ import type { Dictionary } from '@azimuth/common';
 
 const TEXT_LENGTH_MAX = 8_192;
 const NAME_LENGTH_MAX = 256;
-/** Names and values together. The headers of a request have 8 KiB at most. */
+/** Limit on the total length of a dictionary's names and values. Request headers allow 8 KiB. */
 const DICTIONARY_LENGTH_MAX = 16_384;
 /** S3 allows ten tags on an object. This limit only keeps version heads small. */
 const TAGS_MAX = 50;
 const TAG_NAME_LENGTH_MAX = 256;
 const TAG_VALUE_LENGTH_MAX = 512;
-/** Room for a hundred grants with all their names. */
+/** Length limit of a stored ACL; enough for 100 grants with all their names. */
 const ACL_LENGTH_MAX = 32_768;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** True for a text that survives UTF-8. JSON can spell half a surrogate pair, and UTF-8 cannot. */
+/** True for a string within `lengthMax` without lone surrogates, which UTF-8 cannot encode. */
 export function isTextUpTo(value: unknown, lengthMax: number): value is string {
   return typeof value === 'string' && value.length <= lengthMax && !LONE_SURROGATE.test(value);
 }

@@ -15,7 +15,7 @@ type DeepReadonly<Value> = Value extends Uint8Array
     ? { readonly [Field in keyof Value]: DeepReadonly<Value[Field]> }
     : Value;
 
-/** The `args` and the `result` of commands by name. Those that `Results` lacks answer null. */
+/** The `args` and the `result` of commands by name. Those that `Results` lacks return null. */
 export type Commands<Schemas extends Record<string, z.ZodType>, Results> = {
   readonly [Name in keyof Schemas]: {
     readonly args: Infer<Schemas[Name]>;

@@ -1,23 +1,17 @@
 export { hasApplyVersion } from './cluster/apply-version';
+export { BACKUP_DOCUMENT } from './cluster/backup-records';
+export type { PinnedSnapshot } from './cluster/backup-records';
 export { formerNamesOf } from './cluster/bucket-records';
 export type { BucketRecord, DeletedBucket, LeaseRecord } from './cluster/bucket-records';
-export { EPOCHS_MAX, greetingSchema, historySchema } from './cluster/history-records';
-export type { Epoch, Greeting, History } from './cluster/history-records';
-export {
-  DELETION_HOLD,
-  LAST_RECOVERY,
-  RECOVER,
-  RECOVERY,
-  RECOVERY_EPOCH_MAX,
-  recoveryEpochOf,
-  recoveryEpochOfTerm,
-  rootIndexOf,
-  serialOf,
-  SERIALS_PER_RECOVERY,
-  TERMS_PER_RECOVERY,
-  withLostHistory,
-} from './cluster/recovery-records';
-export type { KeptPoint, LostHistory, RecoverArgs, Recovery } from './cluster/recovery-records';
+export { CHECK_KINDS } from './cluster/check-records';
+export type { CheckKind, GroupCheck } from './cluster/check-records';
+export { CLOCK_TOLERANCE_MS, isFutureDated } from './cluster/cluster-clock';
+export type { ClockJump, ClockStatus } from './cluster/cluster-clock';
+export { usageOf } from './cluster/disk-usage';
+export type { UsageReport } from './cluster/disk-usage';
+export type { DocumentKind } from './cluster/document-kind';
+export { EPOCHS_MAX, handshakeSchema, historySchema } from './cluster/history-records';
+export type { Epoch, Handshake, History } from './cluster/history-records';
 export { accessKeyPurpose, IDENTITY_KINDS, identityName } from './cluster/identity-records';
 export type {
   AccessKeyRecord,
@@ -33,12 +27,6 @@ export type {
   TokenKeyRecord,
   UserRecord,
 } from './cluster/identity-records';
-export type {
-  GroupMembership,
-  MetadataIntentResult,
-  MetadataNodeAddress,
-  MetadataNodeEntry,
-} from './cluster/metadata-records';
 export {
   holdsGroup,
   isChanging,
@@ -51,10 +39,29 @@ export {
   VOTERS_WANTED,
   wantsIndexHost,
 } from './cluster/metadata-records';
-export { CHECK_KINDS } from './cluster/check-records';
-export type { CheckKind, GroupCheck } from './cluster/check-records';
+export type {
+  GroupMembership,
+  MetadataIntentResult,
+  MetadataNodeAddress,
+  MetadataNodeEntry,
+} from './cluster/metadata-records';
+export {
+  DELETION_HOLD,
+  LAST_RECOVERY,
+  RECOVER,
+  RECOVERY,
+  RECOVERY_EPOCH_MAX,
+  recoveryEpochOf,
+  recoveryEpochOfTerm,
+  rootIndexOf,
+  serialOf,
+  SERIALS_PER_RECOVERY,
+  TERMS_PER_RECOVERY,
+  withLostHistory,
+} from './cluster/recovery-records';
+export type { KeptPoint, LostHistory, RecoverArgs, Recovery } from './cluster/recovery-records';
 export { STUCK_MOVES_MAX } from './cluster/repair-records';
-export type { Verification, RepairRecord, RepairReport, StuckMove } from './cluster/repair-records';
+export type { RepairRecord, RepairReport, StuckMove, Verification } from './cluster/repair-records';
 export {
   LINEAGE_APPLY_VERSION,
   LINEAGE_LENGTH_MAX,
@@ -62,18 +69,6 @@ export {
   REVOCATION,
 } from './cluster/revocation-records';
 export type { Lineage, RevocationRecord } from './cluster/revocation-records';
-export { snapshotManifestSchema } from './cluster/snapshot-records';
-export type { SnapshotFile, SnapshotManifest } from './cluster/snapshot-records';
-export {
-  METADATA_CHARGES_SINCE,
-  SCAN_HOLD_MS,
-  RESERVATION_MS,
-  sumAmounts,
-  sumUsages,
-} from './cluster/usage-records';
-export type { Amount, MetadataBudget, MeteredUsage } from './cluster/usage-records';
-export { isTakenWith, VOLUME_ROOMS } from './cluster/volume-room';
-export type { VolumeRoom, VolumeStatus } from './cluster/volume-room';
 export {
   NAMED_BYTES_MAX,
   NAMED_KEYS_MAX,
@@ -92,6 +87,18 @@ export type {
   ScanPurpose,
   ScanResult,
 } from './cluster/scan-records';
+export { snapshotManifestSchema } from './cluster/snapshot-records';
+export type { SnapshotFile, SnapshotManifest } from './cluster/snapshot-records';
+export { isAcceptedAt, SPACE_LEVELS } from './cluster/space-levels';
+export type { SpaceLevel, VolumeStatus } from './cluster/space-levels';
+export {
+  METADATA_CHARGES_SINCE,
+  RESERVATION_MS,
+  SCAN_HOLD_MS,
+  sumAmounts,
+  sumUsages,
+} from './cluster/usage-records';
+export type { Amount, MetadataBudget, MeteredUsage } from './cluster/usage-records';
 export { decodeRecord, encodeRecord } from './codec';
 export {
   BLOB_COMMIT_AGE_MAX_MS,
@@ -130,10 +137,10 @@ export {
   newBlobId,
 } from './objects/blob-id';
 export {
-  encryptedSize,
-  joinedStreams,
   CHUNK_PLAIN_BYTES,
   CHUNK_TAG_BYTES,
+  encryptedSize,
+  joinedStreams,
   REQUEST_STREAMS_MAX,
   usesKms,
 } from './objects/encryption-records';
@@ -161,6 +168,18 @@ export type {
   VersionEventKind,
 } from './objects/event-records';
 export {
+  IMPORT_LEASE,
+  isNumericVersionId,
+  isVersionId,
+  PROBLEM_LENGTH_MAX,
+  PROBLEMS_PER_KEY_MAX,
+  SEQUENCES_PER_MS,
+  SEQUENCES_PER_POSITION,
+  storesNumericIds,
+} from './objects/import-records';
+export type { ImportedKey, ImportedOrigin, KeyReport, KeyState } from './objects/import-records';
+export { inlineDigest } from './objects/inline-digest';
+export {
   ACCESS_TIERS,
   NEWER_VERSIONS_MAX,
   RESTORE_DAYS_MAX,
@@ -183,18 +202,18 @@ export {
 export type { ListFields, OtherFields } from './objects/list-rows';
 export {
   HOLD_REGIONS_MAX,
+  lockTrailHash,
   PERIOD_DAYS_MAX,
   PERIOD_UNITS,
-  lockTrailHash,
   RETENTION_MODES,
 } from './objects/lock-records';
 export type {
   Actor,
   DefaultRetention,
   EventHold,
-  LockPeriod,
   LegalHold,
   LockDecision,
+  LockPeriod,
   LockTrailEntry,
   LockTrailRecovery,
   Retention,
@@ -232,7 +251,29 @@ export {
   WRAPPED_KEY_HEADER,
 } from './objects/replica-header';
 export type { CiphertextFacts, ReplicaAttributes, SentHead } from './objects/replica-header';
-export { COPY_IDS_MAX, plainAttributes, REPLICA_AHEAD_MS_MAX } from './objects/version-attributes';
+export {
+  CHANGE_COUNT_MS,
+  DEFAULT_WINDOW,
+  KEYS_PER_COMMAND_MAX,
+  PENDING_WINDOW,
+  RECOVERY_WINDOW,
+  WINDOW_DAYS_MAX,
+} from './objects/rewind-records';
+export type {
+  ChangeCount,
+  PendingWindow,
+  PointInTime,
+  RemovedVersionId,
+  RewindChange,
+  RewindStep,
+  Tracking,
+} from './objects/rewind-records';
+export {
+  COPY_IDS_MAX,
+  plainAttributes,
+  REPLICA_AHEAD_MS_MAX,
+  TIME_MS_MAX,
+} from './objects/version-attributes';
 export type {
   AttributeChange,
   ReplicaOrigin,
@@ -258,6 +299,7 @@ export type {
   RuleBacklog,
   VersionPosition,
 } from './queries';
+export { isSound } from './session';
 export type {
   BlobWitness,
   BlobWitnesses,
@@ -274,7 +316,6 @@ export type {
   StorageSighting,
   WatchResult,
 } from './session';
-export { isSound } from './session';
 export { decodeRequest } from './session-request';
 export type {
   MetadataIntent,
@@ -282,40 +323,3 @@ export type {
   SessionRequest,
   SnapshotRequest,
 } from './session-request';
-export type { DocumentKind } from './cluster/document-kind';
-export { BACKUP_DOCUMENT } from './cluster/backup-records';
-export type { LentSnapshot } from './cluster/backup-records';
-export { usageOf } from './cluster/disk-usage';
-export type { UsageReport } from './cluster/disk-usage';
-export { inlineDigest } from './objects/inline-digest';
-export { TIME_MS_MAX } from './objects/version-attributes';
-export {
-  CHANGE_COUNT_MS,
-  DEFAULT_WINDOW,
-  KEYS_PER_COMMAND_MAX,
-  PENDING_WINDOW,
-  RECOVERY_WINDOW,
-  WINDOW_DAYS_MAX,
-} from './objects/past-records';
-export type {
-  ChangeCount,
-  PastTime,
-  PendingWindow,
-  RemovedVersionId,
-  RewindChange,
-  RewindStep,
-  Tracking,
-} from './objects/past-records';
-export {
-  IMPORT_LEASE,
-  isNumericVersionId,
-  isVersionId,
-  storesNumericIds,
-  PROBLEM_LENGTH_MAX,
-  PROBLEMS_PER_KEY_MAX,
-  SEQUENCES_PER_MS,
-  SEQUENCES_PER_PLACE,
-} from './objects/import-records';
-export type { ImportedKey, ImportedOrigin, KeyReport, KeyState } from './objects/import-records';
-export { CLOCK_TOLERANCE_MS, isFutureDated } from './cluster/cluster-clock';
-export type { ClockJump, ClockStatus } from './cluster/cluster-clock';

@@ -18,7 +18,12 @@ import type {
   VersionHead,
 } from './objects/object-records';
 import type { OutboxEntry, OutboxEntryCounts, OutboxKind } from './objects/outbox-records';
-import type { ChangeCount, PastTime, RemovedVersionId, RewindStep } from './objects/past-records';
+import type {
+  ChangeCount,
+  PointInTime,
+  RemovedVersionId,
+  RewindStep,
+} from './objects/rewind-records';
 
 /** A query of a metadata group: its arguments and its result. */
 interface Of<Args, Result> {
@@ -29,13 +34,11 @@ interface Of<Args, Result> {
 interface ListQuery<Position> {
   readonly bucketId: string;
   readonly prefix: string;
-  /** Empty for no delimiter. */
+  /** The S3 delimiter that groups keys into common prefixes; empty for none. */
   readonly delimiter: string;
   readonly after: Position | null;
   readonly limit: number;
-  /**
-   * Asks for `rows` instead of `entries`. A page with large heads may then end before the limit.
-   */
+  /** True to get encoded `rows` instead of `entries`. A page may then end before the limit. */
   readonly withRows?: boolean;
 }
 
@@ -48,7 +51,7 @@ interface VersionAddress extends ObjectAddress {
   readonly versionId: string;
 }
 
-/** The greatest times that the replicas from each region have brought. See `ReplicaOrigin`. */
+/** The latest replication recovery point received from each region. See `ReplicaOrigin`. */
 export type RecoveryPoints = readonly (readonly [
   region: string,
   completeMs: number,
@@ -57,7 +60,7 @@ export type RecoveryPoints = readonly (readonly [
 
 /** The copies of a bucket's versions that have not arrived in other regions. */
 export interface CopyBacklog {
-  /** Exact. Rules without such copies are absent. */
+  /** Exact counts by replication rule. Rules without a backlog are absent. */
   readonly rules: readonly RuleBacklog[];
   /** For each destination, the version that waits longest. */
   readonly oldest: readonly PendingCopy[];
@@ -77,7 +80,7 @@ export interface PendingCopy {
   readonly destination: string;
   readonly key: string;
   readonly versionId: string;
-  /** Time of the change that has not arrived. */
+  /** Time of the change that has not been replicated yet. */
   readonly sinceMs: number;
 }
 
@@ -100,7 +103,7 @@ export interface ListEntry {
 
 /** A page of a list, in ascending UTF-8 byte order of the keys. */
 interface ListPage<Entry, Position> {
-  /** `limit` applies to entries and common prefixes together. */
+  /** The page's entries. The query's `limit` covers them and the common prefixes together. */
   readonly entries: readonly Entry[];
   /**
    * The encoded entries, instead of `entries`, when the query has `withRows`: see `list-rows.ts`.
@@ -130,26 +133,26 @@ export interface VersionPosition extends ListPosition {
   readonly versionId: string | null;
 }
 
-/** The versions of a key come newest first (V-14). */
+/** A page of a version listing. The versions of a key come newest first (V-14). */
 export type ListVersionsResult = ListPage<ListVersionEntry, VersionPosition>;
 
 /** A blob, and the version or part that references it. */
 interface BlobReference {
   readonly blob: BlobRef;
   readonly owner: BlobOwner;
-  /** Set when an operator has accepted its loss. */
+  /** Set when an operator has accepted the blob's loss. */
   readonly isLost?: true;
 }
 
 export interface RootQueries {
   readonly GetBucket: Of<{ readonly name: string }, BucketRecord | null>;
-  /** Ascending by name, strictly after `after`. */
+  /** Lists the buckets in name order, strictly after `after`. */
   readonly ListBuckets: Of<
     {
       readonly after: string | null;
       readonly prefix: string;
       readonly limit: number;
-      /** Ends the page once its configurations have so many characters. 1.0 ignores it. */
+      /** Ends the page at this total configuration length. Release 1.0 ignores it. */
       readonly lengthMax?: number;
     },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
@@ -172,8 +175,8 @@ export interface RootQueries {
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
   /**
-   * The checks of these kinds that an event has called for, and then those whose period has come.
-   * The periods of the groups begin at different times. A period of null never comes.
+   * Lists the due placement group checks of these kinds: first those that an event requires, then
+   * the periodic ones, which are staggered among the groups. A null `periodMs` omits the latter.
    */
   readonly ListDueChecks: Of<
     {
@@ -202,17 +205,17 @@ export interface IndexQueries {
     { readonly head: VersionHead; readonly body: VersionBody | null } | null
   >;
   readonly ListObjects: Of<ListQuery<ListPosition>, ListObjectsResult>;
-  /** The version that was current at a time; `gone` when it has been deleted for good. */
+  /** The version that was current at a point in time; `gone` if it was permanently deleted. */
   readonly GetVersionAt: Of<
-    ObjectAddress & PastTime & { readonly withBody: boolean },
+    ObjectAddress & PointInTime & { readonly withBody: boolean },
     IndexQueries['GetVersion']['result'] | 'gone'
   >;
   /**
    * Lists the objects that were current at a time, except those that are gone. A page can be short
    * or empty before the end. Its `next` is then the last key that it has looked at.
    */
-  readonly ListObjectsAt: Of<ListQuery<ListPosition> & PastTime, ListObjectsResult>;
-  /** A step for each of the next keys. `rewindMs` is the start of the rewind; null for a preview. */
+  readonly ListObjectsAt: Of<ListQuery<ListPosition> & PointInTime, ListObjectsResult>;
+  /** Plans a rewind's next keys. `rewindMs` is when the rewind began; null for a preview. */
   readonly PlanRewind: Of<
     {
       readonly bucketId: string;
@@ -225,38 +228,38 @@ export interface IndexQueries {
     {
       readonly steps: readonly RewindStep[];
       readonly isTruncated: boolean;
-      /** Set when the page ends inside a key with a long history. It may then have no step. */
+      /** The cursor, when the page ends inside a key with a long history. `steps` may be empty. */
       readonly next?: HistoryPosition;
     }
   >;
-  /** The last removal of a version that the bucket knows nothing of; 0 when there was none. */
+  /** When the bucket last removed a version without keeping its history; 0 for never. */
   readonly GetForgottenTime: Of<{ readonly bucketId: string }, number>;
-  /** The counts from `sinceMs` on, oldest first. `next` is null on the last page. */
+  /** Lists a bucket's overwrite and delete counts from `sinceMs` on, oldest first, in pages. */
   readonly ListChangeCounts: Of<
     { readonly bucketId: string; readonly sinceMs: number; readonly from: Uint8Array | null },
     { readonly counts: readonly ChangeCount[]; readonly next: Uint8Array | null }
   >;
-  /** The next buckets that have kept versions, by id, each with the oldest removal. */
+  /** Lists by id the buckets with versions in a recovery window, and their oldest removal. */
   readonly ListKeepingBuckets: Of<
     { readonly after: string | null },
     readonly { readonly bucketId: string; readonly oldestMs: number }[]
   >;
-  /** The oldest kept versions of a bucket that were removed at `untilMs` or earlier. */
+  /** The oldest versions in a bucket's recovery window that were removed by `untilMs`. */
   readonly ListKeptVersions: Of<
     { readonly bucketId: string; readonly untilMs: number },
     readonly RemovedVersionId[]
   >;
-  /** The kept versions of a key. `next` is null on the last page; others may be empty. */
+  /** Lists a key's versions in the recovery window. Pages may be empty until `next` is null. */
   readonly ListKeptOfKey: Of<
     ObjectAddress & { readonly from: Uint8Array | null },
     { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
   >;
-  /** The state of each key in an import. Without an import, each is `sealed`. */
+  /** The import state of each key. Without an import, all are `ciphertext` (closed to imports). */
   readonly GetKeyStates: Of<
     { readonly bucketId: string; readonly keys: readonly string[] },
     readonly KeyState[]
   >;
-  /** The next keys that are sealed or have a report, from `fromKey` on. Empty at the end. */
+  /** Lists the keys from `fromKey` on that are closed to the import or have a report. */
   readonly ListImportedKeys: Of<
     { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
     readonly ImportedKey[]
@@ -268,23 +271,20 @@ export interface IndexQueries {
   readonly ListVersions: Of<
     ListQuery<VersionPosition> & {
       readonly withHeads?: boolean;
-      /** Lists the frozen state of this scan. Errors: NOT_FOUND. */
+      /** Lists the snapshot that `OpenScan` took under this id. Errors: NOT_FOUND. */
       readonly scanId?: string;
     },
     ListVersionsResult
   >;
   readonly GetUpload: Of<ObjectAddress & { readonly uploadId: string }, UploadRecord | null>;
-  /** Null for an upload that is unknown or aborted, or whose version is gone. */
+  /** Looks up a part. Null for an upload that is unknown or aborted, or whose version is gone. */
   readonly GetPart: Of<
     ObjectAddress & { readonly uploadId: string; readonly partNumber: number },
     | { readonly status: 'open'; readonly upload: UploadRecord; readonly part: PartRecord | null }
     | { readonly status: 'completed'; readonly versionId: string }
     | null
   >;
-  /**
-   * Parts in ascending order, strictly after `afterPartNumber`; null when the upload does not
-   * exist.
-   */
+  /** Lists an upload's parts after `afterPartNumber`; null when the upload does not exist. */
   readonly ListParts: Of<
     ObjectAddress & {
       readonly uploadId: string;
@@ -295,11 +295,11 @@ export interface IndexQueries {
       readonly upload: UploadRecord;
       readonly parts: readonly Omit<PartRecord, 'inline' | 'blobs'>[];
       readonly isTruncated: boolean;
-      /** Of the whole upload. */
+      /** Number of parts in the entire upload, not only on this page. */
       readonly partsCount: number;
     } | null
   >;
-  /** Sorted by key, then initiation time, then id. Strictly after the given key and id. */
+  /** Lists open multipart uploads by key, initiation time and id, strictly after `after`. */
   readonly ListUploads: Of<
     {
       readonly bucketId: string;
@@ -309,7 +309,7 @@ export interface IndexQueries {
     },
     { readonly uploads: readonly UploadRecord[]; readonly isTruncated: boolean }
   >;
-  /** One answer for each blob id, in the same order; null when no record references the blob. */
+  /** The reference to each blob, in request order; null when no record references it. */
   readonly ResolveBlobs: Of<
     { readonly blobIds: readonly string[] },
     readonly (BlobReference | null)[]
@@ -324,7 +324,7 @@ export interface IndexQueries {
   >;
   /** The earliest creation time, from `fromMs` on, of a referenced blob; null when there is none. */
   readonly FirstBlobTime: Of<{ readonly fromMs: number }, number | null>;
-  /** The versions that have a body. `kept` ones are in a recovery window. */
+  /** The versions that share the body `bodyId`. `kept` ones are in a recovery window. */
   readonly ListBodyHolders: Of<
     ObjectAddress & { readonly bodyId: number },
     readonly (Pick<
@@ -334,14 +334,14 @@ export interface IndexQueries {
       readonly state: 'current' | 'noncurrent' | 'kept';
     })[]
   >;
-  /** Oldest first, strictly after `afterId`. */
+  /** Lists the outbox's pending work of one kind, oldest first, strictly after `afterId`. */
   readonly ListOutbox: Of<
     { readonly kind: OutboxKind; readonly afterId: string | null; readonly limit: number },
     { readonly entries: readonly OutboxEntry[]; readonly isTruncated: boolean }
   >;
-  /** Null when the bucket has no log in this group, because it has no consumer. */
+  /** The summary of a bucket's event log in this index group; null when it has no consumer. */
   readonly GetEventLog: Of<{ readonly bucketId: string }, EventLogSummary | null>;
-  /** Ascending by bucket id, strictly after `after`. */
+  /** Lists event log summaries by bucket id, strictly after `after`. */
   readonly ListEventLogs: Of<
     { readonly after: string | null; readonly limit: number } & EventLogFilter,
     readonly EventLogSummary[]
@@ -351,10 +351,7 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly position: number; readonly limit: number },
     readonly VersionEvent[]
   >;
-  /**
-   * The latest recovery points that replicas of a bucket have brought to this group, one for each
-   * region.
-   */
+  /** The latest recovery point of a bucket that this index group has from each source region. */
   readonly GetRecoveryPoints: Of<{ readonly bucketId: string }, RecoveryPoints>;
   /** What replication still has to copy of the bucket's versions in this group. */
   readonly GetCopyBacklog: Of<{ readonly bucketId: string }, CopyBacklog>;
@@ -369,10 +366,10 @@ export interface IndexQueries {
     readonly VersionAddress[]
   >;
   /**
-   * The next inline bodies, oldest first, that have at least `keptBytes` of newer ones behind them.
-   * The node that answers keeps the position, because each replica has its own order. It begins
-   * anew with `isRewound`, and after a start. A page may be empty before the end. A busy node keeps
-   * more than `keptBytes` while it has room.
+   * The next inline bodies to move to blobs, oldest first: those with at least `keptBytes` of newer
+   * ones. The responding node holds the cursor, because each replica has its own order. It restarts
+   * with `isRewound`, and at startup. A page may be empty before the end. A busy node keeps more
+   * than `keptBytes` while it has free space.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },
@@ -386,20 +383,20 @@ export interface IndexQueries {
       readonly isAtEnd: boolean;
     }
   >;
-  /** True when the bucket has ever had a version here that the curator moves without a rule. */
+  /** True when the bucket has ever had a version here that is tiered without a lifecycle rule. */
   readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
-  /** When the last lock of a version under this KMS key ends, as `lockEndMs`. One read. */
+  /** When the last Object Lock on a version under this KMS key expires; see `lockEndMs`. */
   readonly GetLockEndOfKey: Of<{ readonly keyArn: string }, number>;
   /** The stored number of versions and delete markers of a bucket in this group. */
   readonly CountVersions: Of<{ readonly bucketId: string }, number>;
-  /** One answer for each bucket, in the same order. */
+  /** The metered usage of each bucket in this index group, in request order. */
   readonly GetUsage: Of<
     { readonly bucketIds: readonly string[]; readonly nowMs: number },
     readonly MeteredUsage[]
   >;
   /**
-   * Freezes the state for later queries with this id. A scan lives in the memory of the leader, so
-   * it ends with a leadership, and after ten minutes without a query.
+   * Takes a read snapshot for later queries with this id. It lives in the leader's memory, so it
+   * ends with a leader change, and after ten minutes without a query.
    */
   readonly OpenScan: Of<
     { readonly scanId: string; readonly bucketId: string; readonly isHeld: boolean },
@@ -429,7 +426,7 @@ export interface IndexQueries {
 export type RootQueryName = keyof RootQueries;
 export type IndexQueryName = keyof IndexQueries;
 
-/** A version of a key, up to which a plan has read. `serial` is set for a removed one. */
+/** A rewind plan's cursor within one key's history. `serial` is set for a removed version. */
 export interface HistoryPosition {
   readonly key: string;
   readonly sequence: number;

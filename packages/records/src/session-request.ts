@@ -2,7 +2,7 @@ import { isDictionary, StoreError } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import * as z from 'zod';
 
-import { greetingSchema } from './cluster/history-records';
+import { handshakeSchema } from './cluster/history-records';
 import { METADATA_NODES_MAX, metadataAddress } from './cluster/metadata-records';
 import { decodeRecord } from './codec';
 import type { Command } from './commands/command';
@@ -16,7 +16,7 @@ const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 const text = z.string().max(TEXT_LENGTH_MAX);
 const nodeIds = z.array(text).max(METADATA_NODES_MAX);
 const queryArguments: z.ZodType = z.looseObject({});
-/** Asks for the log index of the command or query in the answer. Used to check histories. */
+/** Requests the log index of the command or query in the response, for consistency checkers. */
 const wantsIndex = z.boolean().optional();
 
 /** What an operator wants to change about the metadata nodes. */
@@ -29,7 +29,7 @@ const intent = z.discriminatedUnion('kind', [
     /** Adds index hosts instead of voters. A server that offers itself says `if-wanted`. */
     hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
-  // For one node, or for all nodes of a zone.
+  // Allows or forbids Raft leadership for one node, or for all nodes of a zone.
   z.object({
     kind: z.literal('lead'),
     nodeId: text.nullable(),
@@ -49,7 +49,7 @@ const diskStatistics = z.object({
   corruptShards: count,
 });
 
-/** Each storage node sends one to the root leader every second. After 3 s without, it is `down`. */
+/** A storage node's report to the root leader, sent every second. A 3 s gap marks it `down`. */
 export type NodeHeartbeat = Infer<typeof heartbeat>;
 const heartbeat = z.object({
   nodeId: text,
@@ -57,17 +57,17 @@ const heartbeat = z.object({
   disks: z.array(diskStatistics).max(1_000),
   /** The directories of the disks that are down. Some have not opened, and so have no id. */
   downPaths: z.array(z.string().max(4_096)).max(1_000).optional(),
-  /** The last heartbeat of a process. The leader answers when it has acted on it. */
+  /** True in a process's last heartbeat. The leader responds once it has acted on it. */
   isStopping: z.boolean().optional(),
 });
 
-/** A backup borrows the snapshots of one node under an id of its choice, and reads their files. */
+/** A backup's request to pin, read, renew or release a node's snapshots. `loanId` is the pin id. */
 export type SnapshotRequest = Infer<typeof snapshotRequest>;
 const snapshotRequest = z.object({
   kind: z.literal('snapshot'),
   loanId: hexId,
   step: z.discriminatedUnion('action', [
-    // The answer is a `LentSnapshot` that includes the entry `indexMin`.
+    // Pins a snapshot that includes the log entry `indexMin`, and returns a `PinnedSnapshot`.
     z.object({ action: z.literal('lend'), group: text, indexMin: count }),
     z.object({ action: z.literal('read'), group: text, fileId: text, offsetBytes: count.int() }),
     z.object({ action: z.enum(['release', 'renew']) }),
@@ -76,7 +76,7 @@ const snapshotRequest = z.object({
 
 /**
  * A request in a frame of `azimuth.metadata.v1.Metadata/Session`, encoded by `codec.ts`. A client
- * may send it to any metadata node. A node that is not the leader of the group answers NOT_LEADER
+ * may send it to any metadata node. A node that does not lead the Raft group returns NOT_LEADER
  * with `detail.leader` (a node id, when known).
  */
 export type SessionRequest = Infer<typeof requestSchema>;
@@ -87,38 +87,38 @@ const requestSchema = z.discriminatedUnion('kind', [
     command: z.looseObject({ name: text }) as unknown as z.ZodType<Command>,
     wantsIndex,
   }),
-  // Linearizable through ReadIndex.
+  // A read, made linearizable through Raft's ReadIndex.
   z.object({
     kind: z.literal('query'),
     group: text,
     name: text,
     args: queryArguments,
-    /** Listings of different senders take turns. Absent for the system's own work. */
+    /** The requesting account, for round-robin among listings. Absent for internal work. */
     sender: z.string().optional(),
-    /** See `Command`. */
+    /** The last split of the index group that the client knows. */
     split: count.optional(),
     wantsIndex,
   }),
-  // Long poll on the root leader: answers when a change after `since` is applied, or after
-  // `waitMs`. Only some roles may ask for identities, because they contain secrets.
+  // Long poll on the root leader: returns when a change after `since` is applied, or after
+  // `waitMs`. Only some roles may request identities, because they contain secrets.
   z.object({
     kind: z.literal('watch'),
     since: count,
     waitMs: count,
     withIdentities: z.boolean(),
-    /** Absent in 1.0.0, which takes the settings only from a whole map. */
+    /** True when the client accepts settings in a delta. Release 1.0.0 needs a full map. */
     takesSettings: z.boolean().optional(),
   }),
   z.object({ kind: z.literal('heartbeat'), heartbeat }),
-  // Every node answers from its own replica, without a quorum: see `BlobWitness`.
+  // Looks up blob references in the node's own replica, without a quorum; see `BlobWitness`.
   z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),
   z.object({ kind: z.literal('status') }),
-  // Every node answers with a `GroupLeader` for each group, as it sees it.
-  // With `isBusy`, a gateway says that it has requests, so the node must not be quiet.
+  // Returns a `GroupLeader` for each Raft group, as the node sees it. With `isBusy`, a gateway
+  // reports that it has requests, so the node must not quiesce.
   z.object({ kind: z.literal('leaders'), isBusy: z.boolean().optional() }),
-  // Every node answers with its own greeting. `clusterId` is the cluster that the caller expects.
-  z.object({ kind: z.literal('greet'), clusterId: text, greeting: greetingSchema.nullable() }),
-  // From the root leader to the leader of `group`, like `members`.
+  // Exchanges handshakes with any node. `clusterId` is the cluster that the caller expects.
+  z.object({ kind: z.literal('greet'), clusterId: text, greeting: handshakeSchema.nullable() }),
+  // Transfers leadership. Like `members`, sent by the root leader to the leader of `group`.
   z.object({ kind: z.literal('lead'), group: text, target: text }),
   z.object({
     kind: z.literal('members'),
@@ -127,9 +127,9 @@ const requestSchema = z.discriminatedUnion('kind', [
     voters: nodeIds,
     learners: nodeIds,
   }),
-  // From an operator to the leader of `group`, which has halted at this entry.
+  // An operator's request to skip the log entry at which the leader of `group` has halted.
   z.object({ kind: z.literal('skip'), group: text, index: count, term: count }),
-  // From an operator to the root leader.
+  // An operator's request to the root leader to change the metadata nodes.
   z.object({ kind: z.literal('intent'), intent, isDryRun: z.boolean() }),
   snapshotRequest,
 ]);

@@ -10,28 +10,28 @@ import type {
 
 import type { BucketRecord } from './cluster/bucket-records';
 import type { ClockStatus } from './cluster/cluster-clock';
-import type { History } from './cluster/history-records';
 import type { UsageReport } from './cluster/disk-usage';
+import type { History } from './cluster/history-records';
 import type { IdentityEntry } from './cluster/identity-records';
 import type { GroupMembership, MetadataNodeEntry } from './cluster/metadata-records';
-import type { VolumeStatus } from './cluster/volume-room';
+import type { VolumeStatus } from './cluster/space-levels';
 import type { NodeHeartbeat } from './session-request';
 
-/** The answer to a `SessionRequest`. */
+/** The response to a `SessionRequest`. */
 export type SessionResponse =
-  | { readonly ok: true; readonly result: unknown; readonly logIndex?: LogIndexOfAnswer }
+  | { readonly ok: true; readonly result: unknown; readonly logIndex?: ResponseLogIndex }
   | {
       readonly ok: false;
       readonly code: string;
       readonly detail: ErrorDetail;
-      readonly logIndex?: LogIndexOfAnswer;
+      readonly logIndex?: ResponseLogIndex;
     };
 
 /**
  * For a command, the index of its log entry. For a query, the index of the last entry in the state
- * that answered it; null when entries were applied during the query.
+ * that it read; null when entries were applied during the query.
  */
-type LogIndexOfAnswer = number | null;
+type ResponseLogIndex = number | null;
 
 /**
  * What one replica knows about blobs. A blob can be committed only up to a certain age. If the time
@@ -42,22 +42,22 @@ export interface BlobWitness {
   readonly nodeId: string;
   /** Trusted time of the last entry that the replica has applied. */
   readonly appliedMs: number;
-  /** One answer for each blob id, in the same order. */
+  /** Whether the replica has a reference to each blob, in request order. */
   readonly isReferenced: readonly boolean[];
 }
 
-/** The answers of the reachable nodes that hold a group, and the number of all that do. */
+/** The responses of an index group's reachable hosts, and the number of all its hosts. */
 export interface BlobWitnesses {
   readonly nodeCount: number;
   readonly witnesses: readonly BlobWitness[];
 }
 
-/** The answer to a heartbeat. When `isRegistered` is false, the node must register again. */
+/** The response to a heartbeat. When `isRegistered` is false, the node must register again. */
 export interface HeartbeatResult {
   readonly isRegistered: boolean;
-  /** Absent in answers of a new leader that does not know yet. */
+  /** The current metadata nodes. Absent when a new leader does not know them yet. */
   readonly metadataNodes?: readonly MetadataNodeEntry[];
-  /** The end of the leader's history. */
+  /** The root leader's latest log position and epoch, for rollback detection. */
   readonly history?: History;
 }
 
@@ -66,7 +66,7 @@ export interface HeartbeatResult {
  * changes. `version` is the root log index of this state, confirmed by the leader's quorum.
  */
 export type WatchResult = {
-  /** The end of the leader's history. */
+  /** The root leader's latest log position and epoch, for rollback detection. */
   readonly history?: History;
   /** The quorum confirmed the state at least this long after the request had arrived. */
   readonly waitedMs?: number;
@@ -80,21 +80,21 @@ export type WatchResult = {
 
 /** The encoded form of a cluster map, with arrays instead of maps. */
 export interface ClusterMapDocument {
-  /** See `SetDocument`. */
+  /** The root group's JSON documents, such as KMS keys; see `SetDocument`. */
   readonly documents: readonly (readonly [name: string, text: string])[];
   readonly settings: ClusterSettings;
   readonly nodes: readonly StorageNodeEntry[];
   readonly disks: readonly DiskEntry[];
   readonly groups: readonly PlacementGroup[];
-  /** Always the complete list, also in deltas. */
+  /** The metadata nodes. Always the complete list, even in a delta. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly intents: readonly Intent[];
-  /** Always the present state, also in deltas. Null before the first change. */
+  /** Whether the region is active or passive; sent in every delta. Null before any change. */
   readonly regionState: RegionState | null;
-  /** Absent before the first report, and in a delta without a new one. */
+  /** Space usage of disks and shard slots. Absent before the first report, or if unchanged. */
   readonly usage?: UsageReport;
   readonly buckets: readonly BucketRecord[];
-  /** Empty unless requested. */
+  /** The IAM records; empty unless the watch had `withIdentities`. */
   readonly identities: readonly IdentityEntry[];
   /** Root log index of the last change to identities; 0 before the first. */
   readonly identityRevision: number;
@@ -123,7 +123,7 @@ export interface StateMark {
 export interface ReplicaIntegrity {
   /** True while the replica abstains, until it has restored the data that it lost. */
   readonly isDamaged: boolean;
-  /** True from the finding of a rotten file until the replica is rebuilt. */
+  /** True from the detection of a corrupt file until the replica is rebuilt. */
   readonly hasRottenFile?: boolean;
   /** Version of the code that applies entries. Only replicas of one version are comparable. */
   readonly applyVersion: number;
@@ -133,7 +133,7 @@ export interface ReplicaIntegrity {
   readonly stateScans: readonly StateMark[];
 }
 
-/** True for a replica that others may copy, or rely on. */
+/** True for a replica without lost or corrupt data, which others may copy and rely on. */
 export function isSound({ isDamaged, hasRottenFile }: ReplicaIntegrity): boolean {
   return !isDamaged && hasRottenFile !== true;
 }
@@ -142,23 +142,20 @@ export function isSound({ isDamaged, hasRottenFile }: ReplicaIntegrity): boolean
 export interface FailedEntry {
   readonly index: number;
   readonly term: number;
-  /** The name of its command, and the object that it concerns. */
+  /** The name of the entry's command, and the object that it concerns. */
   readonly command: string;
   readonly error: string;
 }
 
-/** Data that a metadata node rebuilds, usually because it is damaged. */
+/** Data that a metadata node rebuilds, usually because it is corrupt. */
 export interface MetadataFinding {
-  /** Null for data that all groups share. */
+  /** The affected Raft group; null for data that all groups share. */
   readonly group: string | null;
   readonly problem: 'log' | 'votes' | 'snapshot' | 'state' | 'replica';
   /** `local`: rebuilt from other data of this node. `peers`: restored from the leader. */
   readonly remedy: 'local' | 'peers';
   readonly foundMs: number;
-  /**
-   * True when no damage was found, but the state is rebuilt because of a crash loop.
-   * Absent means real damage.
-   */
+  /** True when the state is rebuilt because of a crash loop, and no corruption was found. */
   readonly isPrecaution?: boolean;
 }
 
@@ -167,31 +164,31 @@ export interface GroupLeader {
   readonly group: string;
   readonly term: number;
   readonly leader: string | null;
-  /** When the node saw this, by its own clock. */
+  /** The reporting node's wall clock when it responded. */
   readonly wallMs: number;
 }
 
 /** A storage node according to its last heartbeat to the root leader. */
 export interface StorageSighting extends NodeHeartbeat {
   readonly ageMs: number;
-  /** Set while the node answers but is kept `down`, because it went down repeatedly. */
+  /** Flap damping: set while a responsive node is held `down` after repeated failures. */
   readonly holdDown?: {
-    /** Remaining time, if the node keeps answering. */
+    /** Remaining hold-down time, if the node keeps responding. */
     readonly leftMs: number;
     /** How often the node went down recently. */
     readonly downs: number;
   };
 }
 
-/** How large an index group is, and where it stands with its splits. */
+/** An index group's size and split status. */
 interface SlotsStatus {
-  /** The last split that it has taken part in; 0 for none. */
+  /** The last split in which the index group took part; 0 for none. */
   readonly split: number;
-  /** True until it has deleted the records that the split gave away. */
+  /** True until the index group has deleted the records that its last split moved away. */
   readonly isSweeping: boolean;
-  /** Versions and delete markers, with those that wait for the sweep. */
+  /** Number of versions and delete markers, including those left over from a split. */
   readonly versions: number;
-  /** Of its newest snapshot. */
+  /** Size of the index group's newest snapshot. */
   readonly sizeBytes: number;
 }
 
@@ -209,20 +206,20 @@ export interface MetadataStatus {
     readonly integrity: ReplicaIntegrity;
     readonly membership: GroupMembership;
     readonly failedEntry?: FailedEntry | undefined;
-    /** Only for an index group. */
+    /** Size and split status; set only for an index group. */
     readonly slots?: SlotsStatus | undefined;
   }[];
-  /** Damage that the node found in its own data since its process started, newest last. */
+  /** Corruption that the node has found in its own data since startup, newest last. */
   readonly findings: readonly MetadataFinding[];
-  /** The list in this replica of `root`, which may be out of date. */
+  /** The metadata nodes according to this replica of `root`, which may be stale. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly volume: VolumeStatus;
   /** The node serves nothing, because the disks of its server have seen newer metadata. */
   readonly isOlderThanDisks?: boolean;
-  /** Absent until a majority has reported its time, and from release 1.0. */
+  /** Clock skew and jumps. Absent until a majority has reported its time, and in release 1.0. */
   readonly clock?: ClockStatus | undefined;
   /** Only on the root leader: the last heartbeat of each storage node, with its statistics. */
   readonly storage: readonly StorageSighting[];
-  /** Only on the root leader: after a node is down for this long, its slots move to other nodes. */
+  /** How long a node may be down before its shard slots move. Only on the root leader. */
   readonly nodeGraceMs?: number;
 }

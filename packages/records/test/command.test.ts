@@ -30,7 +30,7 @@ function plainCommit(): Command {
   };
 }
 
-/** A table, so that the compiler asks for new ones. */
+/** All checksum algorithms, as a record so that the compiler reports a missing one. */
 const CHECKSUM_ALGORITHMS: Readonly<Record<ChecksumAlgorithm, true>> = {
   CRC32: true,
   CRC32C: true,
@@ -66,12 +66,12 @@ const HOSTILE: readonly unknown[] = [
   Buffer.from('x'),
 ];
 
-/** Every place in a command, as the names that lead there. */
-function placesIn(value: unknown, path: readonly string[] = []): string[][] {
+/** Returns the path of every field in a command. */
+function pathsIn(value: unknown, path: readonly string[] = []): string[][] {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return [];
   return Object.entries(value).flatMap(([name, child]) => [
     [...path, name],
-    ...placesIn(child, [...path, name]),
+    ...pathsIn(child, [...path, name]),
   ]);
 }
 
@@ -101,10 +101,10 @@ describe('the check of commands', () => {
 
   it('is no weaker on the quick way: what it accepts the schema accepts', () => {
     let refused = 0;
-    for (const path of placesIn(plainCommit())) {
+    for (const path of pathsIn(plainCommit())) {
       for (const content of HOSTILE) {
         const command = withChanged(path, content);
-        // With a condition that is always met the schema has to decide.
+        // An always-true precondition bypasses the fast check, so that the schema decides.
         const args = command.args as Record<string, unknown> | null | undefined;
         const isQuick = isPlainCommit(args);
         const decided = isQuick

@@ -6,7 +6,7 @@ it.each([
   ['AAAAAA==', true],
   ['a\r\nb', false],
 ])(
-  'the checksum %j of a replica, which answers repeat in a header: valid is %s',
+  'the checksum %j of a replica, which responses repeat in a header: valid is %s',
   (value, isValid) => {
     const checksum = { algorithm: 'CRC32', type: 'FULL_OBJECT', value };
     const whole = { sizeBytes: 1, etag: '0'.repeat(32), checksum };

@@ -3,7 +3,7 @@ import type { Clock } from '@azimuth/common';
 
 const DAY_MINUTES = 24 * 60;
 
-/** Another limit during a part of each day. */
+/** A daily time window with its own replication bandwidth limit. */
 export interface BandwidthPeriod {
   /** Minutes since midnight, UTC. A period may go over midnight. */
   readonly fromMinute: number;
@@ -12,9 +12,9 @@ export interface BandwidthPeriod {
 }
 
 export interface BandwidthLimits {
-  /** Null for no limit. */
+  /** The bandwidth limit outside all `periods`; null for no limit. */
   readonly bytesPerSecond: number | null;
-  /** The first period that covers the time counts. */
+  /** Daily windows that override the limit. The first one that covers the time applies. */
   readonly periods: readonly BandwidthPeriod[];
 }
 
@@ -46,15 +46,15 @@ export function bandwidthAt(
 }
 
 /**
- * Limits the bytes per second that all workers of the region send together.
+ * Limits the bytes per second that all replication workers of the region send together.
  *
- * @param workerCount returns how many workers share the limit.
+ * @param memberCount returns how many replication workers share the limit.
  */
 export function bandwidthLimiter(
   limits: BandwidthLimits,
   clock: Clock,
-  workerCount: () => number,
+  memberCount: () => number,
 ): RateLimiter {
-  const rate = (): number => (bandwidthAt(limits, clock.wallMs()) ?? Infinity) / workerCount();
+  const rate = (): number => (bandwidthAt(limits, clock.wallMs()) ?? Infinity) / memberCount();
   return new RateLimiter(clock, { bytesPerSecond: 1 }, rate);
 }

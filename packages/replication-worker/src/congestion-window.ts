@@ -26,7 +26,7 @@ export class CongestionWindow {
     return this.#size;
   }
 
-  /** Copies that begin now belong to this round. */
+  /** The current round number. Note it when a copy starts, and pass it to `fail`. */
   get round(): number {
     return this.#round;
   }
@@ -42,8 +42,8 @@ export class CongestionWindow {
   }
 
   /**
-   * A copy that began in `round` has failed. Returns for how many milliseconds no copy should begin.
-   * The copies of one round often fail together, so only the first of them counts.
+   * Records the failure of a copy that began in `round`, and returns the pause in ms. The copies of
+   * one round often fail together, so only the first counts.
    */
   fail(round: number): number {
     if (round !== this.#round) return 0;

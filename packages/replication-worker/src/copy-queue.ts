@@ -1,7 +1,7 @@
 import { required } from '@azimuth/common';
 import type { VersionEvent, VersionEventKind } from '@azimuth/records';
 
-/** All other events ask for no copy. The removal of a version is one of them (R-7). */
+/** The event kinds that trigger replication. Permanent version deletion does not (R-7). */
 const COPIED_EVENTS: ReadonlySet<VersionEventKind> = new Set([
   'created',
   'marker-created',
@@ -18,13 +18,13 @@ export interface CopyTask {
   readonly key: string;
   readonly versionId: string;
   readonly sequence: number;
-  /** Positions of the events that ask for it. */
+  /** Event log positions of the events that this task handles. */
   readonly positions: readonly number[];
-  /** Time of the first of these events. */
+  /** Time of the task's first event. */
   readonly sinceMs: number;
-  /** True when the first of these events is the write of its bytes. */
+  /** True when the task's first event is the creation of the version. */
   readonly isNew: boolean;
-  /** How often it has been tried without success. */
+  /** The number of failed attempts to copy the version. */
   readonly attempts: number;
 }
 
@@ -44,17 +44,14 @@ interface OpenEvents {
 }
 
 /**
- * Decides which versions a replication stream copies next. Pure: the caller copies them and says
- * how it went.
+ * Decides which versions a replication stream copies next. Pure: the caller does the copying.
  *
- * Q1 The versions of a key are copied in the order of their events, one after the other. Different
- *    keys are independent.
+ * Q1 A key's versions are copied sequentially, in event order. Different keys are independent.
  * Q2 Several events of a version cause one copy, unless the copy has already begun: its state may
  *    have been read before the later event.
- * Q3 The position of an index group is that of its first event that is not handled. So no event is
- *    lost with this process.
- * Q4 In each index group, the events since that position are limited. One version that cannot be
- *    copied does not stop others until then.
+ * Q3 An index group's position is that of its first unhandled event, so a crash loses no event.
+ * Q4 The events buffered beyond that position are limited. Until the limit, a version that cannot
+ *    be copied blocks no others.
  */
 export class CopyQueue {
   readonly #eventsMax: number;
@@ -69,7 +66,7 @@ export class CopyQueue {
   }
 
   /** True when the queue takes more events of the index group. */
-  hasRoom(group: string): boolean {
+  hasCapacity(group: string): boolean {
     return (this.#groups.get(group)?.events.length ?? 0) < this.#eventsMax;
   }
 
@@ -80,7 +77,7 @@ export class CopyQueue {
     for (const event of events) {
       open.events.push(event);
       open.next = event.position + 1;
-      if (COPIED_EVENTS.has(event.event) && !event.isMoved) this.#ask(group, event);
+      if (COPIED_EVENTS.has(event.event) && !event.isMoved) this.#enqueue(group, event);
       else open.done.add(event.position);
     }
     settle(open);
@@ -94,7 +91,7 @@ export class CopyQueue {
     return task;
   }
 
-  /** The copy of the version is up to date, or never will be. */
+  /** Removes a task that has succeeded or failed for good, and unblocks its key's next task. */
   finish(task: CopyTask): void {
     const tasks = required(this.#keys.get(task.key), 'tasks of the key');
     tasks.shift();
@@ -106,7 +103,7 @@ export class CopyQueue {
     settle(open);
   }
 
-  /** The version cannot be copied now. It and its key wait until `resume`. */
+  /** Parks a task that cannot be copied now. Its key is blocked until `resume`. */
   postpone(task: CopyTask): void {
     const open = task as OpenTask;
     open.state = 'postponed';
@@ -129,7 +126,7 @@ export class CopyQueue {
     return [...this.#keys.values()].flat();
   }
 
-  #ask(group: string, event: VersionEvent): void {
+  #enqueue(group: string, event: VersionEvent): void {
     const { position, key, versionId, sequence, timeMs } = event;
     const tasks = this.#keys.get(key) ?? [];
     const same = tasks.find(

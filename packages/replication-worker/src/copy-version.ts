@@ -19,7 +19,7 @@ import { searchNewestCopy } from './newest-copy';
 import type { CopiedVersion } from './newest-copy';
 import type { ContentRequest } from './version-content';
 
-/** Memory for a large version: some of its parts are sent at the same time. */
+/** Memory reserved to replicate a large version, whose parts are sent concurrently. */
 const COPY_MEMORY_BYTES = 16 * 1024 * 1024;
 
 const unfinishedSearches = new WeakMap<CopyTask, VersionPosition>();
@@ -45,18 +45,17 @@ interface OpenVersion extends CopiedVersion {
   readonly body: VersionBody | null;
 }
 
-/** What came of a task. `none`: the version is gone (R-18), or needs no copy. */
+/** The result of a copy task. `none`: the version is deleted (R-18), or needs no copy. */
 export type CopyOutcome =
   | { readonly kind: 'none' }
   | { readonly kind: 'copied'; readonly sizeBytes: number }
   | { readonly kind: 'failed'; readonly reason: string };
 
 /**
- * Brings the copy of a version up to date and records that. The event was only a hint: the present
- * state of the version decides. A process that dies in between copies again, which changes nothing
- * (R-19).
+ * Brings a version's replica up to date and records the status. The event is only a hint: the
+ * version's current state decides. After a crash in between, the idempotent copy repeats (R-19).
  *
- * @param isLastTry true when any refusal fails the version, also one that seems to be the bucket's
+ * @param isLastTry true when any rejection fails the version, even one with the scope `bucket`
  * @throws DestinationError with the scope `temporary` or `bucket`; the errors of the metadata
  *   client and of the data path
  */
@@ -85,7 +84,7 @@ export async function copyVersion(
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
     await restoreNewest(context, task).catch((next: unknown) => {
-      // The store may refuse each request about this key (S4).
+      // On the last try, tolerate a destination that rejects every request for this key (S4).
       if (!isLastTry || !(next instanceof DestinationError) || next.scope === 'temporary')
         throw next;
     });
@@ -100,14 +99,14 @@ export async function copyVersion(
 }
 
 /**
- * R-26: a copy with the id `null` is replaced by the next one, whatever its lock. That is good
- * enough only for the empty objects that stand for folders.
+ * True if the destination retains the copy well enough (R-26). One with version id `null` is
+ * overwritten by the next, despite any lock, which is acceptable only for empty folder objects.
  */
 function isKept(head: VersionHead, copyId: string | null): boolean {
   return copyId !== 'null' || (head.sizeBytes === 0 && !hasLock(head));
 }
 
-/** Shows that the version cannot be copied until somebody mends the destination. */
+/** Marks the version as FAILED: it cannot be copied until an operator fixes the destination. */
 export async function markFailed(
   context: CopyContext,
   task: CopyTask,
@@ -119,7 +118,7 @@ export async function markFailed(
   await recordState(context, task, version.head, { rule, status: 'FAILED', reason });
 }
 
-/** Records that a copy has missed the threshold, if its rule has Replication Time Control (R-14). */
+/** Marks a copy as overdue, if its rule has Replication Time Control (R-14). */
 export async function markOverdue(context: CopyContext, task: CopyTask): Promise<void> {
   const timed = context.rules.filter(({ destination }) => destination.hasTimeControl === true);
   if (timed.length === 0) return;
@@ -143,7 +142,7 @@ async function findVersion(
 ): Promise<Omit<OpenVersion, 'state'> | null> {
   const query = { bucketId, key, versionId, withBody: true };
   const found = await metadata.queryIndex(group, 'GetVersion', query, { signal });
-  // The id `null` can pass to another version. That one has an event of its own.
+  // A later version can reuse the version id `null`, and has its own event.
   return found?.head.sequence === sequence ? found : null;
 }
 
@@ -157,9 +156,9 @@ function asOpen(
 }
 
 /**
- * R-24: sends a version to a destination that puts each copy on top. A newer version that the copy
- * hides is PENDING before that happens, so it is sent again even if this process dies. Returns the
- * id of its copy when that is on top.
+ * Sends a version to a destination that orders versions by arrival (R-24). A newer version that the
+ * copy will hide is first marked PENDING, so it is resent even after a crash. Returns the copy's
+ * version id if it is the destination's current version.
  */
 async function sendInOrder(
   context: CopyContext,
@@ -180,14 +179,14 @@ async function sendInOrder(
   }
   await requestAgain(context, task, newer);
   const copyId = await send(context, version);
-  // Another worker with the same stream may have sent a newer version meanwhile.
+  // Another replication worker with the same stream may have sent a newer version meanwhile.
   await requestAgain(context, task, await findNewerCopy(context, task, head));
-  // Earlier copies of the version need the change too.
+  // Earlier copies of this version also need its tag, ACL and lock changes.
   if (newer === null) await sendChange(context, version);
   return copyId;
 }
 
-/** R-24: true when the copy would stay on top, because nobody can send the archive above it. */
+/** True if the copy would stay current, as a newer archived version cannot be sent (R-24). */
 async function isBelowArchive(
   { metadata, bucketId, name, signal }: CopyContext,
   { group, key, isNew }: CopyTask,
@@ -195,17 +194,17 @@ async function isBelowArchive(
   newer: CopiedVersion | null,
 ): Promise<boolean> {
   if (newer !== null && needsRestore(newer.head)) return true;
-  // Only a late first copy would bring bytes there that the rules did not bring in their time.
+  // Only a late first copy, such as a backfill, can expose data that the destination never had.
   if (isNew || head.isDeleteMarker || state.copyIds !== undefined) return false;
   const query = { bucketId, key, versionId: null, withBody: false };
   const newest = (await metadata.queryIndex(group, 'GetVersion', query, { signal }))?.head;
-  // R-7: no rule asks for the copy of an archive, even while it is restored.
+  // No rule replicates an archived version, even while it is restored (R-7).
   return newest !== undefined && isArchived(newest) && !lookUp(newest.replication, name);
 }
 
 /**
- * R-24: a version that is gone or has failed may have been the one to cover an old copy. Returns
- * where the search must go on; null when it has ended.
+ * Requeues the key's newest replicated version, because a deleted or failed one may have been meant
+ * to supersede an old copy (R-24). Returns where to resume the search, or null when done.
  */
 async function restoreNewest(
   context: CopyContext,
@@ -219,8 +218,8 @@ async function restoreNewest(
 }
 
 /**
- * No status would show that the search for a deleted version was given up. So it goes on in the
- * next turn of the task.
+ * Runs `restoreNewest` for a deleted version. No status could show that the search was abandoned,
+ * so an unfinished one throws a temporary error and resumes on the task's next attempt.
  */
 async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promise<void> {
   const next = await restoreNewest(context, task, unfinishedSearches.get(task));
@@ -230,9 +229,9 @@ async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promi
 }
 
 /**
- * Returns the newest copy above `head`.
+ * Returns the key's newest replicated version that is newer than `head`, or null.
  *
- * @throws DestinationError when the search cannot tell
+ * @throws DestinationError when the key has too many versions to search
  */
 async function findNewerCopy(
   context: CopyContext,
@@ -244,7 +243,7 @@ async function findNewerCopy(
   return found;
 }
 
-/** The event of the request comes after that of the task, so the version is sent after it (Q1). */
+/** Marks `version` PENDING again. Its event follows the task's, so it is sent afterwards (Q1). */
 async function requestAgain(
   context: CopyContext,
   task: CopyTask,
@@ -255,8 +254,8 @@ async function requestAgain(
 }
 
 /**
- * Sends changed tags, ACL and lock, because a version that exists there keeps its own when it is
- * sent again. Returns false when the version has no change, or is not there.
+ * Sends changed tags, ACL and lock, which resending an existing version would not update. Returns
+ * false when the version has no change, or is not at the destination.
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
   const { head, state } = version;
@@ -269,7 +268,7 @@ async function sendChange(context: CopyContext, version: OpenVersion): Promise<b
 
 function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVersion): SentHead {
   const { isRepair } = state;
-  // What the rule says about copies (R-15).
+  // The replication rule may override the copy's storage class and owner (R-15).
   const destination = rules.find(({ id }) => id === state.rule)?.destination;
   const { storageClass = head.storageClass, overridesOwner = false } = destination ?? {};
   return {
@@ -281,7 +280,7 @@ function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVe
   };
 }
 
-/** Returns what `putVersion` does; null for a delete marker. */
+/** Sends a version or delete marker. Returns the result of `putVersion`; null for a marker. */
 async function send(context: CopyContext, version: OpenVersion): Promise<string | null> {
   const { destination, contentOf, memory, owner, signal } = context;
   const { head, body, state } = version;
@@ -290,8 +289,7 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     await destination.putMarker(sent, signal);
     return null;
   }
-  // A change of a replica goes back to regions that have the version (R-9). Where it was deleted,
-  // it stays deleted.
+  // Replica changes go only to regions that still have the version (R-9). Never recreate it.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // R-7: nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

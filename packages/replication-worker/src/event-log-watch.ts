@@ -6,15 +6,15 @@ import { REPLICATION_CONSUMER } from '@azimuth/records';
 
 import { Wakeup } from './wakeup';
 
-/** Poll intervals when busy, and when idle. */
+/** Event log poll interval while events arrive. It backs off to `PAUSE_MS_MAX` when idle. */
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 500;
 
-/** The place of a consumer in a log. */
-interface EventPlace {
+/** A consumer's position in a bucket's event log. */
+interface ConsumerPosition {
   readonly bucketId: string;
   readonly consumer: string;
-  /** Position of the next event that it has not read. */
+  /** Position of the consumer's next unread event. */
   readonly position: number;
 }
 
@@ -24,14 +24,14 @@ interface WatchOptions {
   readonly logger: Logger;
 }
 
-interface Waiter extends EventPlace {
+interface Waiter extends ConsumerPosition {
   readonly event: Wakeup;
   isRegistered: boolean;
 }
 
 /**
- * Tells streams when an index group has new events of their bucket. One look covers all buckets, so
- * a bucket without changes costs almost nothing.
+ * Wakes replication streams when an index group has new events for their bucket. One poll covers
+ * all buckets, so an idle bucket costs almost nothing.
  */
 export class EventLogWatch {
   readonly #group: string;
@@ -45,28 +45,28 @@ export class EventLogWatch {
   }
 
   /**
-   * Resolves when a later look finds an event at `position` or after it, or when `signal` aborts.
+   * Resolves when a later poll finds an event at or after `position`, or when `signal` aborts.
    *
-   * @throws StoreError NOT_FOUND when somebody has removed the consumer
+   * @throws StoreError NOT_FOUND when the consumer was removed
    */
-  async changed(place: EventPlace, signal: AbortSignal): Promise<void> {
-    const waiter: Waiter = { ...place, event: new Wakeup(), isRegistered: true };
+  async changed(cursor: ConsumerPosition, signal: AbortSignal): Promise<void> {
+    const waiter: Waiter = { ...cursor, event: new Wakeup(), isRegistered: true };
     const isWoken = waiter.event.wait(signal);
     this.#waiters.add(waiter);
     this.#arrival.notify();
     await isWoken;
     this.#waiters.delete(waiter);
-    if (!waiter.isRegistered) throw new StoreError('NOT_FOUND', { consumer: place.consumer });
+    if (!waiter.isRegistered) throw new StoreError('NOT_FOUND', { consumer: cursor.consumer });
   }
 
-  /** Looks until `signal` aborts. */
+  /** Polls the index group's event logs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     let pauseMs = PAUSE_MS_MIN;
     while (!signal.aborted) {
       if (this.#waiters.size === 0) await this.#arrival.wait(signal);
       await this.#options.clock.sleep(pauseMs, signal).catch(() => undefined);
       try {
-        const isNew = await this.#look(signal);
+        const isNew = await this.#poll(signal);
         pauseMs = isNew ? PAUSE_MS_MIN : Math.min(PAUSE_MS_MAX, 1.5 * pauseMs);
       } catch (error) {
         if (error instanceof AssertionError) throw error;
@@ -75,9 +75,9 @@ export class EventLogWatch {
     }
   }
 
-  /** Returns true when it has woken somebody. */
-  async #look(signal: AbortSignal): Promise<boolean> {
-    // A waiter that comes during the look may already have read what the look finds.
+  /** Polls the event logs once. Returns true if it woke a waiter. */
+  async #poll(signal: AbortSignal): Promise<boolean> {
+    // Ignore waiters that arrive during the poll: its result may be older than their state.
     const waiters = [...this.#waiters];
     const found = await readEventLogs(this.#options.metadata, this.#group, signal, {
       consumerPrefix: REPLICATION_CONSUMER,

@@ -19,7 +19,7 @@ import { ReplicationWorker } from './replication-worker';
 import { destinationOfTarget } from './target-destination';
 import { openContent } from './version-content';
 
-/** Limits the copies of a worker. One account gets half of them. */
+/** Process-wide copy concurrency, in units of `copiesPerDestinationMax`. An account gets half. */
 const DESTINATIONS_AT_FULL_SPEED = 8;
 
 /**
@@ -55,7 +55,7 @@ export async function runReplication(
     const bandwidth = bandwidthLimiter(
       { bytesPerSecond, periods },
       clock,
-      () => ownership.workerCount,
+      () => ownership.memberCount,
     );
     const stopped = new AbortController();
     const worker: ReplicationWorker = new ReplicationWorker(
@@ -69,7 +69,7 @@ export async function runReplication(
           if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
           return openContent({ ...version, bucket }, { dataPath, keys, mayDecrypt, bandwidth });
         },
-        // The data path uses half of it for reads.
+        // The data path uses half of `bodyMemoryBytes` for reads.
         memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),
         copies: new FairSemaphore({ permits: DESTINATIONS_AT_FULL_SPEED * copiesMax }),
         copiesMax,
@@ -85,7 +85,7 @@ export async function runReplication(
     const running = worker.run();
     runtime.onClose(() => {
       stopped.abort();
-      // The worker waits for a change of the view, and a closed view ends that wait.
+      // Closing the view ends the replication worker's wait for a view change.
       view.close();
       return running;
     });

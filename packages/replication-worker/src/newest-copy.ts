@@ -5,10 +5,10 @@ import type { ReplicationState, VersionHead, VersionPosition } from '@azimuth/re
 import type { CopyTask } from './copy-queue';
 import type { Destination } from './destination/destination';
 
-/** The newest copy of a key is nearly always among its first versions. */
+/** Size of the search's first page. The newest replicated version is nearly always in it. */
 const FIRST_PAGE_VERSIONS = 4;
 const PAGE_VERSIONS = 500;
-/** A page costs one query here, and at most two requests to the destination. */
+/** Most pages per search. Each costs one metadata query and up to two destination requests. */
 const PAGES_MAX = 21;
 
 interface SearchContext {
@@ -28,7 +28,7 @@ export interface CopiedVersion {
 
 interface SearchResult {
   readonly found: CopiedVersion | null;
-  /** Set when the search has reached its limit, and cannot tell: the place where it can go on. */
+  /** Where to resume if the search hit its page limit; null when it is complete. */
   readonly next: VersionPosition | null;
 }
 
@@ -75,7 +75,7 @@ async function firstCopy(
     failed.push({ head, state });
   }
   if (failed.length === 0) return copied;
-  // FAILED can also mean that only a change of the copy was refused.
+  // A FAILED version may still have a copy, if only an attribute update was rejected.
   const onTop = await destination.findOnTop?.(
     failed.map(({ head }) => head),
     signal,

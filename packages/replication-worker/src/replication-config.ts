@@ -25,11 +25,11 @@ export const replicationConfigSchema = z.object({
     .string()
     .regex(/^[a-z0-9-]{1,32}$/)
     .default('us-east-1'),
-  /** Limit for the bytes that all workers of the region send together. Default: none. */
+  /** Bandwidth limit for all replication workers of the region together. Default: none. */
   bytesPerSecond: z.coerce.number().int().min(1).optional(),
   /** Overrides `bytesPerSecond` at times of the day, in UTC: `08:00-18:00=1000000`. */
   bandwidthPeriods: periodsSchema.default([]),
-  /** Most copies at the same time to one destination. */
+  /** Maximum concurrent copies to one destination. */
   copiesPerDestinationMax: z.coerce.number().int().min(1).max(1_024).default(256),
   /** Memory for the bodies of versions that are being copied. */
   bodyMemoryBytes: z.coerce

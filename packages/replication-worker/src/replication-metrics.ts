@@ -4,7 +4,7 @@ import type { Registry } from 'prom-client';
 
 export type ReplicationMetrics = ReturnType<typeof createReplicationMetrics>;
 
-/** @param inFlight returns how many copies each stream of this worker sends now. */
+/** Registers the replication metrics. `inFlight` returns each stream's running copies. */
 export function createReplicationMetrics(registry: Registry, inFlight: () => readonly number[]) {
   new Gauge({
     name: 'azimuth_replication_copies_in_flight',

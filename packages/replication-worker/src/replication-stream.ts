@@ -23,9 +23,9 @@ import type { ReplicationMetrics } from './replication-metrics';
 import type { ContentRequest } from './version-content';
 import { Wakeup } from './wakeup';
 
-/** Events in memory for each index group. */
+/** Maximum events that a stream buffers per index group. */
 const EVENTS_MAX = 10_000;
-/** While changes come, the position is stored this often. */
+/** Interval at which a busy stream checkpoints its event log position. */
 const PROGRESS_MS = 500;
 const RETRY = { baseMs: 200, maxMs: 30_000 };
 const PROBE = { baseMs: 1_000, maxMs: 60_000 };
@@ -37,7 +37,7 @@ const HORIZON_CHECK_MS = 30_000;
 export interface StreamSource {
   readonly bucket: string;
   readonly bucketId: string;
-  /** The owner of the bucket. The streams of one owner have one share of the worker. */
+  /** The bucket's owner account. All its streams get one fair share of the replication worker. */
   readonly owner: string;
   /** Name of the destination bucket. */
   readonly name: string;
@@ -48,16 +48,16 @@ export interface StreamContext {
   readonly metadata: MetadataClient;
   /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
-  /** The watch of each index group whose keys this worker copies. */
+  /** The event log watch of each index group whose keys this process replicates. */
   readonly logs: ReadonlyMap<string, EventLogWatch>;
   readonly contentOf: (
     bucket: string,
     version: Omit<ContentRequest, 'bucket'>,
   ) => Promise<VersionContent>;
-  /** Bytes of memory, and copies at a time, for all streams together. */
+  /** Limits the body memory, in bytes, of all streams together. */
   readonly memory: FairSemaphore;
   readonly copies: FairSemaphore;
-  /** Most copies of one stream at a time, in all workers together. */
+  /** Maximum concurrent copies of one stream, across all replication workers. */
   readonly copiesMax: number;
   readonly metrics: ReplicationMetrics;
   readonly clock: Clock;
@@ -66,17 +66,16 @@ export interface StreamContext {
 }
 
 /**
- * Copies the versions of a bucket to one destination, until `close`. Workers share that by index
- * group. A key has one group, so its versions keep their order.
+ * Replicates a bucket's versions to one destination, until `close`. Replication workers partition a
+ * stream by index group. A key has one index group, so its versions keep their order.
  *
- * S1 The stored position never passes an event that is not handled, so the next worker loses
- *    nothing. Two workers with the same stream only do the work twice.
- * S2 After a temporary failure, the version stays PENDING and is tried again for as long as it
- *    takes (R-10).
- * S3 When the destination needs somebody to mend it, the versions in the queue become FAILED with
- *    the reason. They stay in the queue, and are copied when the destination takes copies again.
- * S4 A version that is refused again after that leaves the queue as FAILED. The refusal was about
- *    that version, which must not hold up the others.
+ * S1 The stored position never passes an unhandled event, so the next owner loses nothing. Two
+ *    owners of the same stream only duplicate work.
+ * S2 After a temporary failure, the version stays PENDING and is retried indefinitely (R-10).
+ * S3 When an operator must fix the destination, the queued versions become FAILED with the reason.
+ *    They stay queued, and are copied when the destination accepts copies again.
+ * S4 A version that is rejected again after that leaves the queue as FAILED. The rejection was
+ *    about that version, which must not block the others.
  * S5 Versions that FAILED as future-dated are retried once the destination accepts their dates.
  */
 export class ReplicationStream {
@@ -88,23 +87,23 @@ export class ReplicationStream {
   readonly #cursors = new Map<string, EventCursor>();
   readonly #stored = new Map<string, number>();
   readonly #queue = new CopyQueue(EVENTS_MAX);
-  /** The part of the index groups that this worker has. */
+  /** The fraction of all index groups that this process handles for the stream. */
   readonly #share: number;
   readonly #window: CongestionWindow;
   /** Notified when the queue has become shorter. */
-  readonly #room = new Wakeup();
+  readonly #queueShrunk = new Wakeup();
   readonly #running = new Set<Promise<void>>();
   /** The tasks that have stopped the stream once (S4). */
   readonly #refused = new WeakSet<CopyTask>();
-  /** Pauses that run. Their timers end them: the clock can be behind a timer (S2). */
+  /** Active backoff pauses. Counted instead of timed, as the clock can lag behind a timer (S2). */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
   #obstacle: string | null = null;
-  /** Versions that wait until the destination is mended. */
+  /** Copy tasks that wait until the destination is fixed. */
   #parked: CopyTask[] = [];
   /** How often the destination was probed since the last copy. */
   #probes = 0;
-  /** `outdated`: the queue has changed since the running store began. */
+  /** Checkpoint state. `outdated`: the queue has changed since the last checkpoint began. */
   #progress: 'stored' | 'storing' | 'outdated' = 'stored';
   #completeMs = 0;
   #revokedMs = 0;
@@ -137,12 +136,12 @@ export class ReplicationStream {
     return this.#ending.signal;
   }
 
-  /** Copies that run now. */
+  /** The number of copies running now. */
   get inFlight(): number {
     return this.#running.size;
   }
 
-  /** Ends `run`. Copies that have begun are given up; the next worker repeats them. */
+  /** Stops `run`. Running copies are aborted; the stream's next owner repeats them. */
   close(): void {
     this.#ending.abort();
   }
@@ -155,8 +154,8 @@ export class ReplicationStream {
    */
   async run({ retriesFailed }: { readonly retriesFailed: boolean }): Promise<void> {
     try {
-      await this.#persist(() => this.#register());
-      if (retriesFailed) await this.#persist(() => this.#request('replication-retry'));
+      await this.#retry(() => this.#register());
+      if (retriesFailed) await this.#retry(() => this.#request('replication-retry'));
       const groups = [...this.#context.logs];
       await Promise.all([
         this.#watchThreshold(),
@@ -172,8 +171,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Opens the event logs. For a new consumer, scans of the bucket ask for the copies of earlier
-   * versions. They are begun before too, so that they are not forgotten when this process dies.
+   * Opens the event logs. For a new consumer, bucket scans requeue the earlier versions. The scans
+   * are also requested before registering, so that a crash in between cannot skip them.
    */
   async #register(): Promise<void> {
     try {
@@ -187,7 +186,7 @@ export class ReplicationStream {
     }
   }
 
-  /** A group without a leader stops no other. `#follow` opens its log later. */
+  /** Opens each index group's cursor. One without a quorum is left for `#follow` to open. */
   async #openCursors(): Promise<void> {
     for (const group of this.#context.logs.keys()) {
       await this.#openCursor(group).catch((error: unknown) => {
@@ -207,10 +206,7 @@ export class ReplicationStream {
     await this.#request('replication-retry');
   }
 
-  /**
-   * Begins a scan of the curator, which asks for the copies that no event asks for: of the versions
-   * that are PENDING, or FAILED.
-   */
+  /** Starts a curator scan that requeues the bucket's PENDING or FAILED versions. */
   async #request(purpose: 'replication-pending' | 'replication-retry'): Promise<void> {
     const { bucket, bucketId } = this.#source;
     await this.#context.metadata.root('BeginBucketScan', { bucket, bucketId, purpose });
@@ -219,23 +215,23 @@ export class ReplicationStream {
   async #follow(group: string, log: EventLogWatch): Promise<void> {
     const signal = this.#signal;
     const { bucketId, name } = this.#source;
-    const cursor = this.#cursors.get(group) ?? (await this.#persist(() => this.#openCursor(group)));
+    const cursor = this.#cursors.get(group) ?? (await this.#retry(() => this.#openCursor(group)));
     while (cursor !== null && !signal.aborted) {
-      if (!this.#queue.hasRoom(group)) {
-        await this.#room.wait(signal);
+      if (!this.#queue.hasCapacity(group)) {
+        await this.#queueShrunk.wait(signal);
         continue;
       }
-      const batch = await this.#persist(() => cursor.read({ signal }));
+      const batch = await this.#retry(() => cursor.read({ signal }));
       if (batch === null) return;
-      if (batch.isGap) await this.#persist(() => this.#requestAll());
+      if (batch.isGap) await this.#retry(() => this.#requestAll());
       if (batch.events.some(({ event }) => event === 'copy-requested')) {
-        await this.#persist(() => this.#noteRepair());
+        await this.#retry(() => this.#noteRepair());
       }
       this.#queue.add(group, batch.events);
       this.#unpark(batch.events);
       this.#copyNext();
       if (batch.events.length > 0) {
-        // Events that ask for no copy are handled already.
+        // Events that need no copy are already handled, so the position may have advanced.
         this.#storeSoon();
         continue;
       }
@@ -244,26 +240,26 @@ export class ReplicationStream {
     }
   }
 
-  /** Finds overdue copies also during an outage, when most of them get no turn. */
+  /** Periodically marks overdue copies (R-14), because in an outage most are never attempted. */
   async #watchThreshold(): Promise<void> {
     while (!this.#signal.aborted) {
-      for (const task of this.#queue.tasks()) await this.#persist(() => this.#checkThreshold(task));
+      for (const task of this.#queue.tasks()) await this.#retry(() => this.#checkThreshold(task));
       await this.#context.clock.sleep(THRESHOLD_CHECK_MS, this.#signal).catch(() => undefined);
     }
   }
 
-  /** S5. Reads the backlog once for the failures of earlier workers, and then only after new ones. */
+  /** Retries future-dated failures (S5). Reads the backlog once, then only after new failures. */
   async #watchHorizon(): Promise<void> {
     let handled = -1;
     while (!this.#signal.aborted) {
       await this.#context.clock.sleep(HORIZON_CHECK_MS, this.#signal).catch(() => undefined);
       const failures = this.#failures;
-      if (failures !== handled && (await this.#persist(() => this.#retryFutureDated())) === true)
+      if (failures !== handled && (await this.#retry(() => this.#retryFutureDated())) === true)
         handled = failures;
     }
   }
 
-  /** Returns false while future-dated versions still wait for their retry. */
+  /** Requeues future-dated failures. Returns false while the destination rejects their dates. */
   async #retryFutureDated(): Promise<boolean> {
     const { metadata, indexGroups } = this.#context;
     const { destination, signal } = this.#copying;
@@ -310,7 +306,7 @@ export class ReplicationStream {
       if (error instanceof DestinationError && error.scope === 'bucket') {
         this.#refused.add(task);
         this.#stopAt(error.reason);
-        // At its next turn, it is shown as FAILED.
+        // Requeue the task, so that its next attempt marks the version as FAILED.
         this.#queue.postpone(task);
         this.#queue.resume(task);
       } else {
@@ -332,18 +328,18 @@ export class ReplicationStream {
       metrics.failures.inc({ reason: outcome.reason });
       this.#failures += 1;
     }
-    // Without a copy, we know nothing about the destination.
+    // A task that sent nothing says nothing about the destination's health.
     if (outcome.kind !== 'none') {
-      if (this.#window.isStalled) this.#context.logger.info(this.#names(), 'copying goes on');
+      if (this.#window.isStalled) this.#context.logger.info(this.#names(), 'replication resumed');
       this.#window.succeed();
       this.#probes = 0;
     }
     this.#queue.finish(task);
-    this.#room.notify();
+    this.#queueShrunk.notify();
     this.#storeSoon();
   }
 
-  /** Shows a version as FAILED, and keeps it for the time when the destination is mended (S3). */
+  /** Marks a version as FAILED, and parks its task until the destination is fixed (S3). */
   async #park(task: CopyTask, reason: string): Promise<void> {
     await markFailed(this.#copying, task, reason);
     this.#queue.postpone(task);
@@ -351,7 +347,7 @@ export class ReplicationStream {
     else this.#parked.push(task);
   }
 
-  /** A retry makes a parked version PENDING. It gets another turn, which shows it as FAILED again. */
+  /** Resumes the parked tasks of these keys. A retry made them PENDING, so they must fail again. */
   #unpark(events: readonly { readonly key: string }[]): void {
     if (this.#parked.length === 0) return;
     const keys = new Set(events.map(({ key }) => key));
@@ -366,7 +362,7 @@ export class ReplicationStream {
     const wasStalled = this.#window.isStalled;
     const pauseMs = this.#window.fail(round);
     if (this.#window.isStalled && !wasStalled) {
-      logger.warn({ ...this.#names(), error }, 'nothing can be copied for the moment; trying on');
+      logger.warn({ ...this.#names(), error }, 'replication is stalled; retrying');
     }
     if (pauseMs > 0) {
       this.#pauses += 1;
@@ -393,13 +389,13 @@ export class ReplicationStream {
     if (!wasOpen) return;
     this.#context.logger.warn(
       { ...this.#names(), reason },
-      'the destination bucket takes no copies until somebody mends it',
+      'the destination bucket takes no copies until it is fixed',
     );
     this.#context.metrics.failures.inc({ reason });
-    void this.#waitForMending();
+    void this.#waitUntilFixed();
   }
 
-  async #waitForMending(): Promise<void> {
+  async #waitUntilFixed(): Promise<void> {
     const { clock, random, logger } = this.#context;
     const signal = this.#signal;
     while (!signal.aborted) {
@@ -426,7 +422,7 @@ export class ReplicationStream {
     this.#progress = 'outdated';
     if (!isIdle) return;
     this.#storeUntilCurrent().catch((error: unknown) => {
-      // Somebody has removed the consumer. The watch of the log finds that too.
+      // NOT_FOUND means that the consumer was removed, which the event log watch also detects.
       if (!hasCode(error, 'NOT_FOUND')) throw error;
     });
   }
@@ -436,7 +432,7 @@ export class ReplicationStream {
     while (this.#progress === 'outdated') {
       await this.#context.clock.sleep(PROGRESS_MS, signal).catch(() => undefined);
       this.#progress = 'storing';
-      await this.#persist(async () => {
+      await this.#retry(async () => {
         await this.#storeProgress({ signal });
         await this.#advanceRecoveryPoint();
       });
@@ -454,7 +450,7 @@ export class ReplicationStream {
 
   async #advanceRecoveryPoint(): Promise<void> {
     const { metadata, indexGroups, clock } = this.#context;
-    // The point holds for all groups. Together, the workers ask them as often as one would.
+    // The recovery point queries all index groups. Scale the interval to keep the total rate fixed.
     if (clock.monotonicMs() < this.#nextBacklogMs) return;
     this.#nextBacklogMs = clock.monotonicMs() + PROGRESS_MS / this.#share - PROGRESS_MS;
     const bucket = { ...this.#source, indexGroups };
@@ -464,14 +460,14 @@ export class ReplicationStream {
     this.#completeMs = recoveryPointOf(backlog, bucket.name, readMs) ?? this.#completeMs;
   }
 
-  /** Already the first copy of a repair tells the destination that its recovery point is wrong. */
+  /** Notes a replication repair's start, so its first copy already revokes the recovery point. */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;
     const repair = await findScan(this.#context.metadata, query, { signal: this.#signal });
     this.#revokedMs = Math.max(this.#revokedMs, repair?.startedMs ?? 0);
   }
 
-  /** An index group without a leader does not keep the others from storing their position. */
+  /** Checkpoints each index group's position. One that fails does not block the others. */
   async #storeProgress(options: CallOptions): Promise<void> {
     const stores = [...this.#cursors].map(async ([group, cursor]) => {
       const position = this.#queue.position(group);
@@ -484,8 +480,8 @@ export class ReplicationStream {
     }
   }
 
-  /** Repeats an action until it succeeds. Returns null when the signal has aborted. */
-  async #persist<T>(action: () => Promise<T>): Promise<T | null> {
+  /** Retries with backoff until success. Returns null once aborted, and rethrows NOT_FOUND. */
+  async #retry<T>(action: () => Promise<T>): Promise<T | null> {
     const { clock, random, logger } = this.#context;
     for (let attempt = 0; !this.#signal.aborted; attempt += 1) {
       try {

@@ -19,9 +19,9 @@ import type { StreamContext } from './replication-stream';
 import { wantedStreams } from './wanted-streams';
 import type { WantedStream } from './wanted-streams';
 
-/** How often a worker looks for consumers whose rules are gone. */
+/** Interval of the sweep for event consumers whose replication rules were deleted. */
 const SWEEP_MS = 60_000;
-/** Enough for all workers to get some. Each costs a watch of an index group. */
+/** Minimum work partitions: enough for all members to get some. Each costs an event log watch. */
 const PARTITIONS_MIN = 128;
 
 export interface WorkerContext
@@ -34,23 +34,23 @@ export interface WorkerContext
 interface RunningStream {
   readonly wanted: WantedStream;
   readonly stream: ReplicationStream;
-  /** The watches of all index groups when it began, and the groups that it follows. */
+  /** The event log watches of all index groups when the stream started. */
   readonly logs: StreamContext['logs'];
   readonly groups: readonly string[];
 }
 
-/** Runs the streams that this worker owns, as rules, targets and workers come and go. */
+/** Runs the replication streams that this process owns, as rules, targets and members change. */
 export class ReplicationWorker {
   readonly #context: WorkerContext;
   readonly #signal: AbortSignal;
   #logs: ReadonlyMap<string, EventLogWatch> = new Map();
-  /** By id. A stream stays here until it has ended. */
+  /** The running streams by id. A closed stream stays here until it has stopped. */
   readonly #running = new Map<string, RunningStream>();
   /** Streams whose configuration has changed since they began. */
   readonly #changed = new Set<string>();
   readonly #wanted: () => ReadonlyMap<string, WantedStream>;
 
-  /** @param signal ends the work. */
+  /** @param signal stops the replication worker */
   constructor(context: WorkerContext, signal: AbortSignal) {
     this.#context = context;
     this.#signal = signal;
@@ -100,14 +100,14 @@ export class ReplicationWorker {
         name: 'replication',
         intervalMs: RENEW_INTERVAL_MS,
         wakesOnChange: true,
-        // A stream runs until its rule changes. The copies have a limit of their own.
+        // Streams run until their rule changes, so do not limit them. Copies have their own limit.
         slots: Infinity,
         partitions: () => this.#streams(share),
       };
       runner = new JobRunner([job], host);
       return runner.run(signal);
     };
-    // A region without replication has no leases either.
+    // Hold no lease while no bucket is replicated.
     const isNeeded = (): boolean => this.#wanted().size > 0;
     const onRebalance = (): void => runner?.wake('replication');
     await Promise.all([
@@ -152,10 +152,10 @@ export class ReplicationWorker {
     }));
   }
 
-  /** Tells the index groups in which this worker runs a stream, as the workers are now. */
+  /** Returns a function that lists the index groups in which this member owns a stream now. */
   #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
-    // With one group, a worker of release 1.0.0 chooses the same owner.
+    // With one index group, partition by stream id, to agree with release 1.0.0 on the owner.
     if (all.length === 1) return ({ id }) => (share.owns(id) ? all : []);
     const lanes = new Map<number, readonly string[]>();
     return ({ hash }) => {
@@ -179,7 +179,7 @@ export class ReplicationWorker {
     const names = { bucket: source.bucket, destination: source.name };
     logger.info({ ...names, groups }, 'replication begins');
     try {
-      // AWS never tries a FAILED version again. We do when somebody has changed something.
+      // AWS never retries a FAILED version. We do after a rule or target has changed.
       await stream.run({ retriesFailed: this.#changed.delete(id) });
     } catch (error) {
       if (!hasCode(error, 'NOT_FOUND')) throw error;

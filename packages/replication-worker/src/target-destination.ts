@@ -1,4 +1,4 @@
-import { invalidArgument, openSealedText, StoreError } from '@azimuth/common';
+import { invalidArgument, decryptText, StoreError } from '@azimuth/common';
 import type { Logger, NetworkContext } from '@azimuth/common';
 import { targetSecretPurpose } from '@azimuth/s3-protocol';
 
@@ -24,7 +24,7 @@ export function destinationOfTarget(
     }
     if (rootKey === undefined) throw invalidArgument('the setting rootKey is missing');
     const purpose = targetSecretPurpose(bucketId, name);
-    const secretKey = openSealedText(rootKey, purpose, target.sealedSecretKey);
+    const secretKey = decryptText(rootKey, purpose, target.sealedSecretKey);
     return openDestination({ bucket: name, target, secretKey, region }, { network, clock });
   } catch (error) {
     logger.warn({ destination: name, error }, 'cannot use the replication target');

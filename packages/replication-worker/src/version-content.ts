@@ -26,10 +26,10 @@ interface ContentSources {
 }
 
 /**
- * Opens the plain bytes of a version. The destination encrypts them with a key of its own. Only
- * a client has the key of SSE-C, so such a version stays ciphertext.
+ * Opens a version's plaintext, which the destination encrypts with its own key. An SSE-C version
+ * stays ciphertext, because only the client has its key.
  *
- * @throws DestinationError when the key cannot or may not be used (R-23), or the copy would be less
+ * @throws DestinationError when the key is unusable or denied (R-23), or the copy would be less
  *   protected (R-8)
  */
 export async function openContent(

@@ -1,10 +1,10 @@
 import { offAbort, onAbort } from '@azimuth/common';
 
-/** Lets loops wait until something has changed. */
+/** A condition variable for asynchronous loops. */
 export class Wakeup {
   readonly #waiting = new Set<() => void>();
 
-  /** Ends all waits. */
+  /** Wakes all current waiters. */
   notify(): void {
     for (const finish of [...this.#waiting]) finish();
   }

@@ -7,14 +7,14 @@ import type { ReplicationTarget } from '@azimuth/s3-protocol';
 import type { StreamSource } from './replication-stream';
 
 export interface WantedStream {
-  /** `BUCKETID/DESTINATION` */
+  /** The stream's id: `BUCKETID/DESTINATION`. */
   readonly id: string;
   /** A hash of the id, from 0 to 255. */
   readonly hash: number;
   readonly source: StreamSource;
-  /** Null when nobody has set the target, or somebody has removed it. */
+  /** The destination's endpoint and credentials; null when none are set. */
   readonly target: ReplicationTarget | null;
-  /** The documents that the stream follows from. When they change, it begins again. */
+  /** The bucket's replication and target configuration. A change restarts the stream. */
   readonly documents: string;
 }
 

@@ -11,7 +11,7 @@ const GROUPS = ['index-0', 'index-1'];
 interface SeenEvent {
   readonly group: string;
   readonly event: VersionEvent;
-  /** Copies of its version that began after the event came. */
+  /** True once the event is covered by a copy that began after it. */
   isHandled: boolean;
 }
 
@@ -53,7 +53,7 @@ class QueueStory {
 
   #addEvents(): void {
     const group = GROUPS[this.#random.below(GROUPS.length)]!;
-    if (!this.queue.hasRoom(group)) return;
+    if (!this.queue.hasCapacity(group)) return;
     const ofGroup = this.#seen.filter((each) => each.group === group);
     const events = Array.from({ length: this.#random.below(6) }, (_, i) =>
       this.#makeEvent(group, ofGroup.length + i, ofGroup),
@@ -139,7 +139,7 @@ describe('the queue of a replication stream', () => {
     ]);
     const task = queue.start()!;
     expect(task.positions).toEqual([7, 8]);
-    // This one comes too late for the copy that runs.
+    // This event arrives too late for the running copy.
     queue.add('g', [{ ...event, position: 9, event: 'acl-changed' }]);
     expect(queue.start()).toBeNull();
     queue.finish(task);

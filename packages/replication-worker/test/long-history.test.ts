@@ -28,7 +28,7 @@ function history(oldest: ReplicationState['status']) {
       replication: { copy: state },
     } as unknown as VersionHead;
   };
-  const answer = (name: string, { versionId, after, limit }: Query): unknown => {
+  const response = (name: string, { versionId, after, limit }: Query): unknown => {
     if (name === 'GetVersion') return versionId === '1' ? { head: headOf(1), body: null } : null;
     const first = (after?.sequence ?? VERSIONS + 1) - 1;
     const entries = Array.from({ length: Math.min(limit, first) }, (_, index) => ({
@@ -37,7 +37,7 @@ function history(oldest: ReplicationState['status']) {
     return { entries, isTruncated: first > limit, next: { sequence: first - limit + 1 } };
   };
   const metadata = {
-    queryIndex: (_: string, name: string, query: Query) => Promise.resolve(answer(name, query)),
+    queryIndex: (_: string, name: string, query: Query) => Promise.resolve(response(name, query)),
     index(_: string, __: string, args: IndexCommands['UpdateVersion']['args']) {
       seen.states.push([args.versionId, args.replication?.states['copy']?.status]);
       return Promise.resolve();
@@ -69,7 +69,7 @@ describe('R-24: the search for the newest copy of a key has a limit', () => {
     expect(seen.requests).toBeLessThan(50);
   });
 
-  it('and goes on in the next turn for a version that was deleted', async () => {
+  it('and continues in the next attempt for a version that was deleted', async () => {
     const { context, seen } = history('COMPLETED');
     const task = taskOf(VERSIONS + 1);
     await expect(copyVersion(context, task)).rejects.toMatchObject({ scope: 'temporary' });

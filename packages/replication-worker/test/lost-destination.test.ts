@@ -39,7 +39,7 @@ describe('azimuth replication verify --repair', () => {
     await story.drain();
     for (const copy of await story.heads(story.there)) await story.loseCopy(copy);
     expect(await story.repair()).toEqual(['missing', 'missing', 'missing', 'missing']);
-    // Neither a failure nor a change makes the copy forget that it is a repair.
+    // A repair copy stays marked as one across failures and attribute changes.
     story.fault = () => 'refused';
     await story.drain();
     story.fault = () => 'none';
@@ -80,7 +80,7 @@ describe('azimuth replication verify --repair', () => {
     },
   );
 
-  it('O-25: mends the lock of a copy in a plain S3 store', async () => {
+  it('O-25: fixes the lock of a copy in a plain S3 store', async () => {
     story = await PlainTarget.start();
     const ObjectLockConfiguration = { ObjectLockEnabled: 'Enabled' } as const;
     const enable = new PutObjectLockConfigurationCommand({

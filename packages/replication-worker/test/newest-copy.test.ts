@@ -15,7 +15,7 @@ async function statuses(): Promise<readonly (string | undefined)[]> {
   return (await story.heads()).map(({ replication }) => replication?.[BUCKET]?.status);
 }
 
-/** Null deletes the key. */
+/** Writes one version per body. A null body deletes the key. */
 async function write(...bodies: readonly (string | null)[]): Promise<void> {
   for (const body of bodies) await (body === null ? story.remove('k') : story.put('k', body));
   await story.drain();
@@ -62,7 +62,7 @@ describe('R-24: a plain S3 target keeps the newest version on top', () => {
     story.fault = () => 'none';
     await write('new');
     await story.request('FAILED');
-    story.fault = () => 'lost-answer';
+    story.fault = () => 'lost-response';
     await story.step();
     expect([await story.read('k'), await statuses()]).toEqual(['old', ['PENDING', 'PENDING']]);
     story.restartWorker();
@@ -91,7 +91,7 @@ describe('a change reaches the copy in a plain S3 target, and makes no other', (
 
   it.each([
     ['that has an ETag of its own', true, {}],
-    ['that has no room for the name of its source', false, { a: 'x'.repeat(2_029) }],
+    ['that has no space for the name of its source', false, { a: 'x'.repeat(2_029) }],
   ])('%s', async (_name, hasOwnEtags, Metadata) => {
     if (hasOwnEtags) await story.encryptThere();
     await story.setRule(true);

@@ -14,7 +14,7 @@ import { PlainTarget } from './plain-target';
 import type { Fault } from './plain-target';
 
 const KEYS = ['k', 'k2'];
-const FAULTS: readonly Fault[] = ['none', 'none', 'none', 'refused', 'busy', 'lost-answer'];
+const FAULTS: readonly Fault[] = ['none', 'none', 'none', 'refused', 'busy', 'lost-response'];
 const STEPS = 70;
 const SEEDS = Number(process.env['SEEDS'] ?? 6);
 
@@ -28,11 +28,11 @@ const statusOf = ({ replication }: VersionHead) => replication?.[BUCKET]?.status
 const contentOf = (head?: VersionHead) =>
   head?.isDeleteMarker === true ? 'marker' : head?.userMetadata['step'];
 
-/** Clients, an operator, lifecycle and a worker, in random order. */
+/** A random interleaving of clients, an operator, lifecycle and a replication worker. */
 class History {
   readonly #story: PlainTarget;
   readonly #random: Random;
-  /** Versions that are gone here. Their copies stay there (R-7). */
+  /** Versions deleted at the source. Their copies stay at the destination (R-7). */
   readonly #removed: VersionHead[] = [];
   readonly #hasOwnEtags: boolean;
   #count = 0;
@@ -56,7 +56,7 @@ class History {
     const put = () => story.put(key, 'body', { Metadata: { step: String(this.#count) } });
     const lock = () => this.#withVersion((head) => this.#lock(head));
     const work = async () => {
-      for (let turns = this.#random.below(4); turns >= 0; turns -= 1) await story.step();
+      for (let steps = this.#random.below(4); steps >= 0; steps -= 1) await story.step();
     };
     await this.#pick<() => unknown>([
       ...[put, put, put, work, work, work, work],
@@ -78,13 +78,13 @@ class History {
     await this.#story.repair();
   }
 
-  /** Whenever the worker has nothing to do, no COMPLETED misleads. */
+  /** Runs replication until idle, and checks that every COMPLETED status is true. */
   async settle(): Promise<void> {
     await this.#story.drain();
     if (!this.#isLost) await this.expectCopies(this.#removed);
   }
 
-  /** R-24, O-25. A newer version of `removed` may be on top there. */
+  /** Checks the destination's copies (R-24, O-25). A `removed` version may be current there. */
   async expectCopies(removed: readonly VersionHead[]): Promise<void> {
     const here = await this.#story.heads();
     const there = await this.#story.heads(this.#story.there);

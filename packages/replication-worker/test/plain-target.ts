@@ -6,7 +6,7 @@ import {
   PutObjectTaggingCommand,
 } from '@aws-sdk/client-s3';
 import type { PutObjectCommandInput } from '@aws-sdk/client-s3';
-import { FairSemaphore, required, sealText, systemClock, systemNetwork } from '@azimuth/common';
+import { FairSemaphore, required, encryptText, systemClock, systemNetwork } from '@azimuth/common';
 import type { VersionHead } from '@azimuth/records';
 import { requestedCopies, targetSecretPurpose } from '@azimuth/s3-protocol';
 import type { RequestedCopies } from '@azimuth/s3-protocol';
@@ -20,7 +20,7 @@ import type { CopyContext } from '../src/copy-version';
 import { DestinationError } from '../src/destination/destination';
 import type { Destination } from '../src/destination/destination';
 import { openDestination } from '../src/destination/open-destination';
-import type { DestinationPlace } from '../src/destination/remote-bucket';
+import type { DestinationAddress } from '../src/destination/remote-bucket';
 import { BUCKET, Region } from './destination/region';
 
 const GROUP = 'index-0';
@@ -34,29 +34,29 @@ const RULE = {
   destination: { bucket: BUCKET },
 };
 
-/** What happens to a write at the destination. `lost-answer`: it has its effect nevertheless. */
-export type Fault = 'none' | 'refused' | 'busy' | 'lost-answer';
+/** The fault injected into a destination write. With `lost-response` it still takes effect. */
+export type Fault = 'none' | 'refused' | 'busy' | 'lost-response';
 
 /**
- * Two gateways, of which the second is a plain S3 target. The story takes the turns of a worker one
- * by one, with its queue and its copies.
+ * Two gateways, of which the second is a plain S3 target. The test steps a replication worker's
+ * queue and copies by hand.
  */
 export class PlainTarget {
   readonly here: Region;
   there: Region;
   fault: (head: VersionHead) => Fault = () => 'none';
   readonly #bucketId: string;
-  #place: DestinationPlace;
+  #address: DestinationAddress;
   #destination: Destination;
   #queue = new CopyQueue(Infinity);
   #position = 0;
 
-  private constructor(here: Region, there: Region, bucketId: string, place: DestinationPlace) {
+  private constructor(here: Region, there: Region, bucketId: string, address: DestinationAddress) {
     this.here = here;
     this.there = there;
     this.#bucketId = bucketId;
-    this.#place = place;
-    this.#destination = openDestination(place, { network: systemNetwork, clock: systemClock });
+    this.#address = address;
+    this.#destination = openDestination(address, { network: systemNetwork, clock: systemClock });
   }
 
   static async start(kind: 'azimuth' | 's3' = 's3'): Promise<PlainTarget> {
@@ -73,13 +73,13 @@ export class PlainTarget {
     await Promise.all([this.here.close(), this.there.close()]);
   }
 
-  /** Puts an empty bucket in the place of the destination. */
+  /** Replaces the destination with an empty bucket. */
   async loseDestination(): Promise<void> {
     this.#destination.close();
     await this.there.close();
     this.there = await Region.start();
-    this.#place = await this.there.target(this.#place.target.kind);
-    this.#destination = openDestination(this.#place, {
+    this.#address = await this.there.target(this.#address.target.kind);
+    this.#destination = openDestination(this.#address, {
       network: systemNetwork,
       clock: systemClock,
     });
@@ -88,9 +88,9 @@ export class PlainTarget {
   /** `azimuth replication verify --repair`. Returns the verdicts. */
   async repair(): Promise<readonly string[]> {
     const { metadata } = this.here.gateway;
-    const { target, secretKey } = this.#place;
+    const { target, secretKey } = this.#address;
     const purpose = targetSecretPurpose(this.#bucketId, BUCKET);
-    const sealedSecretKey = sealText(TEST_ROOT_KEY, purpose, secretKey);
+    const sealedSecretKey = encryptText(TEST_ROOT_KEY, purpose, secretKey);
     const targets = JSON.stringify({ [BUCKET]: { ...target, sealedSecretKey } });
     const stored = required(await metadata.view.bucket(BUCKET), 'bucket');
     const configurations = { ...stored.configurations, 'replication-targets': targets };
@@ -139,7 +139,7 @@ export class PlainTarget {
     await this.there.s3.send(new PutBucketEncryptionCommand(input));
   }
 
-  /** Removes a version there, as the restore of an old backup would. */
+  /** Removes a version at the destination, as restoring an old backup would. */
   async loseCopy({ key, versionId }: VersionHead): Promise<void> {
     const at = { Bucket: BUCKET, Key: key, VersionId: versionId };
     await this.there.s3.send(new DeleteObjectCommand(at));
@@ -157,7 +157,7 @@ export class PlainTarget {
     return page.entries.map(({ head }) => head!);
   }
 
-  /** Asks for the copies that have this status, as the scans do. Undefined is a backfill. */
+  /** Requeues the copies with this status, as the scans do. Without a status, it backfills. */
   async request(status?: 'FAILED'): Promise<void> {
     const bucket = required(await this.here.gateway.metadata.view.bucket(BUCKET), 'bucket');
     for (const head of [...(await this.heads())].reverse()) {
@@ -175,7 +175,7 @@ export class PlainTarget {
     await this.here.gateway.metadata.index(GROUP, 'UpdateVersion', update);
   }
 
-  /** The next worker begins at the first event that is not handled. */
+  /** Simulates a restart, after which replication resumes at the first unhandled event. */
   restartWorker(): void {
     this.#position = this.#queue.position(GROUP) ?? this.#position;
     this.#queue = new CopyQueue(Infinity);
@@ -203,7 +203,7 @@ export class PlainTarget {
     for (let steps = 0; await this.step(); steps += 1) expect(steps).toBeLessThan(1_000);
   }
 
-  /** What a client reads there; null for 404. */
+  /** Reads an object from the destination; null for 404. */
   async read(Key: string): Promise<string | null> {
     if ((await this.there.find(Key))?.head.isDeleteMarker !== false) return null;
     const { Body } = await this.there.s3.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
@@ -216,7 +216,7 @@ export class PlainTarget {
       const fault = this.fault(head);
       if (fault === 'refused') throw new DestinationError('version', 'SrcObjectNotEligible');
       if (fault === 'none') return put();
-      if (fault === 'lost-answer') await put();
+      if (fault === 'lost-response') await put();
       throw new DestinationError('temporary', 'ServiceUnavailable');
     };
     const destination: Destination = {

@@ -36,31 +36,31 @@ const RULE = {
 };
 const RULES: ReplicationConfiguration = { role: 'r', rules: [RULE] };
 
-/** The same fields for a version here and for its copy there. */
+/** Serialises the fields that a version and its copy must share. */
 function described({ sequence, isDeleteMarker, etag, tags }: VersionHead): string {
   return JSON.stringify({ sequence, isDeleteMarker, etag, tags });
 }
 
 /** The bucket in the other region. */
 export class OtherRegion {
-  /** By key and version id. */
+  /** The received copies, by key and version id. */
   readonly copies = new Map<string, string>();
-  /** For each key, the place of the newest version that has arrived. */
+  /** For each key, the sequence of the newest version that has arrived. */
   readonly #newest = new Map<string, number>();
   /** Copies of an older version that came for the first time after a newer one. */
   outOfOrder = 0;
   requests = 0;
-  /** The latest times that copies have brought. */
+  /** The latest recovery point that a copy has carried. */
   #completeMs = 0;
   #revokedMs = 0;
   /** Every request fails with this error. */
   refusal: readonly [ErrorScope, string] | null = null;
   /** One of so many requests fails; 0 for none. */
   failsOneOf = 0;
-  /** Versions that it refuses. */
+  /** An object key whose versions the destination rejects. */
   refusedKey: string | null = null;
   refusedScope: ErrorScope = 'version';
-  /** It refuses versions with a later date. */
+  /** The replica horizon: the destination rejects versions with a later date. */
   horizonMs = Infinity;
   readonly #clock: VirtualClock;
   readonly #random: Random;
@@ -84,7 +84,7 @@ export class OtherRegion {
       if (head.lastModifiedMs > this.horizonMs)
         throw new DestinationError('version', horizonReason(head.lastModifiedMs));
       this.#store(head);
-      // The answer can be lost too.
+      // The response can be lost too.
       await this.#request();
       return null;
     };
@@ -131,12 +131,12 @@ function idOf({ key, versionId }: Pick<VersionHead, 'key' | 'versionId'>): strin
 
 type Call = (...args: readonly unknown[]) => Promise<unknown>;
 
-/** A process that can die at any call. A dead process gets no answers, and its calls do nothing. */
+/** A process that can crash at any call. Afterwards its calls hang and have no effect. */
 class MortalProcess {
   readonly #signal = new AbortController();
   readonly ended: Promise<void>;
   readonly #random: Random;
-  /** Calls until it dies. */
+  /** The number of calls until the process crashes. */
   #callsLeft: number;
 
   constructor(region: Region, nodeId: string, callsLeft: number) {
@@ -204,7 +204,7 @@ class MortalProcess {
     return this.#callsLeft <= 0;
   }
 
-  /** The process dies before or after the effect of its last call. */
+  /** Runs a call. On the last one, the process crashes before or after its effect. */
   async #call<Result>(call: () => Promise<Result>): Promise<Result> {
     const left = this.#callsLeft;
     this.#callsLeft -= 1;
@@ -218,7 +218,7 @@ class MortalProcess {
   }
 }
 
-/** Node.js drops the fraction of a delay, so a timer can end before the clock shows its time. */
+/** A clock whose timers can fire early, as in Node.js, which truncates fractional delays. */
 function workerClockOf(region: Region): Clock {
   const { clock } = region;
   const early = (delayMs: number): number => Math.max(1, Math.trunc(delayMs));
@@ -243,7 +243,7 @@ export class Region {
   readonly other: OtherRegion;
   /** The nodes that lack the root key. */
   readonly unfit = new Set<string>();
-  /** An index group that answers no worker. */
+  /** An index group that responds to no replication worker. */
   leaderless: string | null = null;
   /** How far the wall clock of the workers is ahead. */
   workerSkewMs = 0;
@@ -394,7 +394,7 @@ export class Region {
     return promised.map(idOf).filter((id) => !copies.has(id));
   }
 
-  /** The versions here, as the other region should have them. */
+  /** Asserts that the other region has the same versions as this one. */
   async expectEqual(): Promise<void> {
     const heads = await this.heads();
     const expected = heads.map((head): [string, string] => [idOf(head), described(head)]);

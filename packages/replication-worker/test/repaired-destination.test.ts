@@ -36,7 +36,7 @@ describe('P5: the recovery point of a destination that has lost its copies', () 
     expect([region.other.copies.size, region.other.completeMs]).toEqual([1, 0]);
   });
 
-  it('does not return after a repair that was cut off, but after a whole one', async () => {
+  it('does not return after a repair that was cut off, but after a complete one', async () => {
     await beginRepair(lost);
     await write();
     expect(await region.missingBeforeRecoveryPoint()).toEqual([]);

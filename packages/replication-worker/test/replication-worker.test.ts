@@ -92,7 +92,7 @@ describe('replication workers', () => {
   });
 
   // Seen with a real MinIO that was killed (test/services/minio.test.ts).
-  it('R-10: goes on after an outage although its timers end early and nobody writes', async () => {
+  it('R-10: continues after an outage although its timers end early and nobody writes', async () => {
     const region = await Region.open(1);
     region.start('a');
     await region.pass(10);
@@ -104,7 +104,7 @@ describe('replication workers', () => {
     await region.expectEqual();
   });
 
-  it('R-11: shows why the destination takes no copies, and goes on when it is mended', async () => {
+  it('R-11: shows why the destination takes no copies, and continues when it is fixed', async () => {
     const region = await Region.open(2);
     const { other } = region;
     const before = region.start('a');
@@ -116,7 +116,7 @@ describe('replication workers', () => {
     expect(states).toEqual(
       KEYS.map(() => ({ rule: 'all', status: 'FAILED', reason: 'DstBucketUnversioned' })),
     );
-    // The next worker knows nothing of the obstacle.
+    // The next replication worker does not know that the destination was blocked.
     before.kill();
     region.start('b');
     await region.pass(30);
@@ -169,7 +169,7 @@ describe('replication workers', () => {
     [other.refusedKey, other.refusedScope] = ['b', 'bucket'];
     for (const key of KEYS) await region.put(key);
     await region.pass(30);
-    // It has left the queue, so only a retry sends it.
+    // The version has left the queue, so only an explicit retry sends it.
     other.refusedKey = null;
     await region.pass(120);
     const failed = (await region.heads()).filter(
@@ -186,7 +186,7 @@ describe('replication workers', () => {
     expect(busy).toHaveLength(2);
     for (const key of KEYS) await region.put(key);
     await region.pass(5);
-    // A copy is a request and its answer.
+    // A copy is a request and its response.
     expect(region.other.requests).toBe(2 * KEYS.length);
     busy[0]!.kill();
     for (const key of KEYS) await region.put(key);

@@ -5,11 +5,11 @@ import { CONNECT_TIMEOUT_MS } from './limits';
 const TIMEOUT_MS_MAX = 16_000;
 
 /**
- * Limits the TLS handshakes of one client with one peer. Each one that times out doubles the limit.
+ * The TLS handshake timeout of one client with one peer. It doubles each time it expires.
  *
- * After a power cut, all processes call the same few metadata nodes. With a fixed limit, such a
- * node works through a queue of handshakes that their clients have given up, while they add new
- * ones, and it never completes one (congestion collapse; RFC 6298, section 5.5, has the same cure).
+ * After a power cut, all processes call the same few metadata nodes. With a fixed timeout, such a
+ * node works through a queue of abandoned handshakes while their clients add new ones, and never
+ * completes one (congestion collapse; RFC 6298, section 5.5, has the same cure).
  */
 export class HandshakeTimer {
   readonly #clock: Clock;
@@ -19,7 +19,7 @@ export class HandshakeTimer {
     this.#clock = clock;
   }
 
-  /** The limit of the next handshake. */
+  /** The timeout of the next TLS handshake. */
   get timeoutMs(): number {
     return this.#timeoutMs;
   }

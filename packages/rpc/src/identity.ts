@@ -22,17 +22,11 @@ export interface TlsMaterial {
   readonly caPem: Buffer;
   readonly certPem: Buffer;
   readonly keyPem: Buffer;
-  /**
-   * Part of this material because every connection to a node needs it. So no connection can ignore
-   * the map.
-   */
+  /** Address overrides. Kept with the TLS material, so that no connection can bypass them. */
   readonly addressMap?: AddressMap;
 }
 
-/**
- * @throws StoreError UNAUTHENTICATED when a file is missing. A process cannot start without an
- *   identity.
- */
+/** Reads a node's CA, certificate and key. @throws StoreError UNAUTHENTICATED if unreadable */
 export function loadTlsMaterial(
   files: FileSystem,
   directory: string,
@@ -61,7 +55,7 @@ export function identityUri(identity: PeerIdentity): string {
 
 const IDENTITY_URI = /^azimuth:\/\/([0-9a-f]{32})\/([a-z0-9-]+)\/([a-z]+)\/([a-z0-9-]+)$/;
 
-/** Null when `uri` is not an Azimuth identity. */
+/** Parses a certificate's identity URI; null when it is not an Azimuth identity. */
 export function parseIdentityUri(uri: string): PeerIdentity | null {
   const match = IDENTITY_URI.exec(uri);
   if (match === null) return null;
@@ -95,10 +89,7 @@ export interface ExpectedPeer {
   readonly expectedNodeId?: string | undefined;
 }
 
-/**
- * Returns undefined when the certificate belongs to the expected peer. The
- * certificate chain is already verified.
- */
+/** Returns an error unless the certificate, whose chain is verified, names the expected peer. */
 export function checkPeerIdentity(
   certificate: Certificate,
   expected: ExpectedPeer,

@@ -7,7 +7,7 @@ export { secureContextOf } from './adapters/credentials';
 export { systemRpc } from './adapters/system-rpc';
 export { dialedAddress } from './address-map';
 export type { Address } from './address-map';
-export { askIdentity } from './ask-identity';
+export { fetchIdentity } from './fetch-identity';
 export { FRAMES_BYTES_MAX } from './frame-writer';
 export type { Frames__Output as Frames } from './gen/azimuth/metadata/v1/Frames';
 export type { Message__Output as WireMessage } from './gen/azimuth/raft/v1/Message';

@@ -10,18 +10,14 @@ export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 export const CONNECT_TIMEOUT_MS = 2_000;
 
 /**
- * A peer that is frozen, or whose packets are lost, does not close its connections. Pings detect
- * it, at the latest after the interval plus the timeout. The timeout allows for a long pause of a
- * busy event loop, which must not look like a dead peer. A connection without an active call is not
- * pinged until the next call begins.
+ * Interval and timeout of keepalive pings, which detect a frozen or partitioned peer within their
+ * sum. The timeout allows for a long pause of a busy event loop, which must not look like a dead
+ * peer. A connection without an active call is not pinged until the next call begins.
  */
 export const KEEPALIVE_INTERVAL_MS = 700;
 export const KEEPALIVE_TIMEOUT_MS = 1_500;
 
-/**
- * The client's pings detect a silent peer soon enough for both sides. The server's pings only free
- * the resources of clients that are gone.
- */
+/** The server's ping interval. Long, as it only reaps dead clients; clients detect failures. */
 export const SERVER_KEEPALIVE_INTERVAL_MS = 30_000;
 
 /**

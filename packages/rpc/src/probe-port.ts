@@ -3,13 +3,13 @@ import type { NetworkContext } from '@azimuth/common';
 import type { Address } from './address-map';
 
 /**
- * - `refuses`: nothing listens on the port. A process that is slow, frozen or cut off never causes
- *   this answer, so it proves that the process has ended.
- * - `silent`: the process did not react in time, or its machine cannot be reached.
+ * The result of a TCP probe. `refuses`: nothing listens, which proves that the process has exited;
+ * a slow, frozen or partitioned one never causes this. `silent`: the process did not respond in
+ * time, or its machine is unreachable.
  */
-export type PortState = 'answers' | 'refuses' | 'silent';
+export type PortState = 'responds' | 'refuses' | 'silent';
 
-/** The wait has several steps, so that a stall of this process uses up only one of them. */
+/** Number of steps in a probe's timeout, so that a stall of this process uses up only one. */
 const WAIT_STEPS = 5;
 
 /**
@@ -36,9 +36,9 @@ export function probePort(
     wait(WAIT_STEPS);
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       if (code === 'ECONNREFUSED') finish('refuses');
-      else finish(code === 'ECONNRESET' ? 'answers' : 'silent');
+      else finish(code === 'ECONNRESET' ? 'responds' : 'silent');
     });
-    socket.once('end', () => finish('answers'));
+    socket.once('end', () => finish('responds'));
     socket.end().resume();
   });
 }

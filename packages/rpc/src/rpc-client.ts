@@ -122,8 +122,8 @@ export class RpcClient<Service extends Methods<keyof Service>> {
   }
 
   /**
-   * grpc-js has no timeout for the TCP handshake, and the kernel doubles the time between its SYNs.
-   * After a long partition, a channel could stay unconnected for another minute.
+   * Replaces a channel that fails to connect in time. grpc-js has no TCP connect timeout, and after
+   * a long partition the kernel's SYN backoff could delay the connection by another minute.
    */
   async #replaceStuckChannel(): Promise<void> {
     this.#isConnecting = true;

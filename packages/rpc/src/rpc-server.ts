@@ -17,7 +17,7 @@ import type {
 
 export interface ServerOptions extends RpcAccess {
   readonly host: string;
-  /** 0 selects a free port. */
+  /** The port to listen on; 0 selects a free one. */
   readonly port: number;
   readonly logger: Logger;
 }
@@ -106,7 +106,7 @@ function serve(
     resume: () => call.resume(),
     end: () => end({ code: STATUS.OK, details: 'OK' }),
     fail: (error) => {
-      // The caller learns nothing of such an error, so this is its only trace.
+      // Log unexpected errors here, because the caller sees only INTERNAL.
       if (!(error instanceof StoreError))
         logger.error({ error, method: method.path, peer: peer.nodeId }, 'RPC handler failed');
       end(statusOfError(error));

@@ -34,19 +34,19 @@ export function serveSession(
   { clock, logger, onClose }: SessionOptions,
 ): RequestListener<Frames> {
   const { peer } = call;
-  let inWork = 0;
+  let inFlight = 0;
   let isOver = false;
-  const answers = new FrameWriter(clock, () => {
-    inWork -= 1;
-    if (inWork === CONCURRENCY_MAX - 1) call.resume();
+  const responses = new FrameWriter(clock, () => {
+    inFlight -= 1;
+    if (inFlight === CONCURRENCY_MAX - 1) call.resume();
     return true;
   });
   const abandon = (): void => {
     isOver = true;
-    answers.clear();
+    responses.clear();
   };
-  const answer = (id: number, body: Buffer): void => {
-    if (!isOver) answers.push({ id, body });
+  const respond = (id: number, body: Buffer): void => {
+    if (!isOver) responses.push({ id, body });
   };
   // A handler that rejects has a bug. The caller learns that the remaining responses are lost.
   const fail = (error: unknown): void => {
@@ -55,15 +55,15 @@ export function serveSession(
     logger.error({ error, peer: peer.nodeId }, 'session handler failed');
     call.fail(error);
   };
-  answers.use(call);
+  responses.use(call);
   return {
     onMessage: ({ frames }) => {
-      inWork += frames.length;
+      inFlight += frames.length;
       for (const { id, body } of frames) {
-        if (id === PING_ID) answer(id, Buffer.alloc(0));
-        else handler(body, peer).then((bytes) => answer(id, bytes), fail);
+        if (id === PING_ID) respond(id, Buffer.alloc(0));
+        else handler(body, peer).then((bytes) => respond(id, bytes), fail);
       }
-      if (inWork >= CONCURRENCY_MAX) call.pause();
+      if (inFlight >= CONCURRENCY_MAX) call.pause();
     },
     onHalfClose: () => {
       abandon();

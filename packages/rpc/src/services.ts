@@ -7,7 +7,7 @@ import type { MetadataDefinition } from './gen/azimuth/metadata/v1/Metadata';
 import type { RaftDefinition } from './gen/azimuth/raft/v1/Raft';
 import type { StorageDefinition } from './gen/azimuth/storage/v1/Storage';
 
-/** `src/` and `dist/` lie equally deep, so this holds for both. */
+/** The repository's `proto/` folder. The relative path is the same from `src/` and `dist/`. */
 const PROTO_DIRECTORY = join(__dirname, '..', '..', '..', 'proto');
 
 /** Loads the services and messages of a file in `proto/`. protobufjs encodes them. */

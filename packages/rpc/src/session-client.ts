@@ -14,12 +14,12 @@ const IN_FLIGHT_CALLS_MAX = 8_192;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 const RECONNECT_BACKOFF = { baseMs: 100, maxMs: 1_000 };
 const RECONNECT_DELAY_MS_MIN = 20;
-/** An unused connection is closed after this time. The channel pings as seldom. */
+/** Idle timeout of a connection, and the interval of the channel's own keepalive pings. */
 const IDLE_MS = 30_000;
-/** An answer that is this late makes the client ping the peer (C5). */
+/** A response that is this late makes the client ping the peer (C5). */
 const OVERDUE_MS = 200;
 
-/** The id of a frame that the server answers at once, without its handler. */
+/** The frame id of a ping, to which the server responds at once, without its handler. */
 export const PING_ID = 0;
 const PING = { id: PING_ID, body: Buffer.alloc(0) };
 
@@ -45,7 +45,7 @@ type MetadataStub = RpcClient<typeof metadataService>;
 
 type State =
   | { readonly kind: 'idle' }
-  /** `error` has ended the last connection, or the last attempt. */
+  /** `error` is why the previous connection or attempt failed; null on the first attempt. */
   | {
       readonly kind: 'connecting';
       readonly stub: MetadataStub;
@@ -57,17 +57,16 @@ type State =
 
 /**
  * The client side of `Metadata/Session`: one long-lived stream to one metadata node. All calls of
- * one event-loop turn are sent in one message.
+ * one event loop iteration are sent in one message.
  *
- * C1 A call ends exactly once: with its response, or with UNAVAILABLE, TIMEOUT, OVERLOADED or
- *    CANCELLED.
+ * C1 A call ends exactly once: with its response, or UNAVAILABLE, TIMEOUT, OVERLOADED or CANCELLED.
  * C2 UNAVAILABLE has `detail.sent`. False means that the body never left this process, so the peer
  *    cannot have acted on it.
  * C3 There are at most `inFlightCallsMax` calls and IN_FLIGHT_BYTES_MAX bytes of bodies at a time.
  * C4 While the peer is known to be unreachable, calls fail at once, so that the caller can try
- *    another. This includes attempts to reconnect: the address of a deleted pod answers nothing.
- * C5 While an answer is overdue, the client pings the peer. If then nothing at all arrives for
- *    KEEPALIVE_TIMEOUT_MS, the peer counts as unreachable. Answers that come in time need no pings.
+ *    another. This includes attempts to reconnect: the address of a deleted pod never responds.
+ * C5 While a response is overdue, the client pings the peer. If then nothing at all arrives for
+ *    KEEPALIVE_TIMEOUT_MS, the peer counts as unreachable. Timely responses need no pings.
  *
  * The client connects at the first call. After that it reconnects by itself, with backoff, until
  * `close`. Without calls for IDLE_MS it closes the connection or stops trying, until the next call.
@@ -85,10 +84,10 @@ export class SessionClient {
   #inFlightBytes = 0;
   #nextId = 1;
   #attempt = 0;
-  /** When the connection was lost, or a call last found none. */
+  /** When a connection was last needed but missing. Reconnecting stops IDLE_MS later. */
   #wantedMs = 0;
   #cancelIdleCheck: () => void = () => undefined;
-  /** Null unless a ping waits for its answer. */
+  /** Cancels the timeout of the outstanding ping; null when there is none. */
   #cancelPing: (() => void) | null = null;
 
   constructor(peer: PeerAddress, options: SessionClientOptions) {
@@ -109,7 +108,7 @@ export class SessionClient {
   /**
    * Sends `body` and resolves with the response. See C1 to C4 for the errors.
    *
-   * @param waitMs how long the server may hold the answer back, as part of `timeoutMs`
+   * @param waitMs how long the server may hold the response back, as part of `timeoutMs`
    */
   call(body: Buffer, timeoutMs: number, waitMs = 0): Promise<Buffer> {
     const refusal = this.#refusal(body.length);
@@ -196,7 +195,7 @@ export class SessionClient {
     this.#checkIdle();
   }
 
-  /** Uses one timer for all calls. It checks whether any call was made since the timer was set. */
+  /** Closes the connection after an IDLE_MS period without calls. One timer serves all calls. */
   #checkIdle(): void {
     const nextId = this.#nextId;
     this.#cancelIdleCheck = this.#clock.schedule(IDLE_MS, () => {
@@ -209,12 +208,12 @@ export class SessionClient {
     });
   }
 
-  /** C5. */
+  /** Pings the peer, and drops the connection if nothing arrives in time (C5). */
   #ping(): void {
     if (this.#state.kind !== 'open' || this.#cancelPing !== null) return;
     this.#outgoing.push(PING);
     this.#cancelPing = this.#clock.schedule(KEEPALIVE_TIMEOUT_MS, () => {
-      // After a stall of this process, timers run before the sockets are read.
+      // Wait a little longer: after a stall of this process, timers run before sockets are read.
       this.#cancelPing = this.#clock.schedule(OVERDUE_MS / 10, () =>
         this.#lose(new StoreError('TIMEOUT', { peer: this.#address() })),
       );
@@ -226,7 +225,7 @@ export class SessionClient {
     this.#cancelPing = null;
   }
 
-  /** False for a call that timed out while it waited. It must not be sent any more. */
+  /** Marks a call as sent. Returns false when it has timed out in the queue and must be dropped. */
   #markSent(id: number): boolean {
     const pending = this.#pending.get(id);
     if (pending !== undefined) pending.isSent = true;

@@ -52,7 +52,7 @@ export interface ChannelOptions extends Address {
   readonly checkPeer: (certificate: Certificate) => Error | undefined;
   /** The time between keepalive pings while a call is open. */
   readonly pingIntervalMs: number;
-  /** The timer of the channel that this one replaces. */
+  /** The handshake timer of a replaced channel, so that its backoff carries over. */
   readonly handshakeTimer?: HandshakeTimer;
 }
 
@@ -100,7 +100,7 @@ export interface ClientCall<Request = Buffer> extends MessageWriter<Request> {
 
 export interface ResponseListener {
   onMessage(message: Buffer): void;
-  /** Called exactly once, and last. */
+  /** Receives the call's final status. Called exactly once, after all messages. */
   onStatus(status: CallStatus): void;
 }
 

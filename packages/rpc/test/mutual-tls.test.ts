@@ -98,8 +98,8 @@ describe('mutual TLS between the nodes (T20)', () => {
     stub.call('GetHealth', {}, { timeoutMs: TIMEOUT_MS });
 
   it('lets an allowed role in and tells the handler who it is', async () => {
-    const answer = await health(open(await makeTls(authority, 'gateway')));
-    expect(answer).toMatchObject({ isServing: true });
+    const response = await health(open(await makeTls(authority, 'gateway')));
+    expect(response).toMatchObject({ isServing: true });
     expect(callers).toEqual(['gateway']);
   });
 

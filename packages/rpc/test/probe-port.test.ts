@@ -16,7 +16,7 @@ describe('a probe of a port', () => {
   it('tells a running process from one that has ended', async () => {
     const { server, address } = await listen();
     expect(await probePort(address, 60_000, { network: systemNetwork, clock: systemClock })).toBe(
-      'answers',
+      'responds',
     );
     await once(server.close(), 'close');
     expect(await probePort(address, 60_000, { network: systemNetwork, clock: systemClock })).toBe(
@@ -24,7 +24,7 @@ describe('a probe of a port', () => {
     );
   });
 
-  it('does not take an accepted connection for an answer', async () => {
+  it('does not take an accepted connection for a response', async () => {
     const { server, address } = await listen(true);
     const state = probePort(address, 200, { network: systemNetwork, clock: systemClock });
     const [socket] = (await once(server, 'connection')) as [Socket];

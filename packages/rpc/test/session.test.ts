@@ -93,24 +93,24 @@ describe('SessionClient and serveSession', () => {
     }
   };
 
-  it('answers each call with its own answer, whatever the order they come in', async () => {
+  it('matches each call with its own response, whatever the order they come in', async () => {
     const waiting: (() => void)[] = [];
     const server = await serve(async (body) => {
       await new Promise<void>((resolve) => {
         waiting.push(resolve);
         if (waiting.length === 100) for (const next of waiting.reverse()) next();
       });
-      return Buffer.concat([Buffer.from('answer to '), body]);
+      return Buffer.concat([Buffer.from('response to '), body]);
     });
     const client = await connect(server.port);
     const calls = Array.from({ length: 100 }, (_, i) =>
       client.call(Buffer.from(`${i}`), TIMEOUT_MS),
     );
-    const answers = await Promise.all(calls);
-    expect(answers.map(String)).toEqual(calls.map((_, i) => `answer to ${i}`));
+    const responses = await Promise.all(calls);
+    expect(responses.map(String)).toEqual(calls.map((_, i) => `response to ${i}`));
   });
 
-  it('sends what one event-loop turn has to say in one message', async () => {
+  it('sends the calls of one event loop iteration in one message', async () => {
     const server = await serve((body) => Promise.resolve(body));
     const client = await connect(server.port);
     await client.call(Buffer.from('connect'), TIMEOUT_MS);
@@ -153,14 +153,14 @@ describe('SessionClient and serveSession', () => {
     const server = await serve((body) => Promise.resolve(body));
     const client = await connect(server.port);
     const bodies = Array.from({ length: 24 }, (_, i) => Buffer.alloc(FRAMES_BYTES_MAX / 2, i));
-    const answers = await Promise.all(bodies.map((body) => client.call(body, 20_000)));
-    expect(answers.every((answer, i) => answer.equals(bodies[i]!))).toBe(true);
+    const responses = await Promise.all(bodies.map((body) => client.call(body, 20_000)));
+    expect(responses.every((response, i) => response.equals(bodies[i]!))).toBe(true);
     await expect(client.call(Buffer.alloc(FRAMES_BYTES_MAX + 1), 1)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
     });
   });
 
-  it('C1: a call without an answer ends with TIMEOUT', async () => {
+  it('C1: a call without a response ends with TIMEOUT', async () => {
     const server = await serve(() => new Promise(() => undefined));
     const client = await connect(server.port);
     await expect(client.call(Buffer.from('x'), 50)).rejects.toMatchObject({ code: 'TIMEOUT' });
@@ -201,7 +201,7 @@ describe('SessionClient and serveSession', () => {
     expect(performance.now() - startedMs).toBeLessThan(50);
   });
 
-  it('gives up on a peer that accepts and stays silent, as a frozen process does', async () => {
+  it('gives up on a peer that accepts and never responds, as a frozen process does', async () => {
     const sockets: Socket[] = [];
     const frozen = createServer((socket) => sockets.push(socket.resume()));
     frozen.listen(0, '127.0.0.1');
@@ -219,7 +219,7 @@ describe('SessionClient and serveSession', () => {
     frozen.close();
   });
 
-  it('reaches a peer whose queue of handshakes is longer than its first patience', async () => {
+  it('reaches a peer whose queue of handshakes is longer than its first timeout', async () => {
     const { port } = await serve((body) => Promise.resolve(body));
     const busy = createServer({ pauseOnConnect: true }, (socket) => {
       systemClock.schedule(1.25 * CONNECT_TIMEOUT_MS, () => {
@@ -232,7 +232,7 @@ describe('SessionClient and serveSession', () => {
     busy.close();
   }, 20_000);
 
-  it('pitfall 29: notices within seconds that a connected peer no longer answers', async () => {
+  it('pitfall 29: notices within seconds that a connected peer no longer responds', async () => {
     const server = await serve((body) => Promise.resolve(body));
     const pairs: [Socket, Socket][] = [];
     const proxy = createServer((inside) => {
@@ -260,21 +260,21 @@ describe('SessionClient and serveSession', () => {
     proxy.close();
   });
 
-  it('C5: the server answers a ping itself', async () => {
+  it('C5: the server responds to a ping itself', async () => {
     const server = await serve(() => new Promise(() => undefined));
     const pings: (() => void)[] = [];
-    let onAnswer: () => void = () => undefined;
-    const answered = new Promise<void>((resolve) => (onAnswer = resolve));
+    let onResponse: () => void = () => undefined;
+    const responded = new Promise<void>((resolve) => (onResponse = resolve));
     const schedule: Clock['schedule'] = (delayMs, callback) => {
       if (delayMs === 200) pings.push(callback);
-      // Only an answer ends the wait for one.
-      return delayMs === 1_500 ? onAnswer : () => undefined;
+      // The keepalive timer (1,500 ms) is cancelled only when a response arrives.
+      return delayMs === 1_500 ? onResponse : () => undefined;
     };
     const client = await connect(server.port, { clock: { ...systemClock, schedule } });
     client.call(Buffer.from('x'), TIMEOUT_MS).catch(() => undefined);
     while (!client.isConnected) await new Promise(setImmediate);
     pings.shift()?.();
-    await answered;
+    await responded;
     expect(client.isConnected).toBe(true);
   });
 

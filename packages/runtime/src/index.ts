@@ -1,7 +1,7 @@
 export { systemHost } from './adapters/system-host';
 export type { Host } from './host';
 export { memoized, selectBuckets } from './jobs/bucket-changes';
-export { runningScans, scanPartitions, takeTurn } from './jobs/bucket-scans';
+export { runningScans, scanPartitions, runTimeSlice } from './jobs/bucket-scans';
 export type { ScanJob } from './jobs/bucket-scans';
 export { BucketSchedule } from './jobs/bucket-schedule';
 export type { Job, Partition } from './jobs/job';

@@ -16,7 +16,7 @@ export interface NodeEndpoints extends AdminEndpoints {
 export interface NodeHost {
   readonly host: Host;
   readonly local: LocalNodes;
-  /** The identity that the host gives to the node, instead of files. */
+  /** The node's TLS identity, when the server supplies it instead of `tlsDirectory`. */
   readonly tls?: TlsMaterial | undefined;
   /** What a gateway needs of its server to serve the admin API. */
   readonly admin?:
@@ -28,7 +28,7 @@ export interface NodeHost {
     | undefined;
   /** True while the host starts other nodes, and so would keep requests waiting. */
   readonly isBusy?: () => boolean;
-  /** Present when the node is one of the workers of a server. */
+  /** Present when the node runs in one of a server's worker processes. */
   readonly worker?: { readonly siblings: Siblings; readonly listen: Listen } | undefined;
   /** Publishes the metrics and the health of the node until `close`. */
   serveAdmin(
@@ -37,7 +37,7 @@ export interface NodeHost {
   ): Promise<{ readonly port: number; close(): Promise<void> }>;
 }
 
-/** @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED: no node starts without an identity */
+/** Loads a node's TLS identity. @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED */
 export function tlsOfNode(
   config: Pick<NodeConfig, 'tlsDirectory' | 'addressMap'>,
   { tls, host }: NodeHost,

@@ -26,7 +26,7 @@ export type {
   BucketConfigurations,
 } from './bucket-rules/bucket-configuration';
 export { matchCors } from './bucket-rules/cors';
-export type { CorsQuestion, CorsRule } from './bucket-rules/cors';
+export type { CorsRequest, CorsRule } from './bucket-rules/cors';
 export {
   bucketKeysOf,
   encryptionOf,
@@ -170,7 +170,7 @@ export { Provisioner } from './client/provisioning';
 export { S3RequestSigner } from './client/s3-request-signer';
 export type { S3Credentials } from './client/s3-request-signer';
 export { S3Session } from './client/s3-session';
-export type { CredentialProvider, S3Answer, S3Call, S3Endpoint } from './client/s3-session';
+export type { CredentialProvider, S3ClientResponse, S3Call, S3Endpoint } from './client/s3-session';
 export { parseTaggingResponse } from './client/tag-set';
 export { withTrailingChecksum } from './client/trailing-checksum';
 export { encodeKey, encodeQuery, encodeValue } from './client/url-encoding';
@@ -200,10 +200,10 @@ export {
 } from './messages/headers/header-parameters';
 export { checkHeaderSection, listItems, parseHeaders } from './messages/headers/headers';
 export type { Headers } from './messages/headers/headers';
-export { asksForNothing, changesEffect, checkHeaders } from './messages/headers/known-headers';
+export { isEmptyHeader, changesEffect, checkHeaders } from './messages/headers/known-headers';
 export {
-  asksForBucketLock,
-  asksForBypass,
+  requestsBucketLock,
+  requestsBypass,
   BYPASS,
   EVENT_HOLD,
   EVENT_HOLD_PERIOD,

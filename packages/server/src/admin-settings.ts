@@ -35,7 +35,7 @@ const identitySchema = z.object({
   region: z.string().optional(),
 });
 
-/** The admin identity of a cluster, and the server that has it. The root key is not proven. */
+/** The credentials and addresses for administering a cluster. The root key is unverified. */
 export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadataPeers'> {
   readonly tls: TlsMaterial;
   readonly region?: string | undefined;
@@ -44,7 +44,7 @@ export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadat
   readonly isRootAccessKeyUnproven?: boolean;
   /** The data directory of the server. */
   readonly data?: string;
-  /** `address` is its admin port at its last start. */
+  /** The server that these settings come from. `address` is its admin port at the last startup. */
   readonly server?: {
     readonly name: string;
     readonly address: HostPort;
@@ -109,7 +109,7 @@ export function serverFaultsOf(files: FileSystem, data: string): string[] {
   if (readState(files, data)?.hasOldDisks !== true) return [];
   return [
     'OLD DISKS: all disks of this server were restored from an older copy, so newer objects may ' +
-      'be lost; see "Old disks under newer metadata" in docs/operations/server.md',
+      'be lost; see "Rolled-back disks under newer metadata" in docs/operations/server.md',
   ];
 }
 
@@ -138,7 +138,7 @@ export function hostIdentitiesOf(
   };
 }
 
-/** Returns the cluster secret of the server, as the setting. @throws as `adminSettingsOf` */
+/** Returns the server's cluster secrets, comma-separated. @throws as `adminSettingsOf` */
 export function clusterSecretOf(sources: ConfigSources, host: Host): string {
   const config = parseServerConfig(sources, host);
   requireCertificates(host.files, config.data, requireKeys(host.files, config));
@@ -147,7 +147,7 @@ export function clusterSecretOf(sources: ConfigSources, host: Host): string {
 
 type RootCredentials = Pick<ClusterKeys, 'accessKey' | 'secretKey'> & { readonly region: string };
 
-/** Returns the root credentials that these settings give. They are not proven. */
+/** Derives the root credentials from the settings, without checking that the gateway uses them. */
 export function rootCredentialsOf(sources: ConfigSources, host: Host): RootCredentials {
   const config = parseServerConfig(sources, host);
   return credentialsOf(host.files, config, requireKeys(host.files, config));

@@ -1,23 +1,23 @@
-import { sealStoredSecret } from './cluster-secret';
+import { encryptStoredSecret } from './cluster-secret';
 import type { ServerContext } from './server-context';
 import { hashOfRootKey } from './server-state';
 
 const POLL_MS = 50;
 
 /**
- * Binds the data directory to the root key of this start, once the server is ready with it. So a
- * start with a wrong key changes nothing, and the key of the last good start still works.
+ * Binds the data directory to the configured root key once the server is ready. A startup with a
+ * wrong key therefore changes nothing, and the last good key still works.
  */
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    // After the last look, because a server may be stopped right after it has become ready.
+    // Check the signal after readiness: a server may be stopped right after it becomes ready.
     if (signal.aborted) return;
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }
   try {
     state.change({ rootKeyHash: hashOfRootKey(keys.rootKey) });
-    if (sealStoredSecret(context.files, config)) return;
+    if (encryptStoredSecret(context.files, config)) return;
     logger.warn(
       { hint: 'see "Keep the secret off the disk" in docs/operations/server.md' },
       'the cluster secret is in the data directory, so a copy of it controls the cluster',

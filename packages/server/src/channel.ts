@@ -3,13 +3,13 @@ import { createBirpc } from 'birpc';
 
 type Functions<Calls> = { [Name in keyof Calls]: (...args: never[]) => unknown };
 
-/** The other end. Calls reject with its StoreError, or with UNAVAILABLE when it has gone. */
+/** An RPC client for a pipe's peer. Calls reject with its StoreError, or UNAVAILABLE if closed. */
 export interface Channel<Calls extends Functions<Calls>> {
   call<Name extends keyof Calls>(
     name: Name,
     ...args: Parameters<Calls[Name]>
   ): Promise<Awaited<ReturnType<Calls[Name]>>>;
-  /** A call without an answer. */
+  /** Sends a one-way call, which has no response. */
   tell<Name extends keyof Calls>(name: Name, ...args: Parameters<Calls[Name]>): void;
 }
 
@@ -19,21 +19,21 @@ export interface Pipe {
 }
 
 /**
- * Serves `own` over a pipe that carries plain data, and calls the other end.
+ * Opens two-way RPC over a message pipe: serves the methods of `own`, and calls the peer's.
  *
- * @param reason of the error with which calls fail after `close`
+ * @param reason the error reason with which calls fail after `close`
  */
 export function openChannel<Remote extends Functions<Remote>>(
   own: object,
   pipe: Pipe,
-  reason = 'the worker has ended',
+  reason = 'the worker has exited',
 ): Channel<Remote> & { close(): void } {
   const gone = (): StoreError => new StoreError('UNAVAILABLE', { reason });
   const rpc = createBirpc<Record<string, (...args: unknown[]) => unknown>, object>(own, {
     post: (message: object) => pipe.send(message),
     on: (listener) => pipe.onMessage(listener),
     timeout: -1,
-    // A clone of an error has only its message and its stack.
+    // Send a StoreError's code and detail explicitly: cloning keeps only message and stack.
     serialize: (message: { e?: unknown }) =>
       message.e instanceof StoreError
         ? { ...message, e: { code: message.e.code, detail: message.e.detail } }

@@ -5,9 +5,9 @@ import {
   invalidArgument,
   parseConfig,
   requireStrongCredentials,
-  sealText,
+  encryptText,
   splitRootKey,
-  tryOpenText,
+  tryDecryptText,
   writeDurably,
 } from '@azimuth/common';
 import type { FileSystem, Random } from '@azimuth/common';
@@ -16,14 +16,14 @@ import { serverConfigSchema } from './server-config';
 import type { ServerConfig } from './server-config';
 
 const FILE = 'cluster-secret';
-/** A sealed secret is this prefix, and one sealed text for each root key, with colons. */
-const SEALED = 'sealed:';
+/** Prefix of an encrypted cluster secret. One ciphertext per root key follows, colon-separated. */
+const ENCRYPTED_PREFIX = 'sealed:';
 
 /** The keys that all servers of a cluster share. They derive them from the cluster secret. */
 export interface ClusterKeys {
   /** Private keys of the trusted certificate authorities. The first one signs. */
   readonly authoritySeeds: readonly Buffer[];
-  /** Seals the certificates in a data directory. It has the form of a root key. */
+  /** Encrypts the certificates in a data directory. Same format as a root key. */
   readonly fileKey: Buffer;
   /** Authenticates the admin API on the admin port. It has the form of a root key. */
   readonly adminKey: Buffer;
@@ -47,35 +47,35 @@ export function createSecret(files: FileSystem, config: ServerConfig, random: Ra
 }
 
 /**
- * Seals the secret in the data directory with the root key of the settings, which must be proven.
- * Returns false when the settings have none, so that the secret stays in clear.
+ * Encrypts the cluster secret in the data directory with the configured root key, which must be
+ * verified. Returns false when no root key is configured, so the secret stays in plaintext.
  */
-export function sealStoredSecret(files: FileSystem, config: ServerConfig): boolean {
+export function encryptStoredSecret(files: FileSystem, config: ServerConfig): boolean {
   const stored = storedText(files, config.data);
   if (stored === null) return true;
   if (config.rootKey === undefined) return false;
-  const secret = stored.startsWith(SEALED) ? tryOpen(stored, config.rootKey) : stored;
+  const secret = stored.startsWith(ENCRYPTED_PREFIX) ? tryDecrypt(stored, config.rootKey) : stored;
   if (secret !== null) writeSecret(files, config, secret);
   return true;
 }
 
 /**
- * The secret gives all rights. In clear, it may lie only beside the metadata and a gateway.
- *
- * @throws StoreError INVALID_ARGUMENT when a server with fewer roles has it so, or would create it
+ * Rejects a plaintext cluster secret on disk unless the server has both the metadata and the
+ * gateway role, because the secret grants all rights.
+ * @throws StoreError INVALID_ARGUMENT when a server with fewer roles stores or would create one
  */
 export function refuseExposedSecret(files: FileSystem, config: ServerConfig): void {
   const { data, roles, rootKey, clusterSecret } = config;
   if (rootKey !== undefined || (roles.includes('metadata') && roles.includes('gateway'))) return;
   const stored = storedText(files, data);
-  if (stored === null ? clusterSecret.length > 0 : stored.startsWith(SEALED)) return;
+  if (stored === null ? clusterSecret.length > 0 : stored.startsWith(ENCRYPTED_PREFIX)) return;
   throw invalidArgument(
     `a server with the roles "${roles.join()}" must not keep the cluster secret in its data directory`,
     `keep it on another device, not in ${secretPath(data)}, and set AZIMUTH_CLUSTER_SECRET to it or to file:PATH`,
   );
 }
 
-/** Returns the cluster secrets in clear, from the settings or else from the data directory. */
+/** Returns the plaintext cluster secrets, from the settings or else from the data directory. */
 export function secretsOf(
   files: FileSystem,
   { data, clusterSecret, rootKey }: ServerConfig,
@@ -85,12 +85,12 @@ export function secretsOf(
       .clusterSecret;
   return (clusterSecret.length > 0 ? clusterSecret : parse(storedText(files, data))).flatMap(
     (secret) => {
-      if (!secret.startsWith(SEALED)) return secret;
-      const text = rootKey === undefined ? null : tryOpen(secret, rootKey);
+      if (!secret.startsWith(ENCRYPTED_PREFIX)) return secret;
+      const text = rootKey === undefined ? null : tryDecrypt(secret, rootKey);
       if (text !== null) return parse(text);
       throw invalidArgument(
-        `the cluster secret is sealed, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
-        'set AZIMUTH_ROOT_KEY as at the last start of the server; to change it, name both keys: NEW,OLD',
+        `the cluster secret is encrypted, and the root key is ${rootKey === undefined ? 'missing' : 'wrong'}`,
+        'set AZIMUTH_ROOT_KEY as at the last startup of the server; to change it, name both keys: NEW,OLD',
       );
     },
   );
@@ -126,7 +126,7 @@ export function adminKeyOf(secrets: readonly string[]): Buffer {
   return Buffer.concat(secrets.map((each) => derive(each, 'admin api')));
 }
 
-/** Names the root credentials. Without the cluster secret, nobody can test a guess against it. */
+/** An HMAC of the root credentials. Testing a guess against it needs the cluster secret. */
 export function credentialsHash({ fileKey, accessKey, secretKey }: ClusterKeys): string {
   return createHmac('sha256', fileKey)
     .update(JSON.stringify([accessKey, secretKey]))
@@ -139,20 +139,20 @@ function storedText(files: FileSystem, data: string): string | null {
     : null;
 }
 
-/** Each root key seals a copy, so that a rotation can go on or back. */
+/** Stores the cluster secret, encrypted once per root key so that a rotation can roll back. */
 function writeSecret(files: FileSystem, { data, rootKey }: ServerConfig, secret: string): void {
-  const copies = rootKey && splitRootKey(rootKey).map((key) => sealText(key, FILE, secret));
+  const copies = rootKey && splitRootKey(rootKey).map((key) => encryptText(key, FILE, secret));
   writeDurably(
     files,
     secretPath(data),
-    `${copies === undefined ? secret : SEALED + copies.join(':')}\n`,
+    `${copies === undefined ? secret : ENCRYPTED_PREFIX + copies.join(':')}\n`,
   );
 }
 
-function tryOpen(sealed: string, rootKey: Buffer): string | null {
-  const copies = sealed.slice(SEALED.length).split(':');
+function tryDecrypt(encrypted: string, rootKey: Buffer): string | null {
+  const copies = encrypted.slice(ENCRYPTED_PREFIX.length).split(':');
   return (
-    copies.map((copy) => tryOpenText(rootKey, FILE, copy)).find((text) => text !== null) ?? null
+    copies.map((copy) => tryDecryptText(rootKey, FILE, copy)).find((text) => text !== null) ?? null
   );
 }
 

@@ -6,8 +6,8 @@ import type { ConfigSources } from '@azimuth/common';
 import { recoveryEpochOf } from '@azimuth/records';
 import type { Host } from '@azimuth/runtime';
 
-import { metadataDirectory, setAside } from './joining/replica-directory';
-import { askServers, requireStopped } from './recovery/ask-servers';
+import { metadataDirectory, quarantine } from './joining/replica-directory';
+import { probeServers, requireStopped } from './recovery/probe-servers';
 import { parseServerConfig } from './server-config';
 import type { ServerConfig } from './server-config';
 import { findDisks, readDisks } from './server-disks';
@@ -22,8 +22,8 @@ import {
 import type { ClusterMember, ServerState } from './server-state';
 
 /**
- * Lets a stopped server start without something that it once had. Deletes no data. Returns what it
- * has done, for the operator.
+ * Lets a stopped server start without a lost directory, or with older metadata. Deletes no data.
+ * Returns lines that tell the operator what was done.
  *
  * @param lost a disk, the metadata directory, the data directory, or the word `history`
  * @throws StoreError INVALID_ARGUMENT; UNAVAILABLE while the server runs
@@ -37,7 +37,7 @@ export async function declareLost(
   const data = resolve(config.data);
   const path = resolve(lost);
   if (path === data && isStateCorrupt(host.files, data)) {
-    // Only the settings still know the address.
+    // The state file is corrupt, so take the server's address from the settings.
     await requireStopped({ address: config }, host);
     host.files.renameSync(
       join(data, STATE_FILE_NAME),
@@ -72,7 +72,7 @@ export async function declareLost(
     writeState(host.files, data, withoutReplica(state, host.random));
     return [
       ...moved(path, host),
-      'at its next start, the server fetches the metadata from the others',
+      'at its next startup, the server fetches the metadata from the others',
     ];
   }
   const disks = state.disks.filter((disk) => disk.path !== path);
@@ -92,8 +92,8 @@ export async function declareLost(
 }
 
 /**
- * True for files without a `disk.json`, which would stop the next start. A running server leaves
- * some in the mount point of a disk that goes away.
+ * True when a disk directory has files but no `disk.json`, which would fail the next startup. A
+ * running server leaves such files in the mount point of a disk that gets unmounted.
  */
 function hasStrayFiles(disk: string, host: Host): Promise<boolean> {
   return readDisks([disk], host).then(
@@ -102,7 +102,7 @@ function hasStrayFiles(disk: string, host: Host): Promise<boolean> {
   );
 }
 
-/** Makes the server a new one. Disks that the data directory does not name stay as they are. */
+/** Resets the server to have no cluster, and quarantines its metadata and recorded disks. */
 async function loseServer(data: string, state: ServerState | null, host: Host): Promise<string[]> {
   const disks = await findDisks(state?.disks.map(({ path }) => path) ?? [], host);
   const own = disks.filter(({ clusterId }) => clusterId === state?.cluster?.clusterId);
@@ -113,7 +113,7 @@ async function loseServer(data: string, state: ServerState | null, host: Host): 
     host.files.mkdirSync(data, { recursive: true, mode: 0o700 });
     writeDurably(host.files, join(data, LOST_MARK), '');
   } else {
-    // The files that were set aside can be opened only with this one.
+    // Keep the old state file, which is needed to open the quarantined files.
     writeDurably(
       host.files,
       join(data, `server-${host.clock.wallMs()}.json`),
@@ -125,18 +125,18 @@ async function loseServer(data: string, state: ServerState | null, host: Host): 
       disks: [],
     });
   }
-  return [...lines, 'start the server with --join; without it, it founds a new cluster'];
+  return [...lines, 'start the server with --join; without it, it bootstraps a new cluster'];
 }
 
 function moved(directory: string, host: Host): string[] {
-  const folder = setAside(host.files, directory, host.clock.wallMs());
+  const folder = quarantine(host.files, directory, host.clock.wallMs());
   return folder === null ? [] : [`the files of ${directory} are now in ${folder}`];
 }
 
-/** True when another server is in a later recovery epoch, and so does not count on this one. */
+/** True when another server is in a later recovery epoch, and so no longer needs this replica. */
 async function isGivenUp(config: ServerConfig, state: ClusterMember, host: Host): Promise<boolean> {
   const options = { ...host, clusterId: state.cluster.clusterId, logger: silentLogger };
   const seen = new HistoryFile(config.data, options).read();
-  const answers = await askServers(config, state, host).catch(() => null);
-  return answers !== null && answers.recoveryEpoch > recoveryEpochOf(seen);
+  const responses = await probeServers(config, state, host).catch(() => null);
+  return responses !== null && responses.recoveryEpoch > recoveryEpochOf(seen);
 }

@@ -1,6 +1,6 @@
 import type { TlsMaterial } from '@azimuth/rpc';
 
-/** What a server gives to its nodes, instead of files. It is plain data, so a worker can get it. */
+/** The certificates that a server passes to a node. Plain data, so it can be sent to a worker. */
 export interface NodeIdentity {
   readonly tls: TlsMaterial;
   readonly adminTls: TlsMaterial;

@@ -10,16 +10,16 @@ import type { NodeRole } from './roles';
 interface HostedNode {
   readonly role: NodeRole;
   service: Service | null;
-  /** Null while the node starts or reopens its disks. */
+  /** The node's health checks and metrics; null while it starts or reopens its disks. */
   endpoints: NodeEndpoints | null;
 }
 
 /** The nodes that this process runs or supervises, with their combined health and metrics. */
 export class NodeSet {
   readonly local = new LocalNodes();
-  /** What the owner waits for before it has started all nodes; null after that. */
+  /** Why the process is not ready, apart from its nodes; null once it has started them all. */
   waitsFor: string | null = 'its start';
-  /** See `NodeHost.isBusy`. */
+  /** True while the process is still starting other roles; see `NodeHost.isBusy`. */
   isBusy = false;
   readonly #nodes = new Map<string, HostedNode>();
   readonly #processMetrics = new Registry();
@@ -96,7 +96,7 @@ export class NodeSet {
     return null;
   }
 
-  /** The answers of the admin port of the process. */
+  /** The handlers of the process's admin port: metrics, liveness and readiness. */
   endpoints(): AdminEndpoints {
     return {
       registry: this.#registryOf(() => this.#published()),

@@ -54,7 +54,7 @@ export function openState(
     return file;
   }
   const state = { ...freshState(config, plan.state, rootKey, random) };
-  // Other bootstrapping servers may have seen the id already.
+  // Keep the metadata node id, which other bootstrapping servers may have seen already.
   if (plan.state?.name === state.name) state.metadataId = plan.state.metadataId;
   // Only a server that bootstraps a cluster alone knows that its root key is right.
   if (config.join.length > 0) state.rootKeyHash = '';
@@ -67,6 +67,6 @@ function requireSameRootKey(storedHashes: string, rootKey: Buffer): void {
   if (storedHashes.split(',').some((hash) => hashOfRootKey(rootKey).includes(hash))) return;
   throw invalidArgument(
     'the cluster secret or the root key has changed',
-    'use those of the last start; to change one, name both: NEW,OLD',
+    'use those of the last startup; to change one, name both: NEW,OLD',
   );
 }

@@ -1,7 +1,7 @@
 import type { ConfigSources, Service } from '@azimuth/common';
 import type { NodeHost } from '@azimuth/runtime';
 
-/** The roles of nodes, in the order of their start. Each role uses the roles before it. */
+/** The node roles in startup order. Each role depends on those before it. */
 export const ROLES = ['metadata', 'storage', 'gateway', 'curator', 'replication'] as const;
 export type NodeRole = (typeof ROLES)[number];
 

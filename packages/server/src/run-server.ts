@@ -50,7 +50,7 @@ export interface RunningServer extends Service {
 
 /**
  * Runs all that one machine needs. Resolves when its ports are open. An empty data
- * directory founds a cluster, or joins the one that the setting `join` names.
+ * directory bootstraps a cluster, or joins the one that the setting `join` names.
  *
  * @param workerCommand without it, everything runs in this process, whatever `workers` says
  * @throws StoreError INVALID_ARGUMENT for wrong settings, and for a missing or foreign directory;
@@ -70,7 +70,7 @@ export async function runServer(
   const settings = await resolveSettings(sources, files, config.roles, config);
   const ports = portsOf(config, settings);
   await requireFreePorts(host.network, config, Object.values(ports));
-  // The replica of `root` checks this too, but only after it has replayed a part of its log.
+  // Check the apply version early. The `root` replica would first replay a part of its log.
   const { requireApplyVersion } = await import('@azimuth/catalog');
   requireApplyVersion(readState(files, config.data)?.applyVersion);
   const found = readDirectories(files, config, await readDisks(diskPaths(config), host));
@@ -98,7 +98,7 @@ export async function runServer(
     if (state.current.cluster === null) await findCluster(context);
     logWarnings(logger, bootstrapWarnings(settings, state.cluster));
     await context.certificates.refresh();
-    // It may have joined another cluster than that of its disks.
+    // Check the disks again: the server may have joined a cluster that they do not belong to.
     requireOwnDisks(config, state.current, disks.found, disks.unread);
     const roles = new ServerRoles(context);
     await roles.start(isNewSecret);

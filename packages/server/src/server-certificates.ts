@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 
-import { required, sealText, StoreError, tryOpenText, writeDurably } from '@azimuth/common';
+import { required, encryptText, StoreError, tryDecryptText, writeDurably } from '@azimuth/common';
 import type { FileSystem } from '@azimuth/common';
 import type { PeerIdentity, Role, TlsMaterial } from '@azimuth/rpc';
 import type { Host } from '@azimuth/runtime';
@@ -12,18 +12,18 @@ import { ROLES } from './roles';
 import type { ServerConfig } from './server-config';
 import type { StateFile } from './server-state';
 
-/** A start in a later period issues new certificates. They are valid for more than two years. */
+/** Certificate renewal period, applied at startup. Certificates are valid for over two years. */
 const RENEWAL_MS = 30 * 86_400_000;
 const FILE = 'certificates.sealed';
 
 /** The certificates of all roles of a server, as cached for its next startup and the CLI. */
 export interface Certificates {
-  /** All that the certificates depend on. */
+  /** The cache key: the identities, CA seeds and renewal period that the certificates are for. */
   readonly issuedFor: string;
-  /** Absent from release 1.0, whose certificates are not valid before their time of issue. */
+  /** The time of issue. Absent from 1.0, whose certificates are not valid before that time. */
   readonly issuedMs?: number;
   readonly pems: readonly (readonly [Role, ca: string, certificate: string, key: string])[];
-  /** Names the root credentials of the server's gateway; null without a gateway. */
+  /** The HMAC of the gateway's root credentials; null without a gateway. */
   readonly credentialsHash: string | null;
 }
 
@@ -65,7 +65,7 @@ export class ServerCertificates {
     this.#context = context;
   }
 
-  /** @throws StoreError as `requireCertificates`, only before the first `refresh` */
+  /** The certificates, read from the file before the first `refresh`. @throws UNAUTHENTICATED */
   get current(): Certificates {
     const { files, config, keys } = this.#context;
     return this.#current ?? requireCertificates(files, config.data, keys);
@@ -78,14 +78,14 @@ export class ServerCertificates {
 }
 
 /**
- * Gives each role and the command line a certificate. The file is a cache that shortens the start.
- * The cluster secret seals it, so a copy of the data directory has no identity in the cluster.
+ * Issues a certificate for each role and the CLI, or reuses the cached file to speed up startup.
+ * The cluster secret encrypts the file, so a copy of the data directory has no cluster identity.
  */
 async function ensureCertificates(context: IssuerContext): Promise<Certificates> {
   const { config, state, keys, files, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
   const kept = readCertificates(files, config.data, keys);
-  // Certificates from a clock that is years behind would expire when it is corrected.
+  // Never move the issue time back: certificates from a slow clock would expire once it is fixed.
   const issuedMs = Math.max(clock.wallMs(), kept?.issuedMs ?? 0);
   const period = Math.floor(issuedMs / RENEWAL_MS);
   const seeds = createHash('sha256').update(Buffer.concat(keys.authoritySeeds)).digest('hex');
@@ -104,12 +104,12 @@ async function ensureCertificates(context: IssuerContext): Promise<Certificates>
   writeDurably(
     files,
     join(config.data, FILE),
-    sealText(keys.fileKey, FILE, JSON.stringify(certificates)),
+    encryptText(keys.fileKey, FILE, JSON.stringify(certificates)),
   );
   return certificates;
 }
 
-/** @throws StoreError UNAUTHENTICATED unless the server in `data` last started with this secret */
+/** Reads the cached certificates. @throws StoreError UNAUTHENTICATED if they cannot be decrypted */
 export function requireCertificates(
   files: FileSystem,
   data: string,
@@ -130,7 +130,7 @@ export function tlsOfRole(certificates: Certificates, role: Role): TlsMaterial {
   return { caPem: Buffer.from(ca), certPem: Buffer.from(certificate), keyPem: Buffer.from(key) };
 }
 
-/** Returns null for a file that is missing, damaged, or sealed with another secret. */
+/** Reads the certificate cache; null if missing, corrupt, or encrypted with another secret. */
 function readCertificates(
   files: FileSystem,
   data: string,
@@ -138,7 +138,7 @@ function readCertificates(
 ): Certificates | null {
   const path = join(data, FILE);
   const text = files.existsSync(path)
-    ? tryOpenText(fileKey, FILE, files.readFileSync(path).toString())
+    ? tryDecryptText(fileKey, FILE, files.readFileSync(path).toString())
     : null;
   return text === null ? null : (JSON.parse(text) as Certificates);
 }

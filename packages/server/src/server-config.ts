@@ -20,7 +20,7 @@ import { ROLES } from './roles';
 import { defaultWorkerCount, WORKERS_MAX } from './workers/worker-count';
 
 export const DEFAULT_PORT = 9000;
-/** The ports of a server, as distances from its S3 port. */
+/** A server's ports, as offsets from its S3 port. */
 export const PORT_OFFSETS = {
   s3: 0,
   metadata: 1,
@@ -30,7 +30,7 @@ export const PORT_OFFSETS = {
   console: 5,
 } as const;
 
-/** RFC 3927 and RFC 4291, 2.5.6. */
+/** Matches link-local addresses (RFC 3927; RFC 4291, 2.5.6). */
 const LINK_LOCAL = /^(169\.254\.|fe80:)/;
 
 const firstPort = z.coerce
@@ -108,7 +108,7 @@ export type ServerConfig = Readonly<z.infer<typeof serverConfigSchema>> & {
   readonly workers: number;
 };
 
-/** @throws StoreError INVALID_ARGUMENT with the name of each wrong setting */
+/** Parses the top-level settings. @throws StoreError INVALID_ARGUMENT naming each invalid one */
 export function parseServerConfig(sources: ConfigSources, host: Host): ServerConfig {
   const config = parseConfig(serverConfigSchema, sources, host.files);
   const { zone, topologyZone } = config;

@@ -21,7 +21,7 @@ export interface ServerContext extends Host {
   readonly nodes: NodeSet;
   /** What the server found on its disks before it wrote anything. */
   readonly disks: ServerDisks;
-  /** Null for a server in one process. */
+  /** Spawns a worker process. Null for a single-process server. */
   readonly launch: Launch | null;
   readonly logger: Logger;
 }

@@ -23,7 +23,7 @@ export interface ServerDisks {
 }
 
 /**
- * Reads the identities of the disks that are not empty, side by side.
+ * Reads the identities of the disks that are not empty, concurrently.
  *
  * @throws StoreError INVALID_ARGUMENT for a disk that is named twice; STATE_CORRUPT for a directory
  *   of other files
@@ -38,7 +38,7 @@ export async function readDisks(paths: readonly string[], host: Host): Promise<S
   };
 }
 
-/** Like `readDisks`, for work that needs every disk. @throws also for a disk that fails or hangs */
+/** Reads the disk identities like `readDisks`, but throws if any disk fails or hangs. */
 export async function findDisks(
   paths: readonly string[],
   host: Host,
@@ -46,7 +46,7 @@ export async function findDisks(
   return requireRead(await readDisks(paths, host));
 }
 
-/** @throws StoreError for the first disk that fails or hangs */
+/** Returns the disks found. @throws StoreError for the first disk that failed or hung */
 export function requireRead({ found, unread }: ServerDisks): readonly FoundDisk[] {
   for (const [path, error] of unread) {
     if (error instanceof StoreError)
@@ -71,13 +71,13 @@ export function withUnmounted(
 ): ServerDisks {
   const { found, unread } = disks;
   if (kept?.cluster == null) return disks;
-  // Without any disk or peer, nothing could expose an old copy of the metadata.
+  // Do not tolerate missing disks when no disk or peer is left to expose rolled-back metadata.
   if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
   const vacant = paths
     .map((path) => resolve(path))
     .filter((path) => !found.some((disk) => disk.path === path));
   const missing = missingDisks(kept.disks, found).map(({ path }) => path);
-  // When disks have changed places, any empty directory may be the mount point of a missing one.
+  // If disks have swapped paths, any empty directory may be the mount point of a missing one.
   const isInPlace =
     new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
   const error = new StoreError('UNAVAILABLE', {
@@ -96,9 +96,8 @@ export function missingDisks(
 }
 
 /**
- * Checks that the server has all its disks and no others. A disk is
- * known by its id, so the disks of one server may change places. A disk that cannot be read is not
- * missing: it is down. Pure.
+ * Checks that the server has all its disks and no others. Disks are identified by id, so they may
+ * swap paths. An unreadable disk counts as down, not as missing. Pure.
  *
  * @throws StoreError INVALID_ARGUMENT with the directory
  */

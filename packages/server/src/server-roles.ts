@@ -4,12 +4,12 @@ import { resolve } from 'node:path';
 import { createMetadataClient, LocalNodes } from '@azimuth/cluster-client';
 import type { Staleness } from '@azimuth/cluster-client';
 import { StoreError, waitForDescriptors, withAnySignal } from '@azimuth/common';
-import type { Greeting } from '@azimuth/records';
+import type { Handshake } from '@azimuth/records';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { contactsOf } from './joining/first-step';
 import { HistoryFiles } from './joining/history-files';
-import { followMembership, giveUpReplica, startReplica } from './joining/metadata-membership';
+import { followMembership, quarantineReplica, startReplica } from './joining/metadata-membership';
 import { requireNoMissedRecovery } from './joining/missed-recovery';
 import { hasLog } from './joining/replica-directory';
 import { ServerContacts } from './joining/server-contacts';
@@ -20,12 +20,12 @@ import { diskPaths, readDisks } from './server-disks';
 import { SECOND_CLUSTER, secondClusterHint } from './server-state';
 import { startNode } from './start-node';
 
-/** Servers that miss this one call it within this time. */
+/** How long a sole voter waits at startup for peers that would expose it as stale. */
 const LISTEN_MS = 1_200;
 const REJOIN_TIMEOUT_MS = 5_000;
 const REJOIN_PAUSE_MS = 500;
 
-/** Runs the roles of a server that has a cluster, and starts them anew when the server must. */
+/** Runs a cluster member's roles. Restarts them after a recovery, a rollback or a peer's move. */
 export class ServerRoles {
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
@@ -35,7 +35,7 @@ export class ServerRoles {
   #run = new AbortController();
   #staleness: Staleness | null = null;
 
-  /** The server must have its certificates. */
+  /** `context.certificates` must have been issued already. */
   constructor(context: ServerContext) {
     const { config, state, nodes } = context;
     this.#context = context;
@@ -48,33 +48,35 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
-      // The other cluster may not be able to say it again after a restart.
+      // Persist the conflict: the other cluster may be unable to report it again after a restart.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
-    // The roles must forget their maps, sessions and work from the history that was given up.
+    // Restart the roles after a recovery, to drop maps, sessions and work from the lost history.
     nodes.local.seen.onRecovery = () => this.#run.abort();
   }
 
   /**
-   * @param isNewSecret true when no other server can have the secret of this one
-   * @throws StoreError ALREADY_EXISTS beside a twin, and the errors of the roles
+   * Starts all configured roles.
+   *
+   * @param isNewSecret true when no other server can have this server's cluster secret
+   * @throws StoreError ALREADY_EXISTS when a clone of this server runs; the errors of the roles
    */
   async start(isNewSecret = false): Promise<void> {
     const context = this.#context;
     const { config, state, nodes, clock } = context;
     const { signal } = this.#run;
     await this.#histories.load([...context.disks.unread.keys()]);
-    await this.#contacts.requireNoTwin();
+    await this.#contacts.requireNoClone();
     state.change({ address: { host: config.host, port: config.port } });
     if (hasLog(this.#context.files, config.data) || state.current.membership === 'founding')
       await startReplica(context);
-    // A server that believes to be alone elects itself. If it is an old copy or has been wiped, it
-    // should learn that before it acknowledges a write or deletes a shard.
+    // A sole voter elects itself. If it was rolled back or wiped, it should learn that before it
+    // acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Only other servers can have requests for it yet. Workers do not wait for each other's start.
+    // Report busy while starting, unless no peer can call yet or the roles start in workers.
     nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
-    await this.#contacts.greetJoinListIfAlone();
+    await this.#contacts.handshakeIfSoleVoter();
     for (const role of ROLES.filter((each) => each !== 'metadata' && config.roles.includes(each))) {
       if (role !== 'storage') await listened;
       if (signal.aborted) return;
@@ -92,7 +94,7 @@ export class ServerRoles {
     await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
   }
 
-  /** Adds the disks that were formatted. One that cannot be read now stays required. */
+  /** Records newly formatted disks in the server state. Unreadable disks stay recorded. */
   async #recordDisks(): Promise<void> {
     const { config, state, disks } = this.#context;
     const hung = [...disks.unread.keys()];
@@ -105,10 +107,10 @@ export class ServerRoles {
     );
     state.change({ disks: [...found.map(({ path, diskId }) => ({ path, diskId })), ...unseen] });
     await this.#histories.load(hung);
-    this.#histories.noticeOldDisks();
+    this.#histories.detectRolledBackDisks();
   }
 
-  /** Resolves when `stopped` has aborted. Rejects when the roles cannot start again. */
+  /** Restarts the roles whenever needed, until `stopped` aborts. Rejects if a restart fails. */
   async supervise(stopped: AbortSignal): Promise<void> {
     const context = this.#context;
     const { nodes } = context;
@@ -135,7 +137,7 @@ export class ServerRoles {
     }
   }
 
-  /** Resolves when the server may start again, or when `stopped` has aborted. */
+  /** Handles stale metadata. Resolves once the server has rejoined, or when `stopped` aborts. */
   async #recover({ reason, newer }: Staleness, stopped: AbortSignal): Promise<void> {
     const { config, nodes, clock, logger } = this.#context;
     if (newer === null) {
@@ -147,32 +149,32 @@ export class ServerRoles {
     const quorum = `a quorum of the servers with the newer metadata: ${reason}`;
     nodes.waitsFor = quorum;
     for (let round = 0; !stopped.aborted && !(await this.#rejoin(newer, stopped)); round += 1) {
-      const hint = 'see "An old copy of a server" in docs/operations/server.md';
+      const hint = 'see "A rolled-back server" in docs/operations/server.md';
       if (round === 0 && nodes.waitsFor === quorum)
         logger.error({ reason, hint }, 'cannot rejoin: the others have no quorum');
       await clock.sleep(REJOIN_PAUSE_MS, stopped).catch(() => undefined);
     }
   }
 
-  /** Gives up the replica only when the newer history has a quorum without it. */
-  async #rejoin(newer: Greeting, signal: AbortSignal): Promise<boolean> {
+  /** Quarantines the replica and returns true, if the newer history has a quorum without it. */
+  async #rejoin(newer: Handshake, signal: AbortSignal): Promise<boolean> {
     const context = this.#context;
     const { state } = context;
-    const strangers = new LocalNodes();
-    strangers.seen.advance(newer.history);
+    const newerView = new LocalNodes();
+    newerView.seen.advance(newer.history);
     const client = createMetadataClient({
       ...context,
       clusterId: state.cluster.clusterId,
       peers: [...newer.members, newer],
       tls: this.#tls,
-      local: strangers.accessFor('admin', identityOf(state, 'admin')),
+      local: newerView.accessFor('admin', identityOf(state, 'admin')),
     });
     try {
       const request = { since: 0, waitMs: 0, withIdentities: false };
-      const answer = await client.watch(request, { timeoutMs: REJOIN_TIMEOUT_MS, signal });
-      if (answer.kind !== 'full') return false;
+      const response = await client.watch(request, { timeoutMs: REJOIN_TIMEOUT_MS, signal });
+      if (response.kind !== 'full') return false;
       await requireNoMissedRecovery(context, client);
-      const metadataPeers = contactsOf(answer.map.metadataNodes);
+      const metadataPeers = contactsOf(response.map.metadataNodes);
       state.change({ cluster: { ...state.cluster, metadataPeers } });
     } catch (error) {
       if (error instanceof StoreError) return false;
@@ -180,10 +182,10 @@ export class ServerRoles {
     } finally {
       await client.close();
     }
-    context.nodes.local.seen.advance(strangers.seen.current);
-    // First, so that the replica serves nobody if the server crashes before it is set aside.
-    await this.#histories.replace(strangers.seen.current);
-    giveUpReplica(context, 'none');
+    context.nodes.local.seen.advance(newerView.seen.current);
+    // Persist the history first, so that a crash before the quarantine cannot revive the replica.
+    await this.#histories.replace(newerView.seen.current);
+    quarantineReplica(context, 'none');
     return true;
   }
 }

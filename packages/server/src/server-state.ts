@@ -21,7 +21,7 @@ import type { ServerConfig } from './server-config';
 const clusterSchema = z.object({
   clusterId: NODE_CONFIG_SHAPE.clusterId,
   region: z.string(),
-  /** At the founding. */
+  /** The number of index groups at bootstrap. */
   indexGroups: z.number(),
   /** The metadata nodes, as this server last saw them. */
   metadataPeers: NODE_CONFIG_SHAPE.metadataPeers,
@@ -30,32 +30,30 @@ const clusterSchema = z.object({
 const stateSchema = z.object({
   name: z.string(),
   zone: z.string(),
-  /** The name plus a random suffix, because one node id must never stand for two Raft logs. */
+  /** The metadata node id: the name plus a random suffix, so no id stands for two Raft logs. */
   metadataId: z.string(),
   /**
-   * This server's place among the metadata nodes. `founding` and `joining` become `voter` when the
-   * cluster has recorded it as a voter. A server that was replaced stays `retired`.
+   * This server's metadata membership. `founding` (an initial member) and `joining` become `voter`
+   * once the cluster records it as one. A server that was replaced stays `retired`.
    */
   membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
   /** The metadata nodes that hold only index groups. */
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
-  /** True from the first start of its metadata node until the replica is set aside. */
+  /** True from the metadata node's first startup until its replica is quarantined. */
   hasReplica: z.boolean(),
   /** The apply version that all metadata nodes have reached. An older build must not start. */
   applyVersion: z.number().optional(),
-  /** The disks of the last start. */
+  /** The server's disks at its last startup. */
   disks: z.array(z.object({ path: z.string(), diskId: z.string() })),
-  /** The S3 address of the last start. */
+  /** The server's S3 address at its last startup. */
   address: z.object({ host: z.string(), port: z.number() }).nullable(),
-  /** Null until the server has founded or joined a cluster. */
+  /** The server's cluster; null until it has bootstrapped or joined one. */
   cluster: clusterSchema.nullable(),
-  /** The hashes of the last proven root keys, with commas. A start needs one of these keys. */
+  /** Comma-separated hashes of the last verified root keys. Startup needs one of these keys. */
   rootKeyHash: z.string(),
-  /** Why this server's cluster is a second one. It does not start until an operator decides. */
+  /** Evidence that this server bootstrapped a second cluster. Blocks startup until cleared. */
   secondCluster: z.string().optional(),
-  /**
-   * All disks of the only server were once old copies. `status` says so until an operator decides.
-   */
+  /** True when all disks of a sole server were rolled back. `status` reports it until cleared. */
   hasOldDisks: z.boolean().optional(),
   /** True while a recovery or a restore changes the replica. The server must not start then. */
   isRecovering: z.boolean().optional(),
@@ -69,9 +67,9 @@ type NameAndZone = Pick<ServerState, 'name' | 'zone'>;
 
 const FORMAT = 2;
 export const STATE_FILE_NAME = 'server.json';
-/** A file that says: this data directory is empty because it was lost, not because of a mount. */
+/** Marker file that confirms an empty data directory as lost, rather than unmounted. */
 export const LOST_MARK = 'declared-lost';
-export const SECOND_CLUSTER = 'this server has founded a second cluster';
+export const SECOND_CLUSTER = 'this server has bootstrapped a second cluster';
 
 export function secondClusterHint(data: string): string {
   return (
@@ -118,7 +116,7 @@ export function nameAndZoneOf(config: ServerConfig, known: NameAndZone | null): 
   return { name: config.name ?? known?.name ?? defaultName(zone, config), zone };
 }
 
-/** Reads `server.json`; null before the first start. @throws StoreError INVALID_ARGUMENT */
+/** Reads `server.json`; null before the first startup. @throws StoreError INVALID_ARGUMENT */
 export function readState(files: FileSystem, data: string): ServerState | null {
   const file = join(data, STATE_FILE_NAME);
   if (!files.existsSync(file)) return null;
@@ -138,7 +136,7 @@ export function isStateCorrupt(files: FileSystem, data: string): boolean {
   return files.existsSync(file) && decodeState(files, file) === null;
 }
 
-/** Returns null for corrupt content. An I/O error or another format is no corruption, and throws. */
+/** Decodes `server.json`; null if corrupt. Throws for an I/O error or an unknown format. */
 function decodeState(files: FileSystem, file: string): ServerState | null {
   const fields = readStateRecord(files, file, { isChecksumOptional: true });
   if (fields === null) return null;
@@ -151,7 +149,7 @@ export function writeState(files: FileSystem, data: string, state: ServerState):
   writeDurably(files, join(data, STATE_FILE_NAME), record);
 }
 
-/** @throws StoreError INVALID_ARGUMENT for a directory that the server once had */
+/** Throws INVALID_ARGUMENT for a missing directory, with a hint to mount it or declare it lost. */
 export function refuseMissing(data: string, directory: string, reason: string): never {
   const command = `azimuth server declare-lost ${directory} --data ${data}`;
   throw invalidArgument(
@@ -160,7 +158,7 @@ export function refuseMissing(data: string, directory: string, reason: string): 
   );
 }
 
-/** What a server remembers about itself between starts. */
+/** A server's persistent state, cached in memory and written through to `server.json`. */
 export class StateFile {
   readonly #files: FileSystem;
   readonly #data: string;
@@ -192,9 +190,7 @@ function newMetadataId(name: string, random: Random): string {
   return `${name}-${random.bytes(METADATA_ID_SUFFIX_BYTES).toString('hex')}`;
 }
 
-/**
- * A machine that returns with empty disks gets the same name, so its shards are rebuilt at once.
- */
+/** Derives a name from zone and address, so a wiped machine keeps it and is rebuilt at once. */
 function defaultName(zone: string, { host, port }: ServerConfig): string {
   return `${zone}-${createHash('sha256').update(`${host}:${port}`).digest('hex').slice(0, 6)}`;
 }

@@ -26,7 +26,7 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
     data,
   };
   const sourcesOf = (isReplacement: boolean): ConfigSources => {
-    // On an empty directory it could found a cluster, or vote a second time.
+    // A metadata worker restarted without its log could bootstrap a cluster or vote twice.
     if (isReplacement && role === 'metadata' && !hasLog(context.files, data))
       throw new StoreError('UNAVAILABLE', { reason: `the Raft log in ${data} is gone` });
     return settingsOf(context, role);
@@ -45,7 +45,7 @@ function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
   const managed: ManagedSettings = {
     ...state.cluster,
     ...identityOf(state, role),
-    // This server may have another address than at its last start.
+    // This server may have another address than at its last startup.
     metadataPeers: state.cluster.metadataPeers.map((peer) =>
       peer.nodeId === self.nodeId ? self : peer,
     ),
@@ -84,7 +84,7 @@ function roleSettings(context: ServerContext, role: NodeRole): ManagedSettings {
 }
 
 function isUsed({ disks: { found, unread }, state }: ServerContext, path: string): boolean {
-  // The roles may restart, so this includes the disks that were formatted since the survey.
+  // Include the disks formatted since the startup survey, because the roles may restart.
   const known = [...found, ...missingDisks(state.current.disks, found)];
   return unread.has(path) || known.some((disk) => disk.path === path);
 }

@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 
 /** Linux keeps the files of this directory in memory. */
 const MEMORY_DIRECTORY = '/dev/shm';
-/** The built file. The path is correct from both `src/` and `dist/`. */
+/** Path of the server thread's bundle. It is correct from both `src/` and `dist/`. */
 const THREAD = join(__dirname, '..', 'dist', 'server-thread.bundle.js');
 const NAMED_SETTINGS = ['port', 'region', 'accessKey', 'secretKey', 'buckets'];
 
@@ -20,7 +20,7 @@ export interface TestServerOptions {
   /** The S3 port. The server also uses the next five. Default: free ports. */
   readonly port?: number;
   readonly region?: string;
-  /** At least 8 and 16 characters. Default: random ones. */
+  /** The root credentials, of at least 8 and 16 characters. Default: random. */
   readonly accessKey?: string;
   readonly secretKey?: string;
   /** Buckets that exist when the server is ready. */
@@ -63,10 +63,10 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
   const parent = storage === 'memory' && existsSync(MEMORY_DIRECTORY) ? MEMORY_DIRECTORY : tmpdir();
   const directory = mkdtempSync(join(parent, 'azimuth-server-'));
   const workerData = { ...settings, ...named, data: directory };
-  // Node unloads an addon with the last thread that has loaded it. The background thread of LevelDB
-  // outlives ours, and would then crash the process.
+  // Load LevelDB in this thread too. Node.js unloads an addon with the last thread that loaded it,
+  // and LevelDB's background thread would then crash the process.
   createRequire(THREAD)('level');
-  // The flags of a test runner could load our sources or its own hooks.
+  // Clear `execArgv`: a test runner's flags could load our sources or its own hooks.
   const thread = new Worker(THREAD, { workerData, execArgv: [] });
   let failure: Error | undefined;
   thread.once('error', (error) => (failure = error));
@@ -74,7 +74,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
     thread.once('exit', (code) => {
       rmSync(directory, { recursive: true, force: true });
       if (code === 0) resolve();
-      else reject(failure ?? new Error(`the Azimuth server ended with code ${code}`));
+      else reject(failure ?? new Error(`the Azimuth server exited with code ${code}`));
     });
   });
   const server = await new Promise<Omit<TestServer, 'clientConfig' | 'directory' | 'close'>>(

@@ -73,8 +73,8 @@ function planInitialization(config: ServerConfig, found: FoundDirectories): Star
 }
 
 /**
- * Returns the change of `server.json` that the metadata directory implies. Either may be the newer
- * one. The cluster decides later whether it still wants that replica.
+ * Returns the `server.json` changes that make it match the metadata directory; either may be newer.
+ * The cluster decides later whether it still wants that replica.
  *
  * @throws StoreError INVALID_ARGUMENT for a missing, unidentified or foreign replica
  */

@@ -9,8 +9,8 @@ import { Registry } from 'prom-client';
 import type { AdminSettings } from '../src/admin-settings';
 import { AdminTunnels } from '../src/admin/admin-tunnels';
 import { connectAdmin } from '../src/admin/connect-admin';
+import { EncryptedPipe } from '../src/admin/encrypted-pipe';
 import { openTunnel } from '../src/admin/open-tunnel';
-import { SealedPipe } from '../src/admin/sealed-pipe';
 
 const [KEY, OTHER_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 
@@ -71,7 +71,7 @@ describe('the admin API on the admin port', () => {
     expect(commit).not.toHaveBeenCalled();
   });
 
-  it('tells a client when it has no room for its session', async () => {
+  it('tells a client when it has no capacity for its session', async () => {
     const { open } = await serve(() => 'result');
     let [admin, sessionCount] = [await open(), 0];
     for (; !admin.isFull; admin = await open()) {
@@ -82,7 +82,7 @@ describe('the admin API on the admin port', () => {
     await expect(admin.call('ListJobs', {})).rejects.toThrow('OVERLOADED');
   });
 
-  it('passes over a server without room for the next candidate', async () => {
+  it('passes over a server without capacity for the next candidate', async () => {
     const [full, free] = [await serve(() => 'full'), await serve(() => 'free')];
     for (let count = 0; count < 64; count += 1) await (await full.open()).call('ListJobs', {});
     const candidates = [full, free].map(
@@ -101,7 +101,7 @@ describe('the admin API on the admin port', () => {
   });
 });
 
-describe('a sealed pipe', () => {
+describe('an encrypted pipe', () => {
   function open(side: 'client' | 'server', key = KEY) {
     const [frames, messages, clock]: [Buffer[], unknown[], VirtualClock] = [
       [],
@@ -115,7 +115,7 @@ describe('a sealed pipe', () => {
         done();
       },
     });
-    const pipe = new SealedPipe(socket, { key, side, clock });
+    const pipe = new EncryptedPipe(socket, { key, side, clock });
     pipe.onMessage((message) => messages.push(message));
     for (const text of ['one', 'two']) pipe.send([text]);
     return { socket, frames, messages, clock };
@@ -135,7 +135,7 @@ describe('a sealed pipe', () => {
     expect([messages.flat(), socket.destroyed]).toEqual([expected, isDestroyed]);
   });
 
-  it('drops a silent peer', async () => {
+  it('drops an unresponsive peer', async () => {
     const { socket, clock } = open('server');
     await clock.runUntil(29_000);
     expect(socket.destroyed).toBe(false);

@@ -9,7 +9,7 @@ import {
   hasStoredSecret,
   refuseExposedSecret,
   requireKeys,
-  sealStoredSecret,
+  encryptStoredSecret,
   secretsOf,
 } from '../src/cluster-secret';
 import { parseServerConfig } from '../src/server-config';
@@ -32,30 +32,30 @@ describe('the cluster secret', () => {
     expect(stored()).toBe(first);
   });
 
-  it('is sealed with each root key of a rotation, and opens with no other', () => {
+  it('is encrypted with each root key of a rotation, and opens with no other', () => {
     createSecret(systemFiles, configOf(), seededRandom(1));
     const secrets = secretsOf(systemFiles, configOf());
-    expect(sealStoredSecret(systemFiles, configOf())).toBe(false);
-    expect(sealStoredSecret(systemFiles, configOf({ rootKey: `${NEW},${OLD}` }))).toBe(true);
+    expect(encryptStoredSecret(systemFiles, configOf())).toBe(false);
+    expect(encryptStoredSecret(systemFiles, configOf({ rootKey: `${NEW},${OLD}` }))).toBe(true);
     expect(stored()).not.toContain(secrets[0]);
     for (const rootKey of [NEW, OLD])
       expect(secretsOf(systemFiles, configOf({ rootKey }))).toEqual(secrets);
 
-    sealStoredSecret(systemFiles, configOf({ rootKey: NEW }));
+    encryptStoredSecret(systemFiles, configOf({ rootKey: NEW }));
     expect(() => secretsOf(systemFiles, configOf({ rootKey: OLD }))).toThrow(
       'the root key is wrong',
     );
     expect(() => secretsOf(systemFiles, configOf())).toThrow('the root key is missing');
   });
 
-  it('stays as it is when a wrong root key tries to seal it', () => {
+  it('stays as it is when a wrong root key tries to encrypt it', () => {
     createSecret(systemFiles, configOf({ rootKey: OLD }), seededRandom(1));
-    const sealed = stored();
-    sealStoredSecret(systemFiles, configOf({ rootKey: NEW }));
-    expect(stored()).toBe(sealed);
+    const encrypted = stored();
+    encryptStoredSecret(systemFiles, configOf({ rootKey: NEW }));
+    expect(stored()).toBe(encrypted);
   });
 
-  it('lies in clear only beside the metadata and a gateway', () => {
+  it('is stored in plaintext only beside the metadata and a gateway', () => {
     const refusing = (flags: object) => () => refuseExposedSecret(systemFiles, configOf(flags));
     expect(refusing({})).not.toThrow();
     expect(refusing({ roles: 'storage' })).toThrow('must not keep the cluster secret');

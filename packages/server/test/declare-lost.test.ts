@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-import { listenOn, portOf, SET_ASIDE, systemFiles } from '@azimuth/common';
+import { listenOn, portOf, QUARANTINE_FOLDER, systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/runtime';
 
 import { declareLost } from '../src/declare-lost';
@@ -16,8 +16,8 @@ const HOST = '127.0.0.1';
 const OWNER = { clusterId: 'c'.repeat(32), metadataId: 'a1-000000', recoveryEpoch: 0 };
 const data = useDataDirectory();
 const lose = (what: string) => declareLost({ flags: { data: data() } }, systemHost, what);
-const setAsideNames = (): string[] => {
-  const parent = join(data(), 'metadata', SET_ASIDE);
+const quarantinedNames = (): string[] => {
+  const parent = join(data(), 'metadata', QUARANTINE_FOLDER);
   return readdirSync(parent).flatMap((folder) => readdirSync(join(parent, folder)));
 };
 
@@ -63,7 +63,11 @@ describe('declaring something lost', () => {
   });
 
   it.each([
-    ['sets aside what a server has left in its mount point', ['fenced', 'history'], [SET_ASIDE]],
+    [
+      'quarantines what a server has left in its mount point',
+      ['fenced', 'history'],
+      [QUARANTINE_FOLDER],
+    ],
     ['leaves a damaged disk as it is', ['disk.json', 'history'], ['disk.json', 'history']],
   ])('for a disk, %s', async (_, names, left) => {
     makeServer(1);
@@ -78,10 +82,13 @@ describe('declaring something lost', () => {
     expect(readReplicaOwner(systemFiles, data())).toEqual(OWNER);
   });
 
-  it('sets the metadata aside, and never uses its id again', async () => {
+  it('quarantines the metadata, and never uses its id again', async () => {
     makeServer(3);
     await lose(join(data(), 'metadata'));
-    expect([hasLog(systemFiles, data()), setAsideNames()]).toEqual([false, ['log', 'owner.json']]);
+    expect([hasLog(systemFiles, data()), quarantinedNames()]).toEqual([
+      false,
+      ['log', 'owner.json'],
+    ]);
     expect(readState(systemFiles, data())).toMatchObject({ membership: 'none', hasReplica: false });
     expect(readState(systemFiles, data())?.metadataId).not.toBe(OWNER.metadataId);
   });
@@ -105,7 +112,7 @@ describe('declaring something lost', () => {
       disks: [],
       hasReplica: false,
     });
-    expect(setAsideNames()).toContain('log');
+    expect(quarantinedNames()).toContain('log');
     expect(readdirSync(data()).join()).toMatch(/server-\d+\.json/);
   });
 
@@ -119,7 +126,7 @@ describe('the directory of a replica', () => {
   it('gives a new replica no values that an interrupted removal has left', () => {
     touch(data(), 'metadata', 'values', '1');
     claimDirectory(systemFiles, data(), OWNER, 0);
-    expect(setAsideNames()).toEqual(['values']);
+    expect(quarantinedNames()).toEqual(['values']);
   });
 
   it('is refused with a log but without an owner', () => {

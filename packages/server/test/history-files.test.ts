@@ -51,7 +51,7 @@ async function start(servers = 1) {
   const paths = disks.map(({ path }) => path);
   const files = new HistoryFiles(context, paths);
   await files.load();
-  files.noticeOldDisks();
+  files.detectRolledBackDisks();
   return {
     files,
     seen: context.nodes.local.seen,
@@ -99,7 +99,7 @@ it('writes nothing into the mount point of a disk that has gone, nor takes the d
   expect(await start()).toMatchObject({ isLogged: false });
 });
 
-it('learns the history of a disk that answers late, and does not take it for an old one', async () => {
+it('learns the history of a disk that responds late, and does not take it for an old one', async () => {
   await (await start()).files.replace(at(5));
   await new HistoryFile(join(data, 'd2'), options).flush(at(9));
   renameSync(join(data, 'd2'), join(data, 'away'));

@@ -3,7 +3,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 
 import { isDisplaced, membershipStep, wantedMember } from '../src/joining/membership-step';
 
-/** The first letter of a name is the zone. A question mark stands for a node that is joining. */
+/** Creates a member whose zone is its name's first letter. A `?` marks it as joining. */
 function nodeOf(name: string, suffix = '000000'): MetadataNodeEntry {
   const state = name.endsWith('?') ? 'joining' : 'voter';
   const nodeId = `${name.replace('?', '')}-${suffix}`;
@@ -69,7 +69,7 @@ describe('a server whose directory differs from the record of the cluster', () =
       'cancels the replacement of a replica that has returned',
       [{ ...known, state: 'leaving' as const }, nodeOf('a1?')],
       true,
-      { kind: 'ask', add: [], remove: ['a1-000000'] },
+      { kind: 'request', add: [], remove: ['a1-000000'] },
     ],
   ])('%s', (_, own, hasLog, step) => {
     const nodes = [...own, nodeOf('b1'), nodeOf('c1')];

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/cluster-client';
-import { seededRandom, SET_ASIDE, silentLogger, systemFiles } from '@azimuth/common';
+import { seededRandom, QUARANTINE_FOLDER, silentLogger, systemFiles } from '@azimuth/common';
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 import { systemHost } from '@azimuth/runtime';
@@ -15,7 +15,7 @@ import { requireKeys } from '../src/cluster-secret';
 import { declareLost } from '../src/declare-lost';
 import { membershipStep } from '../src/joining/membership-step';
 import { requireNoMissedRecovery } from '../src/joining/missed-recovery';
-import { setAside, writeReplicaOwner } from '../src/joining/replica-directory';
+import { quarantine, writeReplicaOwner } from '../src/joining/replica-directory';
 import { planRecovery } from '../src/recovery/recover-metadata';
 import { nextRecovery, requireSurvivor } from '../src/recovery/recovery-step';
 import { checkRestore, restoreMetadata } from '../src/recovery/restore-metadata';
@@ -58,7 +58,7 @@ it('a recovery needs a replica, and a restore a backup of the same cluster', asy
   ).rejects.toThrow('belongs to');
 });
 
-it('a restore refuses a disk that is not mounted, and says when it would set a replica aside', async () => {
+it('a restore refuses a disk that is not mounted, and says when it would quarantine a replica', async () => {
   makeServer();
   const source = { cluster: CLUSTER, servers: [] };
   const withDisk = { flags: { ...sources().flags, disks: [join(data(), 'mount')] } };
@@ -99,17 +99,17 @@ describe('a restore with the disk of the server x in zone b', () => {
   });
 });
 
-it('a replica that was set aside only in part ends up in one folder, and the next in another', () => {
+it('a replica that was quarantined only in part ends up in one folder, and the next in another', () => {
   const directory = join(data(), 'metadata');
   touch(directory, 'log', 'wal-1');
-  const folder = setAside(systemFiles, directory, 1)!;
+  const folder = quarantine(systemFiles, directory, 1)!;
   touch(directory, 'values', 'index-0');
-  expect(setAside(systemFiles, directory, 2)).toBe(folder);
+  expect(quarantine(systemFiles, directory, 2)).toBe(folder);
   touch(directory, 'values', 'index-0');
-  expect(setAside(systemFiles, directory, 3)).not.toBe(folder);
+  expect(quarantine(systemFiles, directory, 3)).not.toBe(folder);
 });
 
-it('a recovery refuses while the port of a metadata node is open but silent', async () => {
+it('a recovery refuses while the port of a metadata node is open but unresponsive', async () => {
   const frozen = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
   await once(frozen, 'listening');
   const { config, state } = makeServer();
@@ -120,14 +120,14 @@ it('a recovery refuses while the port of a metadata node is open but silent', as
   frozen.close();
 });
 
-it('a restore sets the replica aside, and the server does not start when it ends half way', async () => {
+it('a restore quarantines the replica, and the server does not start when it ends half way', async () => {
   const { start } = makeServer();
   touch(data(), 'metadata', 'log', 'wal-1');
   const fill = () => Promise.reject(new Error('killed'));
   const source = { cluster: CLUSTER, servers: [], name: 'b', takenMs: 1, fill };
   await expect(restoreMetadata(sources(), systemHost, source)).rejects.toThrow('killed');
 
-  const parent = join(data(), 'metadata', SET_ASIDE);
+  const parent = join(data(), 'metadata', QUARANTINE_FOLDER);
   expect(existsSync(join(parent, readdirSync(parent)[0]!, 'log', 'wal-1'))).toBe(true);
   expect(start).toThrow('was interrupted');
 });
@@ -141,7 +141,7 @@ it.each([
   async (_, [ofReplica = 0, ofFiles = 0, ofOthers = 0]) => {
     const options = { ...CLUSTER, ...systemHost, logger: silentLogger };
     await new HistoryFile(data(), options).flush(historyOf(ofFiles, 90, FUTURE_MS));
-    const answers = { asked: [], metadataNodes: [], recoveryEpoch: ofOthers };
+    const responses = { asked: [], metadataNodes: [], recoveryEpoch: ofOthers };
     const end = {
       group: 'root',
       directory: '',
@@ -150,14 +150,14 @@ it.each([
       recoveryEpoch: ofReplica,
       isDamaged: false,
     };
-    expect(nextRecovery({ ...makeServer(), host: systemHost, answers }, [end], null)).toMatchObject(
-      {
-        epoch: 5,
-        recoveredMs: FUTURE_MS,
-        points: [{ index: 7, timeMs: 5 }],
-        lost: { index: 90, timeMs: FUTURE_MS },
-      },
-    );
+    expect(
+      nextRecovery({ ...makeServer(), host: systemHost, responses }, [end], null),
+    ).toMatchObject({
+      epoch: 5,
+      recoveredMs: FUTURE_MS,
+      points: [{ index: 7, timeMs: 5 }],
+      lost: { index: 90, timeMs: FUTURE_MS },
+    });
   },
 );
 
@@ -190,7 +190,12 @@ it.each([
     true,
   ],
   ['gives it up to a later recovery', 200, { epoch: 3, recoveredMs: 300 }, false],
-  ['gives up an old copy from the same recovery', 200, { epoch: 2, recoveredMs: 200 }, false],
+  [
+    'gives up a rolled-back replica from the same recovery',
+    200,
+    { epoch: 2, recoveredMs: 200 },
+    false,
+  ],
   ['gives up a replica that only joined', undefined, { epoch: 3, recoveredMs: 100 }, false],
 ])('a server with a recovered replica %s', async (_, recoveredMs, theirs, isKept) => {
   touch(data(), 'metadata', 'log', 'wal-1');

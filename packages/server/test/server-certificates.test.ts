@@ -34,7 +34,7 @@ async function open(flags: object = {}, laterMs = 0): Promise<ServerCertificates
   return certificates;
 }
 
-/** As `open`. Returns the content of the cache file. */
+/** Prepares the certificates as at startup, and returns the content of their cache file. */
 async function start(flags: object = {}, laterMs = 0): Promise<string> {
   await open(flags, laterMs);
   return readFileSync(join(data(), 'certificates.sealed'), 'utf8');
@@ -48,13 +48,13 @@ describe('the certificates of a server', () => {
     expect(certificates.current).toEqual(before);
   });
 
-  it('are kept for the next start, and renewed after a month', async () => {
+  it('are kept for the next startup, and renewed after a month', async () => {
     const first = await start();
     expect(await start()).toBe(first);
     expect(await start({}, 31 * DAY_MS)).not.toBe(first);
   });
 
-  it.each([3_650, -3_650])('are valid after a start with a clock %d days off', async (days) => {
+  it.each([3_650, -3_650])('are valid after a startup with a clock %d days off', async (days) => {
     await start();
     await start({}, days * DAY_MS);
     const { caPem, certPem } = adminSettingsOf(sourcesOf(), systemHost)!.tls;

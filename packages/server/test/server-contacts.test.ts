@@ -8,7 +8,7 @@ import type { ServerContext } from '../src/server-context';
 
 const [clusterId, host] = ['c'.repeat(32), '127.0.0.1'];
 
-it('looks again who answers each time Raft loses a peer, and calls nobody otherwise', async () => {
+it('looks again who responds each time Raft loses a peer, and calls nobody otherwise', async () => {
   const identity = { clusterId, zone: 'a', role: 'metadata', nodeId: 'peer' } as const;
   const newTls = async () => {
     const authority = await createAuthority(clusterId, systemClock);
@@ -65,7 +65,7 @@ it('a server without roles finds the new metadata node of a restore, once its wa
     () => join.push({ host, port: peer.port - 1 }),
     () => {
       expect(onMoved).not.toHaveBeenCalled();
-      contacts.isOutOfTouch = true;
+      contacts.isDisconnected = true;
     },
     () => stop.abort(),
   ];

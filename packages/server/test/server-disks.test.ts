@@ -50,7 +50,7 @@ describe('an empty mount point', () => {
 
   it.each([
     ['beside a new disk', '/m1,/m2,/new', '/m1', '/m2'],
-    ['after the disks have changed places', '/m1,/m2,/new', '/m2', '/m1,/new'],
+    ['after the disks have swapped paths', '/m1,/m2,/new', '/m2', '/m1,/new'],
     ['under a new name', '/n1,/n2', '/n1', '/n2'],
   ])('is down %s', (_, paths, d1At, down) => {
     expect(start(paths, d1At)).toBe(down);

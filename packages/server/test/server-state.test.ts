@@ -69,7 +69,7 @@ it.each([
   [{ zone: 'c' }, ROOT_KEY, 'has the zone b, not c'],
   [{ name: 'other' }, ROOT_KEY, 'not other'],
   [{}, Buffer.alloc(32), 'the cluster secret or the root key has changed'],
-])('refuses a start with %j and changes nothing', (flags, rootKey, reason) => {
+])('refuses a startup with %j and changes nothing', (flags, rootKey, reason) => {
   const before = voterOf(1);
   expect(() => open(flags, rootKey)).toThrow(reason);
   expect(readState(systemFiles, data)).toEqual(before);
@@ -113,7 +113,7 @@ it('takes a new id for metadata that is declared lost, and the old one if it ret
 it.each(['history', 'DIR'])('stays a second cluster until %s is declared lost', async (lost) => {
   voterOf(1);
   open().change({ secondCluster: 'another one calls' });
-  expect(() => open()).toThrow('has founded a second cluster: another one calls');
+  expect(() => open()).toThrow('has bootstrapped a second cluster: another one calls');
   await declareLost({ flags: { data } }, systemHost, lost === 'DIR' ? data : lost);
   expect(open().current.cluster === null).toBe(lost === 'DIR');
   expect(readState(systemFiles, data)?.secondCluster).toBeUndefined();

@@ -19,9 +19,9 @@ export interface Run<Target extends Deployment = Deployment> {
   readonly canWaitHours: boolean;
   /** Adds a line to the timeline. It must not contain anything that differs between replays. */
   note(actor: string, text: string): void;
-  /** Counts that a rare path was reached. */
+  /** Increments a coverage counter, to record that a rare path was reached. */
   cover(counter: string): void;
-  /** Fails the run. `rule` is a constant phrase: shrinking keeps schedules that break the same. */
+  /** Fails the run. `rule` must be a constant phrase, by which shrinking recognizes the failure. */
   violate(property: Property, rule: string, detail: string): void;
   /** Returns the one instance of a class for this run, such as the model. */
   shared<State>(type: new (run: Run) => State): State;
@@ -30,25 +30,26 @@ export interface Run<Target extends Deployment = Deployment> {
 /** Something that a client, an operator or the environment does. Steps run concurrently. */
 export interface Action<Target extends Deployment = Deployment> {
   readonly name: string;
-  /** Its usual frequency among the actions of its participant. Each seed varies it. */
+  /** The action's relative frequency within its participant. Each seed varies it. */
   readonly weight: number;
-  /** The mutating admin operations that it calls. */
+  /** The mutating admin operations that the action calls. */
   readonly operations?: readonly string[];
   /** False leaves the action out of the seeds with this topology. */
   fits?(topology: Topology): boolean;
   /**
-   * Takes all its choices from `random` and the current state, and does nothing when it is not
-   * possible now: any earlier step may have been removed by shrinking. A rejection fails the run.
+   * Performs the action. It must take all choices from `random` and the current state, and do
+   * nothing if it is impossible now, since shrinking removes earlier steps. A rejection fails the
+   * run.
    */
   run(run: Run<Target>, random: Random): Promise<void>;
 }
 
-/** The clients, the operator or the faults. Each phase ends for all before the next begins. */
+/** A source of actions: the clients, the operator or the faults. Phases run in lockstep. */
 export interface Participant<Target extends Deployment = Deployment> {
   readonly actions: readonly Action<Target>[];
-  /** The usual time between two of its steps while the schedule is busy. */
+  /** The mean time between the participant's steps during a busy period. */
   readonly meanGapMs: number;
-  /** Before the first step, when all servers are ready. */
+  /** Prepares the run before the first step, once all servers are ready. */
   setUp?(run: Run<Target>, random: Random): Promise<void>;
   /** After the last step has ended: brings the cluster back to health. */
   recover?(run: Run<Target>): Promise<void>;
@@ -60,7 +61,7 @@ export interface Participant<Target extends Deployment = Deployment> {
 
 /** One entry of a schedule. */
 export interface Step {
-  /** Since the end of the setup. */
+  /** When the step begins, relative to the end of the setup. */
   readonly atMs: number;
   readonly action: string;
   /** Seeds the choices of the action. */

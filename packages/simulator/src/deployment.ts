@@ -8,7 +8,7 @@ export interface Topology {
   /** One or two regions, each with the zone of each of its one to six servers. */
   readonly regions: readonly { readonly name: string; readonly zones: readonly string[] }[];
   readonly disksPerServer: number;
-  /** For all servers. Periods keep their defaults. */
+  /** The settings of all servers. Time periods keep their defaults. */
   readonly settings: Settings;
 }
 
@@ -22,19 +22,19 @@ export interface Deployment {
   readonly regions: readonly Region[];
   /** The machine of the clients. Its clock is right, and it reaches every running server. */
   readonly client: Host;
-  /** The authority of the S3 endpoints; absent when they use plain HTTP. */
+  /** The CA certificate of the S3 endpoints; absent when they use plain HTTP. */
   readonly caPem?: string;
   /** The time so far in which a server or the clients had no CPU. Virtual time has none. */
   starvedMs?(): number;
 }
 
-/** One cluster. */
+/** One cluster of the deployment under test. */
 export interface Region {
   readonly name: string;
   /** The root credentials. */
   readonly accessKey: string;
   readonly secretKey: string;
-  /** Without the servers that were removed. */
+  /** The region's current servers, without those that were removed. */
   readonly servers: readonly Server[];
   /** Provisions an empty machine. It joins the cluster when it is started. */
   addServer(zone: string): Server;
@@ -51,7 +51,7 @@ export interface CommandResult {
 
 /** A machine with `azimuth server`, under a supervisor that restarts it when it exits by itself. */
 export interface Server {
-  /** The setting `name`. */
+  /** The server's `name` setting. */
   readonly name: string;
   readonly zone: string;
   readonly region: Region;
@@ -61,7 +61,7 @@ export interface Server {
   readonly diskPaths: readonly string[];
   /** A directory on the machine that no fault and no wipe touches, for example for backups. */
   readonly scratchDirectory: string;
-  /** The settings of the next start. */
+  /** The settings of the next startup. */
   settings: Settings;
   /** True from `start` until `stop` or `kill`. */
   readonly isStarted: boolean;
@@ -71,19 +71,19 @@ export interface Server {
   isReady(): Promise<boolean>;
   /** SIGTERM, and SIGKILL after a grace period. Resolves when the process has exited. */
   stop(): Promise<void>;
-  /** SIGKILL. */
+  /** Kills the server process with SIGKILL. */
   kill(): Promise<void>;
-  /** SIGSTOP. Returns the function that sends SIGCONT. */
+  /** Freezes the server with SIGSTOP. Returns the function that sends SIGCONT. */
   stall(): () => void;
   /** Runs `azimuth ARGS` on the machine, with the server's settings in its environment. */
   command(args: readonly string[], env?: Readonly<Record<string, string>>): Promise<CommandResult>;
-  /** Mounts an empty disk, which the next start uses. */
+  /** Mounts an empty disk, which the next startup uses. */
   addDisk(): void;
   /** Takes a disk out of a stopped server. */
   removeDisk(path: string): void;
   /** Empties directories of a stopped server. Default: the data directory and all disks. */
   wipe(directories?: readonly string[]): void;
-  /** Copies directories of a stopped server, like `wipe`. Returns what rolls them back. */
+  /** Copies a stopped server's directories, by default all. Returns the rollback function. */
   snapshot(directories?: readonly string[]): () => void;
   /** The files below a directory, for checks that must not trust the server. */
   filesBelow(directory: string): readonly InspectedFile[];

@@ -3,7 +3,8 @@ import type { Clock } from '@azimuth/common';
 import type { Region, Server } from './deployment';
 
 /**
- * - `down`: the servers do not serve at all: stopped, crashed, stalled or isolated.
+ * How a disruption affects its servers.
+ * - `down`: they do not serve at all: stopped, crashed, stalled or isolated.
  * - `impaired`: they may serve in part: a slow or full disk, a one-way partition, a wrong clock.
  * - `damaged`: they have lost data. It ends only when the repair is known to be complete.
  */
@@ -15,7 +16,7 @@ export interface Disruption {
   readonly effect: Effect;
   readonly servers: readonly Server[];
   readonly fromMs: number;
-  /** Infinity while it lasts. */
+  /** When the disruption ended; Infinity while it lasts. */
   untilMs: number;
 }
 
@@ -23,7 +24,7 @@ export interface Disruption {
 export const RECOVERY_MS = 30_000;
 const ZONES_MIN = 3;
 
-/** The ground truth of what was done to the servers. The product has no part in it. */
+/** The ground truth of all disruptions of a run, independent of what the servers report. */
 export class Disruptions {
   /** The files in which a bit was flipped. */
   readonly corruptFiles = new Set<{ readonly server: Server; readonly path: string }>();
@@ -48,7 +49,7 @@ export class Disruptions {
     };
   }
 
-  /** Allows nobody else a new disruption during `work`. Skips `work` if the region is reserved. */
+  /** Runs `work` with the exclusive right to disrupt a region. Skips it if already reserved. */
   async reserve(region: Region, work: () => Promise<void>): Promise<void> {
     if (this.#reserved.has(region)) return;
     this.#reserved.add(region);
@@ -86,7 +87,7 @@ export class Disruptions {
     return !this.#staysWithinPromise || tolerates(region, servers);
   }
 
-  /** As `allows`, for the caller that has reserved the region. */
+  /** True when the fault budget allows this disruption, ignoring a reservation of the region. */
   fits(region: Region, effect: Effect, servers: readonly Server[]): boolean {
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));

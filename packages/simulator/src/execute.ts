@@ -9,7 +9,7 @@ import type { Recorder, Violation } from './recorder';
 
 const READY_POLL_MS = 200;
 const START_TIMEOUT_MS = 120_000;
-/** Steps end soon after the schedule, so one that takes this long hangs. */
+/** How long steps may run past the end of the schedule before they count as hung. */
 const STEPS_TIMEOUT_MS = 30 * 60_000;
 
 /**

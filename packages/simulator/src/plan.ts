@@ -25,7 +25,7 @@ export interface Period {
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
-/** The zone of each server. Small clusters are cheaper to simulate. */
+/** Cluster layouts, with one zone letter per server. Small ones are cheaper to simulate. */
 const LAYOUTS = [
   { zones: 'a', weight: 30 },
   { zones: 'ab', weight: 3 },
@@ -46,12 +46,12 @@ const SMALL_SIZES = {
   ownSegmentAboveBytes: [4_096, 65_536],
   inlineBytesKept: [0],
 };
-/** The expected number of a participant's actions in a seed is at least this. */
+/** The minimum expected number of distinct actions that a seed enables per participant. */
 const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.15;
-/** Most schedules are short, so that a CPU hour tries many swarms. */
+/** The fraction of short seeds with two busy periods. Low, so a CPU hour tries many swarms. */
 const TWO_PERIODS_SHARE = 0.15;
-/** An idle hour is cheap for a single server, which exchanges no heartbeats with peers. */
+/** The fraction of seeds that span hours. Higher for a single server, which has no heartbeats. */
 const LONG_SEEDS_SHARE = { singleServer: 0.1, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */

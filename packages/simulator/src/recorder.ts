@@ -4,7 +4,7 @@ import type { Clock } from '@azimuth/common';
 
 import type { Property } from './action';
 
-/** A broken property. */
+/** A violation of a checked property, which fails the run. */
 export interface Violation {
   readonly property: Property;
   readonly rule: string;
@@ -12,7 +12,7 @@ export interface Violation {
   readonly atMs: number;
 }
 
-/** A soak of hours keeps only the latest lines. */
+/** How many of the latest timeline lines are always kept, which bounds a long soak's memory. */
 const LINES_MAX = 50_000;
 
 /** Records what happens in a run: its timeline, its coverage counters and its first violation. */

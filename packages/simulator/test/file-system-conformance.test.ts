@@ -9,7 +9,7 @@ import { MachineFiles } from '../src/host/files/machine-files';
 import { SimulatedFiles } from '../src/host/files/simulated-files';
 import { Scheduler } from '../src/host/scheduler';
 
-/** Starts in a directory with `file`, `empty/` and `full/inner`. */
+/** A test case that starts in a directory with `file`, `empty/` and `full/inner`. */
 type Story = (files: FileSystem, at: (name: string) => string) => Promise<unknown>;
 
 function tell(story: Story, files: FileSystem, root: string): Promise<unknown> {

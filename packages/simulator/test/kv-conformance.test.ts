@@ -54,7 +54,7 @@ describe.each([
       .filter((name) => pattern.test(name))
       .map((name) => join(root, 'db', name));
 
-  /** A null result deletes the file. */
+  /** Rewrites a matching database file with `change`. A null result deletes the file. */
   function corrupt(pattern: RegExp, change: (file: Buffer) => Uint8Array | null): void {
     const path = pathsOf(pattern)[0]!;
     const changed = change(fs.readFileSync(path));

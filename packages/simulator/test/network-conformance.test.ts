@@ -12,7 +12,7 @@ import { Scheduler } from '../src/host/scheduler';
 import { simulatedNetwork } from '../src/host/simulated-network';
 
 const HOST = '127.0.0.1';
-/** More than the kernel buffers of a connection hold. */
+/** A payload larger than a connection's kernel buffers. */
 const LARGE = Buffer.alloc(24 << 20, seededRandom(1).bytes(1_009));
 const TIMEOUT_MS = 30;
 const GET = 'GET / HTTP/1.1\r\nhost: h\r\n\r\n';

@@ -109,7 +109,7 @@ test.each([
 ])('an I/O error in %s at startup costs a restart, and no replica', (_, calls) =>
   story(async ({ clock }, region, timeline) => {
     const server = simulated(required(region.servers[0], 'server'));
-    // A backup takes the snapshots that a start after a crash restores.
+    // A backup takes the snapshots that crash recovery restores.
     await server.command(['backup', 'create', '--data', server.dataDirectory]);
     // Neither of two voters can rebuild its replica from the other.
     region.addServer('b').start();

@@ -1,7 +1,7 @@
 import { seededRandom, silentLogger, StoreError, systemClock } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import {
-  askIdentity,
+  fetchIdentity,
   MESSAGE_BYTES_MAX,
   RpcClient,
   startRpcServer,
@@ -96,7 +96,7 @@ function makeWorld({ client, server, host, clock }: Machines) {
       return stub;
     },
     identify: async ({ port }: { port: number }, seed = 1) =>
-      askIdentity({ host, port }, { rpc: client, tls: await tlsOf('admin', seed) }),
+      fetchIdentity({ host, port }, { rpc: client, tls: await tlsOf('admin', seed) }),
     until: async (isDone: () => boolean | Promise<boolean>) => {
       while (!(await isDone())) await clock.sleep(2);
     },

@@ -1,11 +1,17 @@
-import { hasCode, listenHostOf, startService, StoreError, withPatience } from '@azimuth/common';
+import {
+  hasCode,
+  listenHostOf,
+  startService,
+  StoreError,
+  withPauseAwareTimeout,
+} from '@azimuth/common';
 import type { Service } from '@azimuth/common';
 import { isLockedError } from '@azimuth/kv';
 import type { NodeRuntime } from '@azimuth/runtime';
 import type { Registry } from 'prom-client';
 
-import { DiskKeeper } from './disk-keeper';
-import type { DiskReport, Opening } from './disk-keeper';
+import { DiskSupervisor } from './disk-supervisor';
+import type { DiskReport, Opening } from './disk-supervisor';
 import { isWrongDisk } from './disk/disk-identity';
 import { openDisk } from './open-disk';
 import type { DiskParts } from './open-disk';
@@ -33,17 +39,17 @@ export interface DiskGroup extends Service {
   readonly registry: Registry;
   /** Returns what some disks wait for; null when all serve. */
   whyNotReady(): string | null;
-  /** Lets the uploads end. Never rejects. */
+  /** Waits for running uploads to finish, up to `shardDrainMs`. Never rejects. */
   drain(): Promise<void>;
 }
 
-/** A node starts without a disk that takes longer to open. The disk joins it later. */
+/** How long startup waits for a disk to open. A slower disk joins later. */
 const OPEN_WAIT_MS = 10_000;
-/** A stop waits this long for a disk. After a stop without it, its next start reads the tail. */
+/** How long shutdown waits for a disk to close. If it does not, startup replays its log tail. */
 const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
 
 /**
- * Opens `diskPaths` in this process, side by side. It goes on without a disk that fails or hangs.
+ * Opens `diskPaths` concurrently in this process, and continues without disks that fail or hang.
  *
  * @throws StoreError for a disk of another owner or process, and for a new one that does not open
  */
@@ -60,8 +66,8 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     return () => [disks, stores].forEach((each) => each.delete(diskId));
   };
   return startService(async (onClose) => {
-    const keepers = await keepDisks({ ...wiring, settings, metrics, serve }, onClose);
-    registerDownGauge(metrics.registry, keepers);
+    const supervisors = await superviseDisks({ ...wiring, settings, metrics, serve }, onClose);
+    registerDownGauge(metrics.registry, supervisors);
     const { seen } = nodeHost.local;
     const parts = { ...settings, ...wiring, host: listenHostOf(settings), stores, seen };
     const self = nodeHost.worker && { ...settings, incarnation: secret.generation };
@@ -83,7 +89,7 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
     return {
       bulkPort: bulk.port,
       stores,
-      disks: () => keepers.flatMap(([, keeper]) => keeper.report() ?? []),
+      disks: () => supervisors.flatMap(([, supervisor]) => supervisor.report() ?? []),
       calls: diskCalls({ ...parts, disks, repair, uploads }),
       registry: metrics.registry,
       whyNotReady: () => null,
@@ -95,39 +101,39 @@ export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
   });
 }
 
-async function keepDisks(
+async function superviseDisks(
   parts: DiskParts & Pick<DiskWiring, 'nodeHost'>,
   onClose: (close: () => Promise<unknown>) => void,
-): Promise<(readonly [path: string, DiskKeeper])[]> {
+): Promise<(readonly [path: string, DiskSupervisor])[]> {
   const { settings, clock, logger } = parts;
   const { closingDisks } = parts.nodeHost.local;
-  const keepers = settings.diskPaths.map((path) => {
+  const supervisors = settings.diskPaths.map((path) => {
     const earlier = closingDisks.get(path);
     const open = async (opening: Opening) => {
       await earlier;
       return openDisk(path, parts, opening);
     };
-    return [path, new DiskKeeper({ ...parts, path, open })] as const;
+    return [path, new DiskSupervisor({ ...parts, path, open })] as const;
   });
-  const close = async ([path, keeper]: (typeof keepers)[number]): Promise<void> => {
-    const waitMs = CLOSE_WAIT_MS[keeper.isServing ? 'serving' : 'down'];
-    const closed = keeper.close();
-    await withPatience(closed, waitMs, clock).catch(() => {
+  const close = async ([path, supervisor]: (typeof supervisors)[number]): Promise<void> => {
+    const waitMs = CLOSE_WAIT_MS[supervisor.isServing ? 'serving' : 'down'];
+    const closed = supervisor.close();
+    await withPauseAwareTimeout(closed, waitMs, clock).catch(() => {
       logger.error({ path }, 'a disk does not close; going on without it');
       closingDisks.set(path, closed);
     });
   };
-  onClose(() => Promise.all(keepers.map(close)));
-  const wait = ([path, keeper]: (typeof keepers)[number]): Promise<void> =>
-    withPatience(keeper.firstAttempt, OPEN_WAIT_MS, clock).catch((error: unknown) => {
+  onClose(() => Promise.all(supervisors.map(close)));
+  const wait = ([path, supervisor]: (typeof supervisors)[number]): Promise<void> =>
+    withPauseAwareTimeout(supervisor.firstAttempt, OPEN_WAIT_MS, clock).catch((error: unknown) => {
       if (hasCode(error, 'TIMEOUT'))
         logger.warn({ path }, 'a disk is slow to open; it is down until then');
       else if (isWrongDisk(error) || isLockedError(error) || !settings.usedDiskPaths.includes(path))
         throw error;
     });
-  // All attempts end first, so that a refused start leaves nothing open.
-  const waits = keepers.map(wait);
+  // Let all attempts settle first, so that a failed startup leaves no disk open.
+  const waits = supervisors.map(wait);
   await Promise.allSettled(waits);
   await Promise.all(waits);
-  return keepers;
+  return supervisors;
 }

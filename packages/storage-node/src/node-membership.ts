@@ -5,7 +5,7 @@ import type { StorageNodeEntry } from '@azimuth/placement';
 import type { NodeHeartbeat } from '@azimuth/records';
 import type { NodeHost } from '@azimuth/runtime';
 
-import type { DiskReport } from './disk-keeper';
+import type { DiskReport } from './disk-supervisor';
 import type { StorageConfig } from './storage-config';
 
 export interface NodeMembershipOptions {
@@ -19,19 +19,18 @@ export interface NodeMembershipOptions {
   readonly logger: Logger;
 }
 
-/** Shorter than the heartbeat interval, because a new node serves nobody until it is registered. */
+/** Registration retry interval. It is short, because an unregistered node serves nobody. */
 const REGISTER_INTERVAL_MS = 250;
-/** Shorter than the 3 s after which the root leader marks a silent node as down. */
+/** Heartbeat timeout: below the 3 s after which the root leader marks a node as down. */
 const HEARTBEAT_TIMEOUT_MS = 2000;
 const BUSY_POLL_MS = 20;
 const REGISTER_TIMEOUT_MS = 5000;
-/** A stop waits this long for a leader that may not exist. */
+/** How long shutdown waits for the root leader to acknowledge it. There may be no leader. */
 const LEAVE_TIMEOUT_MS = 1000;
 
 /**
- * Returns what tells the incarnation of the node. It changes when a disk has opened or is gone. The
- * node then registers again, and the curator compares the disks with the metadata, as after a
- * start.
+ * Returns a getter for the node's incarnation, which changes whenever a disk opens or is gone. The
+ * node then registers again, and the curator reconciles its disks, as after a restart.
  */
 export function followIncarnation(
   first: string,
@@ -77,7 +76,7 @@ export class NodeMembership {
     await this.#running;
   }
 
-  /** Stops, and asks the leader to send requests elsewhere. Never rejects. */
+  /** Stops heartbeats, and tells the root leader to route requests elsewhere. Never rejects. */
   async leave(): Promise<void> {
     await this.stop();
     if (!this.#isRegistered || this.#hasFailed) return;
@@ -87,10 +86,7 @@ export class NodeMembership {
       .catch((error: unknown) => logger.info({ error }, 'the leader has not confirmed the stop'));
   }
 
-  /**
-   * Sends one registration or heartbeat. Logs only the first failure and the first success after
-   * it.
-   */
+  /** Sends one registration or heartbeat. Logs only changes between failure and success. */
   async beat(): Promise<void> {
     try {
       if (!this.#isRegistered) await this.#register();
@@ -144,7 +140,7 @@ export class NodeMembership {
   async #run(): Promise<void> {
     const { clock, nodeHost } = this.#options;
     const { signal } = this.#stop;
-    // Requests come as soon as the node is registered.
+    // Register only once the server has finished starting, because requests follow at once.
     while (nodeHost.isBusy?.() === true && !signal.aborted) await clock.sleep(BUSY_POLL_MS);
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();

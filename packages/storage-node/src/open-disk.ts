@@ -5,7 +5,7 @@ import { JobRunner } from '@azimuth/runtime';
 import type { NodeRuntime } from '@azimuth/runtime';
 
 import { BackupDisk } from './backups/backup-disk';
-import type { OpenDisk, Opening } from './disk-keeper';
+import type { OpenDisk, Opening } from './disk-supervisor';
 import { Disk } from './disk/disk';
 import { isMounted, MountedDisk, openDiskIdentity, requireMounted } from './disk/disk-identity';
 import type { DiskIdentity } from './disk/disk-identity';
@@ -71,14 +71,14 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
     // An I/O error is no reason to close the disk.
     const isPresent = () => isMounted(limitedDisk(plain, queue), diskId).catch(() => true);
-    // A checkpoint goes by paths, which may lead to another disk now.
+    // Skip the checkpoint if the disk was unmounted: its path may lead to another disk now.
     onClose(async () => store.close(await isPresent()));
-    const pace = {
+    const limits = {
       periodMs: settings.scrubPeriodMs,
       floorBytesPerSecond: settings.scrubFloorBytesPerSecond,
       capBytesPerSecond: settings.scrubCapBytesPerSecond,
     };
-    const scrubber = new Scrubber(store, { pace, disk, clock, logger });
+    const scrubber = new Scrubber(store, { limits, disk, clock, logger });
     scrubber.start();
     onClose(() => scrubber.stop());
     const checkMount = async (): Promise<void> => {
@@ -104,7 +104,7 @@ async function spaceOf(
   return { lowSpaceBytes, capacityBytes, sharers: diskSharers[path] ?? 1 };
 }
 
-/** A disk that has had data, or may have, is never formatted: its mount may be missing. */
+/** Reads a disk's identity. Formats only a never-used path, as others may just be unmounted. */
 async function identityOf(
   path: string,
   disk: Disk,
@@ -118,7 +118,7 @@ async function identityOf(
   return openDiskIdentity(disk, settings, null);
 }
 
-/** Each disk has its own runner, so that one which hangs does not stop the others. */
+/** Starts a disk's background jobs in their own runner, so a hung disk stops no other. */
 function startJobs(
   disk: {
     store: SegmentStore;
@@ -133,14 +133,14 @@ function startJobs(
   let isCounted = true;
   const maintain = async (): Promise<void> => {
     await store.maintain();
-    // Until the audit has read the whole index, damage in it may still abort the process.
+    // Keep counting crashes until the audit has read the entire index, which may be corrupt.
     if (isCounted && store.isAudited) void starts.resetWhenStable();
     isCounted &&= !store.isAudited;
   };
   const watch = (): void => {
     const wasHung = queue.isHung;
     queue.beat();
-    if (queue.isHung && !wasHung) logger.error({}, 'disk hangs; it is down until it answers');
+    if (queue.isHung && !wasHung) logger.error({}, 'disk hangs; it is down until it responds');
   };
   const intervalMs = MAINTENANCE_INTERVAL_MS;
   const jobs = new JobRunner(

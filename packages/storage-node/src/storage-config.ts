@@ -11,8 +11,8 @@ const bytes = z.coerce.number().int().min(0);
 export const storageConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   /**
-   * For a `host` whose address changes with each start: its address now. Of a list with commas,
-   * such as the `podIPs` of Kubernetes, the first IPv4 address counts, or else the first.
+   * The current address of a `host` whose address changes at each startup. From a comma-separated
+   * list, such as Kubernetes' `podIPs`, the first IPv4 address is used, or else the first.
    */
   ip: z
     .string()
@@ -33,20 +33,20 @@ export const storageConfigSchema = z.object({
   ),
   /** Those of `diskPaths` that are never formatted. A server sets it to the disks it has seen. */
   usedDiskPaths: z.array(z.string()).default([]),
-  /** By path, how many of `diskPaths` are on its file system. The node sets it at its start. */
+  /** By path, how many of `diskPaths` share its file system. The node sets it at startup. */
   diskSharers: z.record(z.string(), z.number().int().min(1)).default({}),
   /** The pool of a disk, by its path. Other disks are in the default pool. */
   diskPools: z.record(z.string(), z.string().regex(/^(?!default$)[a-z0-9-]{1,32}$/)).default({}),
   /**
    * A disk with less free space than this takes no new shards. Default: a thousandth of the disk,
-   * and at least 256 MiB. Deletes need that room until compaction frees some.
+   * and at least 256 MiB. Deletes need that reserve until compaction frees space.
    */
   lowSpaceBytes: bytes.nullable().default(null),
   /** Uses at most this many bytes of each disk. Default: the whole disk. */
   diskCapacityBytes: bytes.min(1).nullable().default(null),
   /** Shared segments are sealed at this size. */
   segmentBytesMax: bytes.min(MIB).default(128 * MIB),
-  /** Larger shards get their own segment. The default leaves room for the tags of 1 MiB. */
+  /** Larger shards get their own segment file. Default: 1 MiB plus space for encryption tags. */
   ownSegmentAboveBytes: bytes
     .min(4096)
     .max(64 * MIB)
@@ -62,9 +62,7 @@ export const storageConfigSchema = z.object({
     .default(14 * DAY_MS),
   /** The lowest rate at which the scrubber reads. */
   scrubFloorBytesPerSecond: bytes.min(1).default(4 * MIB),
-  /**
-   * The scrubber never reads faster than this. If it therefore misses its period, it reports that.
-   */
+  /** The scrubber's maximum read rate. If that makes it miss its period, it reports so. */
   scrubCapBytesPerSecond: bytes.min(1).default(64 * MIB),
   /**
    * Limit for the bytes that repair reads, receives and writes on this node while clients are idle.

@@ -32,7 +32,7 @@ export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>) {
   );
   const requestSeconds = latency(
     'azimuth_storage_request_seconds',
-    'Time from the head of a shard request to its answer.',
+    'Time from the head of a shard request to its response.',
     'operation',
   );
   const syncSeconds = latency(
@@ -83,7 +83,7 @@ export function createStorageMetrics(disks: ReadonlyMap<string, ServedDisk>) {
   };
 }
 
-/** By path, because a disk that does not open has no known id. */
+/** Registers the disk-down gauge, labelled by path because an unopened disk has no known id. */
 export function registerDownGauge(
   registry: Registry,
   disks: readonly (readonly [path: string, { readonly isServing: boolean }])[],
@@ -136,7 +136,7 @@ function registerDiskGauges(gauge: RegisterGauge<ShardStoreStatistics>): void {
     Number(disk.state === 'full'),
   );
   gauge('shards', 'Shards stored on the disk.', (disk) => disk.shardCount);
-  gauge('findings', 'Damaged shards that are not repaired yet.', (disk) => disk.corruptShards);
+  gauge('findings', 'Corrupt shards that are not repaired yet.', (disk) => disk.corruptShards);
 }
 
 function registerScrubGauges(gauge: RegisterGauge<ScrubProgress>): void {

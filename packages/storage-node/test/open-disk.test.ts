@@ -7,7 +7,7 @@ import { seededRandom, silentLogger, systemFiles } from '@azimuth/common';
 import { systemHost } from '@azimuth/runtime';
 import { VirtualClock } from '@azimuth/testkit';
 
-import { DiskKeeper } from '../src/disk-keeper';
+import { DiskSupervisor } from '../src/disk-supervisor';
 import { Disk } from '../src/disk/disk';
 import { isMounted, requireMounted } from '../src/disk/disk-identity';
 import { openDisk } from '../src/open-disk';
@@ -43,19 +43,19 @@ function keep(path: string, seed: number) {
     logger: silentLogger,
     faults: null,
   };
-  const keeper = new DiskKeeper({
+  const supervisor = new DiskSupervisor({
     ...parts,
     path,
     open: (opening) => openDisk(path, parts, opening),
   });
-  // The virtual clock outruns the real disk, which is then also down as one that hangs.
+  // The virtual clock outruns the real disk, which may therefore briefly count as hung.
   const until = async (state: 'online' | 'down'): Promise<void> => {
-    while (keeper.report()?.statistics.state !== state || isServed !== (state === 'online')) {
+    while (supervisor.report()?.statistics.state !== state || isServed !== (state === 'online')) {
       await clock.runUntil(clock.monotonicMs() + 100);
       await setImmediate();
     }
   };
-  return { keeper, until };
+  return { keeper: supervisor, until };
 }
 
 it.each<[string, (path: string) => Promise<void>]>([
@@ -63,24 +63,24 @@ it.each<[string, (path: string) => Promise<void>]>([
   ['no directory', () => Promise.resolve()],
 ])('takes a disk down while its path has %s, and opens it anew afterwards', async (_, replace) => {
   const [path, away] = [join(root, 'disk'), join(root, 'away')];
-  const { keeper, until } = keep(path, 1);
+  const { keeper: supervisor, until } = keep(path, 1);
   await until('online');
-  const before = keeper.report();
+  const before = supervisor.report();
   await rename(path, away);
   await replace(path);
   await until('down');
   await rm(path, { recursive: true, force: true });
   await rename(away, path);
   await until('online');
-  expect(keeper.report()?.diskId).toBe(before?.diskId);
-  expect(keeper.report()?.openingId).not.toBe(before?.openingId);
-  await keeper.close();
+  expect(supervisor.report()?.diskId).toBe(before?.diskId);
+  expect(supervisor.report()?.openingId).not.toBe(before?.openingId);
+  await supervisor.close();
 });
 
 it.each([
   ['disk.json', true],
   ['another file', false],
-])('a directory with only a rotten %s counts as mounted: %s', async (name, expected) => {
+])('a directory with only a corrupt %s counts as mounted: %s', async (name, expected) => {
   await writeFile(join(root, name), 'rot');
   expect(await isMounted(new Disk(systemFiles, root), 'ours')).toBe(expected);
 });

@@ -252,7 +252,7 @@ describe('storage node', () => {
   });
 
   it.each([
-    ['its identity is damaged', 'disk.json'],
+    ['its identity is corrupt', 'disk.json'],
     ['its segments cannot be listed', 'segments'],
   ])('starts without a disk when %s, and does not call it lost', async (_, name) => {
     node = await start();
@@ -260,11 +260,11 @@ describe('storage node', () => {
     await node.close();
     const path = join(root, 'disk-1', name);
     await rm(path, { recursive: true });
-    await writeFile(path, 'rotten');
+    await writeFile(path, 'corrupt');
     node = await start();
     const registration = { disks: [{ diskId }], hasUnopenedDisks: true };
     expect(registrations.at(-1)).toMatchObject(['RegisterNode', registration]);
-    expect(await readFile(path, 'utf8')).toBe('rotten');
+    expect(await readFile(path, 'utf8')).toBe('corrupt');
   });
 
   it('never formats the empty mount point of a disk that was in use', async () => {

@@ -38,8 +38,8 @@ export interface Machine {
   readonly indexBackend: IndexBackend;
 }
 
-/** As on a large disk: each round of maintenance makes a checkpoint, and a start audits nothing. */
-export const AS_IF_LARGE = { upkeep: { tailRecords: 1, tailSegments: 1, startAuditKeys: 0 } };
+/** Mimics a large disk: each maintenance round checkpoints, and startup audits nothing. */
+export const AS_IF_LARGE = { maintenance: { tailRecords: 1, tailSegments: 1, startAuditKeys: 0 } };
 
 export async function audit(store: SegmentStore): Promise<void> {
   while (!store.isAudited) await store.maintain();

@@ -21,7 +21,7 @@ const STOP_TIMEOUT_MS = 25_000;
 const POLL_MS = 100;
 const STATUS_POLL_MS = 250;
 const OUTPUT_CHARACTERS_MAX = 20_000;
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** What `azimuth status --json` prints. */
 export type DevStatus = ClusterStatus;
@@ -30,11 +30,11 @@ export type DevStatus = ClusterStatus;
 export type DevCluster = Readonly<ReturnType<typeof describeCluster>>;
 
 export interface DevClusterStart {
-  /** Default: a new directory, which `stop` removes. */
+  /** The cluster's directory. Default: a new one, which `stop` removes. */
   readonly directory?: string;
   /** The program of another build. Default: `PROGRAM`. */
   readonly program?: string;
-  /** Default: a free port. */
+  /** The S3 port. Default: a free one. */
   readonly port?: number;
   /** More arguments for `azimuth dev`. */
   readonly args?: readonly string[];
@@ -102,8 +102,8 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
     /** The directory of a server, or of a storage node, whose disk is the subdirectory `disk-1`. */
     nodeDirectory: (nodeId: string) => join(directory, region, nodeId),
     /**
-     * Resolves when no shard is missing, every normal placement group is whole and no blob waits
-     * for re-striping. Rejects after `timeoutMs` with the last status.
+     * Resolves when no shard is missing, no placement group is degraded and no blob waits for
+     * re-striping. Rejects after `timeoutMs` with the last status.
      */
     waitUntilProtected: (timeoutMs: number) => waitUntilProtected(directory, timeoutMs),
     /** Kills the launcher and all processes at once with `kill -9`. Keeps the directory. */
@@ -133,7 +133,7 @@ async function waitReady(
 ): Promise<void> {
   const isReady = (): boolean => {
     if (launcher.exitCode !== null || launcher.signalCode !== null) {
-      throw new Error(`azimuth dev ended before it was ready:\n${output()}`);
+      throw new Error(`azimuth dev exited before it was ready:\n${output()}`);
     }
     try {
       const { ready, launcherPid } = readClusterDocument(directory);
@@ -156,11 +156,11 @@ async function waitUntilProtected(directory: string, timeoutMs: number): Promise
   let last: unknown;
   while (performance.now() < deadlineMs) {
     try {
-      const answer = await readStatus(directory);
-      last = answer;
-      const { shardsMissing, placementGroups, backlog } = answer;
-      const isWhole = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
-      if (shardsMissing === 0 && isWhole) return;
+      const response = await readStatus(directory);
+      last = response;
+      const { shardsMissing, placementGroups, backlog } = response;
+      const isIntact = placementGroups.degraded === 0 && backlog.restripeEntries === 0;
+      if (shardsMissing === 0 && isIntact) return;
     } catch (error) {
       last = String(error);
     }
@@ -173,11 +173,11 @@ export async function runProgram(
   args: readonly string[],
   env?: Readonly<Record<string, string>>,
 ): Promise<string> {
-  const options = { maxBuffer: ANSWER_BYTES_MAX, env };
+  const options = { maxBuffer: RESPONSE_BYTES_MAX, env };
   try {
     return (await promisify(execFile)(process.execPath, [PROGRAM, ...args], options)).stdout;
   } catch (error) {
-    // A game day says on its output which check has failed.
+    // Include stdout, where a game day reports which check has failed.
     const { stdout, stderr } = error as Record<'stdout' | 'stderr', string>;
     throw new Error(`azimuth ${args.join(' ')}: ${stderr}${stdout}`, { cause: error });
   }
@@ -228,11 +228,11 @@ function killGroup(launcher: ChildProcess): void {
   try {
     process.kill(-launcher.pid, 'SIGKILL');
   } catch {
-    // The whole process group has already ended.
+    // The whole process group has already exited.
   }
 }
 
-/** A zombie process has an empty command line. It holds no resources, so it counts as ended. */
+/** True while a process runs. A zombie, which has an empty command line, counts as exited. */
 function isAlive(pid: number): boolean {
   try {
     return readFileSync(`/proc/${pid}/cmdline`).length > 0;

@@ -12,12 +12,12 @@ export class LogMachine extends MachineFiles {
   readonly volume: Volume = this.mount('/log');
   /** Makes the next sync of a file in the log fail. The writes that it covers are never durable. */
   isNextSyncFailing = false;
-  /** Applies to the disks that are opened afterwards. */
+  /** Overrides methods of opened files. Applies to the disks that are opened afterwards. */
   intercept: TestFiles['intercept'] = () => ({});
   readonly #clock: VirtualClock | null;
   #process: TestProcess;
 
-  /** @param clock without it, operations take no time */
+  /** @param clock times the file operations; with null they take no time */
   constructor(clock: VirtualClock | null, random: Random) {
     super(random);
     this.#clock = clock;

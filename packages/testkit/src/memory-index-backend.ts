@@ -45,7 +45,7 @@ export class MemoryIndexBackend implements IndexBackend {
     this.#content = this.#durable.clone();
   }
 
-  /** For tests that damage the index. */
+  /** The open database, for tests that corrupt the index. */
   get database(): KvDatabase {
     return required(this.#database, 'open database');
   }

@@ -38,7 +38,7 @@ export interface MemoryMetadataOptions {
   readonly settings: ClusterSettings;
   readonly clock: Clock;
   readonly random: Random;
-  /** Receives each entry that a group has applied. */
+  /** Receives each entry that a Raft group has applied. */
   readonly onApplied?: (applied: AppliedEntry) => void;
 }
 
@@ -47,7 +47,7 @@ export interface AppliedEntry {
   /** The command as its author made it, and the bytes of its entry. */
   readonly command: Command;
   readonly data: Buffer;
-  readonly answer: Buffer;
+  readonly response: Buffer;
 }
 
 interface MemoryGroup<T extends RootCommandSet | IndexCommandSet> {
@@ -82,9 +82,7 @@ export class MemoryMetadataClient implements MetadataClient {
     this.view = new MemoryClusterView(root.machine.commands, options.clock);
   }
 
-  /**
-   * Creates a new, initialized cluster. Tests then register nodes and open groups with commands.
-   */
+  /** Creates an initialized cluster. Tests then register nodes and open placement groups. */
   static async create(options: MemoryMetadataOptions): Promise<MemoryMetadataClient> {
     const root = await openGroup((records, counters) => new RootCommandSet(records, counters));
     const indexes = new Map<string, MemoryGroup<IndexCommandSet>>();
@@ -113,7 +111,7 @@ export class MemoryMetadataClient implements MetadataClient {
     return this.#query(options, () => queryIndex(machine.commands.state, name, args));
   };
 
-  /** Answers at once, also when nothing has changed. */
+  /** Watches `root` without long polling: responds at once, even when nothing has changed. */
   watch: MetadataAdministration['watch'] = (request) =>
     this.#query(undefined, () => watchResult(this.#root.machine.commands, request));
 
@@ -173,14 +171,14 @@ export class MemoryMetadataClient implements MetadataClient {
     const data = encodeEntry(this.#hybridClock.now(), command);
     const index = group.nextIndex;
     group.nextIndex += 1;
-    const answers = group.tail.then(() => group.machine.apply([{ index, term: 1, data }]));
-    group.tail = answers;
-    const answer = required((await answers)[0], 'answer');
-    this.#options.onApplied?.({ kind, command, data, answer });
-    return unwrap(answer) as Result;
+    const responses = group.tail.then(() => group.machine.apply([{ index, term: 1, data }]));
+    group.tail = responses;
+    const encoded = required((await responses)[0], 'response');
+    this.#options.onApplied?.({ kind, command, data, response: encoded });
+    return unwrap(encoded) as Result;
   }
 
-  /** Encodes and decodes each answer, so that a caller gets the same values as over the network. */
+  /** Runs a query, and serializes its result so that the values match those over the network. */
   async #query<Result>(
     options: CallOptions | undefined,
     read: () => Result | Promise<Result>,
@@ -281,8 +279,8 @@ function throwIfAborted(options: CallOptions | undefined): void {
   if (options?.signal?.aborted === true) throw new StoreError('CANCELLED');
 }
 
-function unwrap(answer: Buffer): unknown {
-  const response = decodeRecord(answer) as SessionResponse;
+function unwrap(encoded: Buffer): unknown {
+  const response = decodeRecord(encoded) as SessionResponse;
   if (response.ok) return response.result;
   throw refusalError(response);
 }

@@ -14,7 +14,7 @@ export function makeMetadataStatus(fields: Partial<MetadataStatus>): MetadataSta
   return { nodeId: 'm', zone: 'a', volume, ...lists, ...fields };
 }
 
-/** The status of a sound replica that leads `root`, with these fields changed. */
+/** The status of a healthy replica that leads `root`, with these fields changed. */
 export function makeReplicaStatus(fields: Partial<ReplicaStatus>): ReplicaStatus {
   const integrity = { isDamaged: false, applyVersion: 1, digests: [], stateScans: [] };
   const membership = {

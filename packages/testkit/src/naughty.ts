@@ -1,7 +1,7 @@
 /** Selects the method and the call that fails. */
 export interface Misbehaviour<T> {
   readonly method: keyof T & string;
-  /** 1 is the first call. */
+  /** Which call fails, counted from 1. */
   readonly nth: number;
   readonly error: Error;
 }

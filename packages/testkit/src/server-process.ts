@@ -15,23 +15,23 @@ const POLL_MS = 20;
 const WORKERS = process.env['AZIMUTH_WORKERS'] ?? '1';
 
 /**
- * An `azimuth server` on loopback. It ends with this process at the latest. Needs a build. It is
- * one process on any machine, unless `AZIMUTH_WORKERS` is set for it or for the test.
+ * An `azimuth server` on loopback, which exits with this process at the latest. Needs a build. It
+ * runs without workers, unless `AZIMUTH_WORKERS` is set for it or for the test.
  */
 export class ServerProcess {
   readonly data: string;
   readonly port: number;
-  /** The build that the next start runs. */
+  /** The build that the next startup runs. */
   program = PROGRAM;
-  /** Options of Node for the next start. Workers inherit them. */
+  /** Options of Node for the next startup. Workers inherit them. */
   nodeOptions: readonly string[] = [];
-  /** The end of what the server has printed. */
+  /** The tail of the server's output. */
   output = '';
-  /** The last process of each worker, by name. */
+  /** The latest process id of each worker, by name. */
   readonly workers = new Map<string, number>();
   #env: Readonly<Record<string, string>> = {};
   #child: ChildProcess | null = null;
-  /** Resolves when all its processes have ended. */
+  /** Resolves when all the server's processes have exited. */
   ended: Promise<unknown> = Promise.resolve();
 
   constructor(data: string, port: number) {
@@ -47,15 +47,15 @@ export class ServerProcess {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** Resolves when the server is ready. Rejects with its output when it ends before that. */
+  /** Starts the server and resolves when it is ready. Rejects with its output if it exits first. */
   async start(
     args: readonly string[] = [],
     env: Readonly<Record<string, string>> = {},
   ): Promise<void> {
-    const place = ['--data', this.data, '--host', '127.0.0.1', '--port', `${this.port}`];
+    const location = ['--data', this.data, '--host', '127.0.0.1', '--port', `${this.port}`];
     const child = spawn(
       process.execPath,
-      [...this.nodeOptions, this.program, 'server', '--exit-with-parent', ...place, ...args],
+      [...this.nodeOptions, this.program, 'server', '--exit-with-parent', ...location, ...args],
       { env: { AZIMUTH_WORKERS: WORKERS, ...env } },
     );
     this.workers.clear();
@@ -74,26 +74,26 @@ export class ServerProcess {
     const deadlineMs = performance.now() + READY_TIMEOUT_MS;
     while (child.exitCode === null && child.signalCode === null && performance.now() < deadlineMs) {
       const url = `http://127.0.0.1:${this.port + 4}/readyz`;
-      const answer = await sendHttp(url, {
+      const response = await sendHttp(url, {
         network: systemNetwork,
         clock: systemClock,
         timeoutMs: READY_TIMEOUT_MS,
       }).catch(() => null);
-      if (answer?.body.toString() === 'ok\n') return;
+      if (response?.body.toString() === 'ok\n') return;
       await systemClock.sleep(POLL_MS);
     }
     await this.stop('SIGKILL');
     throw new Error(`the server did not get ready:\n${this.output}`);
   }
 
-  /** Freezes or thaws all its processes. Does nothing when the server has ended. */
+  /** Freezes or thaws the server and its workers. Does nothing when the server has exited. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     if (this.#child?.kill(signal) !== true) return;
     for (const pid of this.workers.values()) {
       try {
         process.kill(pid, signal);
       } catch {
-        // Its node has stopped.
+        // The worker has already exited.
       }
     }
   }

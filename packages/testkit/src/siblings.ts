@@ -1,15 +1,15 @@
 import { getOrAdd } from '@azimuth/common';
 import type { Siblings, Topic } from '@azimuth/common';
 
-/** Workers in one process, whose messages arrive at once. */
+/** Fakes sibling workers within one process, with instant message delivery. */
 export function makeSiblings(count: number): Siblings[] {
   const topics = new Map<string, ((message: never) => unknown)[]>();
   return Array.from({ length: count }, (_, index) => ({
     index,
-    topic<Message, Answer>(
+    topic<Message, Result>(
       name: string,
-      hear: (message: Message) => Answer,
-    ): Topic<Message, Answer> {
+      hear: (message: Message) => Result,
+    ): Topic<Message, Result> {
       const all = getOrAdd(topics, name, () => []) as (typeof hear)[];
       all[index] = hear;
       return {

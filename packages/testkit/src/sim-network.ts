@@ -6,7 +6,7 @@ export interface NetworkFaults {
   readonly lossRate: number;
   readonly duplicationRate: number;
   readonly latencyMsMin: number;
-  /** If latencies differ, messages may overtake each other. */
+  /** The maximum latency. If it exceeds the minimum, messages may be reordered. */
   readonly latencyMsMax: number;
 }
 

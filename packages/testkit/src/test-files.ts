@@ -32,7 +32,7 @@ export class TestProcess implements CallingProcess {
   readonly #timers: VirtualClock | null;
   readonly #exitListeners = new Set<() => void>();
 
-  /** @param timers without it, operations take no time */
+  /** @param timers times the file operations; with null they take no time */
   constructor(timers: VirtualClock | null = null) {
     this.#timers = timers;
   }
@@ -54,7 +54,7 @@ export class TestProcess implements CallingProcess {
     for (const listener of this.#exitListeners) listener();
   }
 
-  /** Its pending calls never return. */
+  /** Kills the process: its files close, and its pending calls never return. */
   kill(): void {
     this.isAlive = false;
     this.closeFiles();

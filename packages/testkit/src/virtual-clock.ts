@@ -83,8 +83,7 @@ export class VirtualClock implements Clock {
 }
 
 /**
- * Simulated code never waits for real I/O. So all its promise callbacks have run when the next turn
- * of the event loop begins.
+ * Waits for the next event loop turn, by which all promise callbacks of simulated code have run.
  */
 function drainMicrotasks(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));

@@ -29,7 +29,7 @@ async function createClient(): Promise<MemoryMetadataClient> {
 }
 
 describe('MemoryMetadataClient', () => {
-  it('answers as the real state machines do', async () => {
+  it('responds as the real state machines do', async () => {
     const client = await createClient();
     await client.root('CreateBucket', NEW_BUCKET);
     expect(await client.view.bucket('photos')).toMatchObject({ bucketId: BUCKET_ID });

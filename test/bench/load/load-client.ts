@@ -24,7 +24,7 @@ export function buildLoadClient(): void {
   execFileSync('go', ['build', '-o', PROGRAM], { cwd: __dirname, stdio: ['ignore', 2, 2] });
 }
 
-/** Resolves when the client has stored the objects that it will read. */
+/** Starts the Go load generator. Resolves once it has stored the objects that it will read. */
 export async function startLoadClient(target: S3Target, cell: Cell): Promise<LoadClient> {
   const hosts = target.endpoints.map((url) => new URL(url).host);
   const args = [cell.operation, `${cell.sizeBytes}`, `${cell.concurrency}`, ...hosts];

@@ -4,7 +4,7 @@
 //	load PUT|GET|HEAD BYTES CLIENTS HOST:PORT...
 //
 // It stores the objects to read in a new bucket, and prints "ready". Then each line of its input
-// gives the seconds of one turn, and it answers with one line of JSON.
+// gives the seconds of one run, and it responds with one line of JSON.
 // The keys come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 package main
 

@@ -1,4 +1,4 @@
-/** The rows about the curator's jobs. */
+/** The rows of `npm run bench scale` that measure the curator's jobs. */
 import { countIdleHours, countRollingUpgrade } from '../../../packages/curator/test/counted-jobs';
 import type { ScaleRow } from './scale-row';
 

@@ -25,7 +25,7 @@ export async function disksInOutage(cluster: SimulatedCluster): Promise<Record<G
   return shares;
 }
 
-/** Loses a disk, and counts the disks that write and read for its large bodies in the first round. */
+/** Loses a disk, and counts the disks that rebuild its large bodies in the first round. */
 export async function rebuildOfDisk(cluster: SimulatedCluster) {
   const [diskId] = cluster.map.disks.keys();
   await cluster.run('SetDiskState', { diskId, state: 'lost' });
@@ -51,7 +51,7 @@ export async function doubleServers(cluster: SimulatedCluster) {
   ]);
   return {
     spread: spreadOf(cluster),
-    /** The bytes that have moved, as a multiple of those that had to. */
+    /** Bytes moved, as a multiple of the necessary minimum. */
     moved: sumOf(rounds.flat().map(({ bytes }) => bytes)) / leastBytes,
     movesOfOneDisk: atOnce.reduce((most, moves) => Math.max(most, moves), 0),
   };
@@ -75,13 +75,13 @@ export function workToPlan(map: ClusterMap): number {
   return counted.reads();
 }
 
-/** A write of a gateway that alone is cut off from zone `a`. */
+/** The placement group request of a gateway that is partitioned from zone `a`. */
 export function cutOffChoice(map: ClusterMap): WriteGroupChoice {
   const isSuspect = (diskId: string): boolean => map.disks.get(diskId)?.zone === 'a';
   return { kind: 'erasure', isSuspect, random: seededRandom(1) };
 }
 
-/** Counts the reads of the fields of nodes, disks and groups. Every loop over them reads some. */
+/** Wraps a cluster map to count field reads on nodes, disks and groups, as a measure of work. */
 export function counting(map: ClusterMap) {
   let reads = 0;
   const get = (record: object, field: string | symbol): unknown => {

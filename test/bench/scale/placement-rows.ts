@@ -80,7 +80,7 @@ async function placementAfterGrowth(): Promise<ScaleRow[]> {
 }
 
 async function halfFull(servers: number): Promise<SimulatedCluster> {
-  const cluster = await SimulatedCluster.found(servers);
+  const cluster = await SimulatedCluster.bootstrap(servers);
   await cluster.write(0.5);
   await cluster.settle();
   return cluster;
@@ -116,7 +116,7 @@ async function timesOf(map: ClusterMap, small: ClusterMap): Promise<ScaleRow[]> 
   ];
 }
 
-/** The time for which this thread is busy while the real thread of the planner plans. */
+/** Measures how long the calling thread is busy while the planner's thread makes a plan. */
 async function timeOnOwnThread(map: ClusterMap): Promise<string> {
   const logger = {
     ...silentLogger,
@@ -132,7 +132,7 @@ async function timeOnOwnThread(map: ClusterMap): Promise<string> {
   };
   await new Promise(setImmediate);
   const [first, next] = [await busyMs(map), await busyMs(withLostDisk(map))];
-  planner.rest();
+  planner.stop();
   return `${next} to send the map; a new leader: ${first}`;
 }
 

@@ -61,8 +61,8 @@ export class SimulatedCluster {
     });
   }
 
-  /** Founds a cluster of three zones. */
-  static async found(servers: number): Promise<SimulatedCluster> {
+  /** Bootstraps a cluster of three zones. */
+  static async bootstrap(servers: number): Promise<SimulatedCluster> {
     const root = await RootDriver.open();
     await root.run('InitializeCluster', { settings: SETTINGS });
     const cluster = new SimulatedCluster(root);
@@ -80,8 +80,8 @@ export class SimulatedCluster {
     checkCommand('root', commandOf(name, args, this.#root.nowMs));
     const applied = this.#last.then(() => this.#root.run(name, args));
     this.#last = applied;
-    const answer = await applied;
-    if (!answer.ok) throw new Error(`${name} was refused: ${JSON.stringify(answer)}`);
+    const response = await applied;
+    if (!response.ok) throw new Error(`${name} was refused: ${JSON.stringify(response)}`);
   }
 
   async addServers(count: number): Promise<void> {
@@ -134,7 +134,7 @@ export class SimulatedCluster {
     return chooseWriteGroup(this.map, { kind, isSuspect: () => false, random: this.#random })!;
   }
 
-  /** Fills so much more of the capacity. Each write stands for many objects. */
+  /** Fills a further `share` of the capacity. Each simulated write stands for many objects. */
   async write(share: number, writesPerDisk = 2_000): Promise<void> {
     const disks = this.map.disks.size;
     const storedBytes = (share * DISK_BYTES) / writesPerDisk;

@@ -1,7 +1,7 @@
 /**
- * P4: flips bytes in all kinds of files of a storage node and of a metadata node. Relevant damage
- * must be detected and repaired, and no wrong byte may be served meanwhile. The long run is
- * `npm run suite bit-rot`.
+ * P4: flips bytes in all kinds of files of a storage node and of a metadata node. Relevant
+ * corruption must be detected and repaired, and no wrong byte may be served meanwhile. The long run
+ * is `npm run suite bit-rot`.
  */
 import { flipBytes } from '../../bit-rot/flip-bytes';
 

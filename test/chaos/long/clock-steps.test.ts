@@ -32,7 +32,7 @@ let directory: string;
 let servers: readonly ServerProcess[];
 let destination: ServerProcess | undefined;
 let env: Record<string, string>;
-/** A new client each time: one follows the `Date` header, which the preload cannot shift. */
+/** Makes a new S3 client. A reused one would adjust its clock to the unshifted `Date` header. */
 let s3: () => S3;
 
 async function begin(count: number, program = PROGRAM): Promise<void> {
@@ -228,7 +228,7 @@ it('one command in each region recovers what release 1.0 has left in the future'
   const locked = await put('early', true);
   await expect(s3().deleteObject(locked)).rejects.toMatchObject({ name: 'AccessDenied' });
   await azimuth('clock', 'accept', '--yes');
-  // These inherit future ids.
+  // These versions inherit future-dated ids.
   await put('inline');
   await s3().deleteObject({ Bucket, Key: 'early' });
   const advice = /`azimuth (replication horizon .*?)`/;

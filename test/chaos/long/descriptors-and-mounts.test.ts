@@ -15,7 +15,7 @@ import { soon } from '../eventually';
 
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 56);
 const LIMIT = 1_024;
-const PATIENCE_MS = 90_000;
+const TIMEOUT_MS = 90_000;
 const Bucket = 'ledger';
 
 describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) => {
@@ -55,7 +55,7 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
   }
 
   async function expectServing(onlineDisks: number): Promise<void> {
-    await soon(PATIENCE_MS, async () => {
+    await soon(TIMEOUT_MS, async () => {
       const disks = (await server.status()).storage.flatMap((node) => node.disks);
       expect(disks.filter(({ state }) => state === 'online')).toHaveLength(onlineDisks);
       for (const sizeBytes of [8_000, 50_000, 5_000_000]) await put(sizeBytes);
@@ -69,7 +69,7 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'azimuth-descriptors-'));
     server = new ServerProcess(join(directory, 'data'), await freePort(6));
-    // So that the metadata node opens files often.
+    // Frequent snapshots make the metadata node open files often.
     writeFileSync(join(directory, 'config.json'), JSON.stringify({ snapshotLogBytes: 65_536 }));
     server.program = join(directory, 'limited.js');
     writeFileSync(
@@ -81,7 +81,7 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
     const endpoint = `http://${server.address}`;
     s3 = new S3({ endpoint, region: 'us-east-1', credentials, maxAttempts: 1 });
     await s3.createBucket({ Bucket });
-  }, 2 * PATIENCE_MS);
+  }, 2 * TIMEOUT_MS);
 
   afterAll(async () => {
     await server.stop('SIGKILL');
@@ -102,7 +102,7 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
       expect(Math.max(...pids().map(descriptorsOf))).toBeLessThan(LIMIT / 3);
       for (const socket of sockets) socket.destroy();
     },
-    2 * PATIENCE_MS,
+    2 * TIMEOUT_MS,
   );
 
   it(
@@ -131,7 +131,7 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
       expect(pids()).toEqual(before);
       expect(await server.status()).toMatchObject({ findings: [], haltedGroups: [] });
     },
-    2 * PATIENCE_MS,
+    2 * TIMEOUT_MS,
   );
 
   it(
@@ -151,6 +151,6 @@ describe.each(['1', '4'])(`with %s workers (AZIMUTH_SEED=${SEED})`, (workers) =>
       await start();
       await expectServing(6);
     },
-    3 * PATIENCE_MS,
+    3 * TIMEOUT_MS,
   );
 });

@@ -10,7 +10,7 @@ import { runProgram, startDevCluster } from '@azimuth/testkit';
 
 import { makeClient } from '../workload';
 
-/** Inline, replicated and erasure-coded. */
+/** Object sizes that are stored inline, replicated and erasure-coded. */
 const SIZES_BYTES = [100, 10_000, 140_000];
 
 const directory = mkdtempSync(join(tmpdir(), 'azimuth-dev-upgrade-'));

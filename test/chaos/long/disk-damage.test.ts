@@ -1,6 +1,6 @@
 /**
  * P4 and P1: bit rot on a disk, and a replaced disk. The cluster must serve the right bytes and
- *    rebuild damaged shards without an operator. To prove the rebuilt shards, the test then stops
+ *    rebuild corrupt shards without an operator. To prove the rebuilt shards, the test then stops
  *    other nodes.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -56,11 +56,11 @@ describe('damage on disks', () => {
     rmSync(directory, { recursive: true, force: true });
   }, 120_000);
 
-  interface Rot {
+  interface Corruption {
     readonly key: Key;
     readonly zone: string;
     readonly part: RecordPart;
-    /** Reads use data shards. Only the scrubber finds damage in parity shards. */
+    /** True corrupts a parity shard. Reads use data shards, so only the scrubber finds that. */
     readonly isParity?: boolean;
   }
 
@@ -72,9 +72,9 @@ describe('damage on disks', () => {
     readonly digest: string;
   }
 
-  /** Finds all shards before it damages any, because `explain` itself would detect the damage. */
-  async function damageAll(rots: readonly Rot[]): Promise<Damage[]> {
-    const found = await Promise.all(rots.map(findShard));
+  /** Corrupts the shards. It locates all first, because `explain` would detect the corruption. */
+  async function damageAll(corruptions: readonly Corruption[]): Promise<Damage[]> {
+    const found = await Promise.all(corruptions.map(findShard));
     for (const { damaged, part } of found) flipByte(damaged, part);
     return found;
   }
@@ -84,7 +84,7 @@ describe('damage on disks', () => {
     zone,
     part,
     isParity = false,
-  }: Rot): Promise<Damage & Pick<Rot, 'part'>> {
+  }: Corruption): Promise<Damage & Pick<Corruption, 'part'>> {
     const { blobs } = await soon(EXPLAIN_TIMEOUT_MS, () => cluster.explain(BUCKET, key));
     const blob = blobs[0];
     const k = Number(blob?.profile.split('+')[0]);
@@ -128,8 +128,8 @@ describe('damage on disks', () => {
   }
 
   it('serves the right bytes over a flipped one, and repairs the shard that a read found (P4)', async () => {
-    // An encrypted read needs no page checksums, so only the scrub finds damage in those.
-    const rots: Rot[] = [
+    // An encrypted read needs no page checksums, so only the scrub finds corruption in those.
+    const corruptions: Corruption[] = [
       { key: 'own-segments', zone: 'a', part: 'bytes' },
       { key: 'own-segments-too', zone: 'a', part: 'bytes' },
       { key: 'shared-erasure', zone: 'a', part: 'bytes' },
@@ -137,10 +137,10 @@ describe('damage on disks', () => {
       { key: 'small-copies', zone: 'a', part: 'bytes' },
     ];
     // Wait first. If a node started late, the uploads went into reduced groups. They will be moved
-    // to new blobs, and then nobody would read the damaged shards of the old blobs.
+    // to new blobs, and then nobody would read the corrupt shards of the old blobs.
     await cluster.waitUntilProtected(PROTECTION_TIMEOUT_MS);
     await expectAllIntact();
-    const damages = await damageAll(rots);
+    const damages = await damageAll(corruptions);
     expect(damages.slice(0, 2).every(({ damaged }) => damaged.isOwnSegment)).toBe(true);
     expect(damages.slice(2).some(({ damaged }) => damaged.isOwnSegment)).toBe(false);
 

@@ -90,7 +90,7 @@ describe('full disks and garbage', () => {
     expect(await objects.mismatches(cluster)).toEqual([]);
   }, 150_000);
 
-  it('refuses with 503 when full, reads and deletes on, and has room again after deletes', async () => {
+  it('refuses with 503 when full, still reads and deletes, and regains free space', async () => {
     const filled: string[] = [];
     let refusal: unknown = null;
     for (let index = 0; index < 80 && refusal === null; index += 1) {
@@ -109,7 +109,7 @@ describe('full disks and garbage', () => {
     expect(await objects.mismatches(cluster)).toEqual([]);
 
     for (const key of filled.slice(0, -2)) await remove(key);
-    await eventually('there is room again', 90_000, async () => {
+    await eventually('there is free space again', 90_000, async () => {
       return objects.put(client, 'after', 5 * MIB).then(
         () => true,
         () => false,

@@ -21,7 +21,7 @@ const BUCKET = 'full-metadata';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const VOLUME_BYTES = 48 * MIB;
-/** With this much free space, a volume of this size does not count as short of room yet. */
+/** Free space that is just above the low-space threshold of the test's volumes. */
 const ALMOST_SHORT_BYTES = 20 * MIB;
 const NODES = ['a-server', 'b-server', 'c-server'];
 /** Bodies of this size are stored in the metadata. */
@@ -100,7 +100,7 @@ const PARALLEL = 16;
     expect(await objects.mismatches(cluster)).toEqual([]);
   }, 120_000);
 
-  it('filled by objects: deletes make room, and writes go on', async () => {
+  it('filled by objects: deletes free space, and writes resume', async () => {
     for (const volume of volumes) volume.fill(ALMOST_SHORT_BYTES);
     let count = 0;
     let isFull = false;

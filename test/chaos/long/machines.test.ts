@@ -10,7 +10,7 @@ import { Site, ZONES } from '../../operator-errors/site';
 import type { Zone } from '../../operator-errors/site';
 import { soon } from '../eventually';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const Bucket = 'machines';
 const Body = randomBytes(1_500_000);
 const directory = mkdtempSync(join(tmpdir(), 'azimuth-machines-'));
@@ -19,7 +19,7 @@ const site = new Site(directory, systemRandom);
 jest.setTimeout(300_000);
 
 function start(zone: Zone, ...more: string[]): Promise<void> {
-  // Another spelling than that of `--host`, on purpose.
+  // The IPv6 address is deliberately spelled differently from `--host`.
   const peers = zone === 'a' ? [] : ['--join', `[0:0::1]:${site.server('a').port}`];
   const args = ['--zone', zone, '--host', '::1', '--listen-host', '::', ...peers, ...more];
   return site.server(zone).start(args, site.env);
@@ -62,9 +62,9 @@ it.each([
       sendHttp(`http://${host}:${site.server(zone).port}/${Bucket}`, {
         network: systemNetwork,
         clock: systemClock,
-        timeoutMs: PATIENCE_MS,
+        timeoutMs: TIMEOUT_MS,
       });
-    await soon(PATIENCE_MS, async () => {
+    await soon(TIMEOUT_MS, async () => {
       const responses = await Promise.all(['127.0.0.1', '[::1]'].map(list));
       expect(responses.map(({ status }) => status)).toEqual(expected);
     });
@@ -89,7 +89,7 @@ it('each kind of processor decodes what the other has encoded', async () => {
   await site.server('c').stop('SIGKILL');
   for (const zone of zones) {
     for (const Key of keys) {
-      await soon(PATIENCE_MS, async () => {
+      await soon(TIMEOUT_MS, async () => {
         const object = await site.client(zone).getObject({ Bucket, Key });
         expect(Body.equals(await object.Body!.transformToByteArray())).toBe(true);
       });

@@ -1,6 +1,6 @@
 /**
- * P3 under load: while a node is lost, objects are written with less parity, and the cluster says
- * what it survives. When the node is back, all objects have full parity without an operator.
+ * While a node is down under load, objects get less parity, and the cluster reports what it
+ * survives. When the node returns, all objects regain full parity without an operator (P3).
  */
 import { CreateBucketCommand, GetObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import type { DevCluster } from '@azimuth/testkit';
@@ -69,8 +69,8 @@ describe(`a node is lost under load (AZIMUTH_SEED=${SEED})`, () => {
         blobsAtRiskTotal: 0,
       });
     });
-    const answer = await client.send(new GetObjectCommand(at));
-    expect(await answer.Body?.transformToString()).toBe(body.toString());
+    const response = await client.send(new GetObjectCommand(at));
+    expect(await response.Body?.transformToString()).toBe(body.toString());
     await workload.verify();
     expect(workload.violations).toEqual([]);
     client.destroy();

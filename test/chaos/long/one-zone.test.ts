@@ -48,8 +48,8 @@ describe('objects of class ONEZONE_IA', () => {
   async function wrongKeys(keys: Iterable<string> = bodies.keys()): Promise<string[]> {
     const wrong: string[] = [];
     for (const Key of keys) {
-      const answer = await client.send(new GetObjectCommand({ Bucket, Key }));
-      const bytes = Buffer.from((await answer.Body?.transformToByteArray()) ?? []);
+      const response = await client.send(new GetObjectCommand({ Bucket, Key }));
+      const bytes = Buffer.from((await response.Body?.transformToByteArray()) ?? []);
       if (!bodies.get(Key)?.equals(bytes)) wrong.push(Key);
     }
     return wrong;
@@ -158,7 +158,7 @@ describe('objects of class ONEZONE_IA', () => {
     expect(await wrongKeys()).toEqual([]);
   }, 180_000);
 
-  it('answer 503 while their zone is dead; writes go to another, and all is there again', async () => {
+  it('return 503 while their zone is dead; writes go to another, and all is there again', async () => {
     await put('lost-for-now', 500_000);
     expect(await zoneOf('lost-for-now')).toBe('b');
     await cluster.zone('kill', 'b');

@@ -54,8 +54,8 @@ describe(`outages under load (AZIMUTH_SEED=${SEED})`, () => {
     client.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body }));
 
   async function get(client: S3Client, Key: string): Promise<string> {
-    const answer = await client.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
-    return (await answer.Body?.transformToString()) ?? '';
+    const response = await client.send(new GetObjectCommand({ Bucket: BUCKET, Key }));
+    return (await response.Body?.transformToString()) ?? '';
   }
 
   const zoneOfLeader = (group: string): Promise<string> =>
@@ -66,7 +66,7 @@ describe(`outages under load (AZIMUTH_SEED=${SEED})`, () => {
       return leader.slice(0, 1);
     });
 
-  it('goes on without a frozen zone, and its leader answers nothing stale when it thaws (pitfall 3)', async () => {
+  it('goes on without a frozen zone, and its leader serves nothing stale when it thaws (pitfall 3)', async () => {
     const workload = startWorkload(SEED);
     await workload.advance(40);
 

@@ -3,7 +3,7 @@ import { deploy } from '../../overload/deployment';
 import type { Deployment } from '../../overload/deployment';
 import { besideFastClient, LOADS } from '../../overload/loads';
 
-/** See docs/operations/overload.md. */
+/** The memory limit of a single-process server. See docs/operations/overload.md. */
 const ONE_PROCESS_BYTES_MAX = 1.5 * 2 ** 30;
 const WITH_WORKERS_BYTES_MAX = 3 * 2 ** 30;
 

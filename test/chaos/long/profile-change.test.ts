@@ -1,4 +1,4 @@
-/** Three real servers are founded with 2+1, get more disks, and change to 4+2. */
+/** Three real servers bootstrap with the erasure profile 2+1, get more disks, and change to 4+2. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ const ROOT = {
   AZIMUTH_SECRET_KEY: KEYS.secretKey,
 };
 const SIZES = [100, 20_000, 300_000, 1_300_000, 5_000_000];
-/** With so many on each server, the leader plans on a thread. */
+/** Disks per server: enough that the leader runs the placement planner on a separate thread. */
 const DISKS = 9;
 
 let directory: string;

@@ -24,7 +24,7 @@ const SETTINGS_OF_1_0 = {
   region: 'us-east-1',
   otherRegions: ['eu-west-1'],
   scrubPeriodMs: 86_400_000,
-  // Release 1.0 ignores it. Three servers on one machine could not share it.
+  // Release 1.0 ignores `consolePort`. Three servers on one machine could not share the port.
   consolePort: 9_443,
 };
 const credentials = { accessKeyId: 'servertest', secretAccessKey: 'a secret for these tests' };
@@ -71,7 +71,7 @@ function waitUntilZoneSafe(): Promise<void> {
   });
 }
 
-/** Another server takes writes meanwhile, and none of them may fail. */
+/** Restarts `server` with `program`. No write through another server may fail meanwhile. */
 async function restartUnderLoad(server: ServerProcess, program: string): Promise<void> {
   const s3 = clientOf(servers[(servers.indexOf(server) + 1) % servers.length]!);
   const done = new AbortController();

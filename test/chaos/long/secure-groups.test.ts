@@ -77,7 +77,7 @@ describe('three index groups, bulk mode secure', () => {
     expect(await objects.mismatches(cluster)).toEqual([]);
   }, 120_000);
 
-  it('survives the loss of a zone, and is whole when it is back (P1, P3)', async () => {
+  it('survives the loss of a zone, and is healthy when it is back (P1, P3)', async () => {
     await cluster.zone('kill', 'a');
     const patient = makeClient(cluster, 12);
     await objects.put(patient, 'without-a', 900 * KIB);
@@ -106,8 +106,8 @@ describe('three index groups, bulk mode secure', () => {
     const readable = ['inline-meanwhile', `size/${9 * KIB}`, `size/${100 * KIB}`];
     expect(await objects.mismatches(cluster, readable)).toEqual([]);
     const unreadable = new GetObjectCommand({ Bucket: BUCKET, Key: `size/${5_000 * KIB}` });
-    const answer = { $metadata: { httpStatusCode: 503 } };
-    await soon(20_000, () => expect(impatient.send(unreadable)).rejects.toMatchObject(answer));
+    const response = { $metadata: { httpStatusCode: 503 } };
+    await soon(20_000, () => expect(impatient.send(unreadable)).rejects.toMatchObject(response));
     impatient.destroy();
     await cluster.node('start', ...nodes);
   }, 120_000);

@@ -27,7 +27,7 @@ let west: Region;
 
 jest.setTimeout(240_000);
 
-/** The shell has AWS profiles, but none of the servers' variables. */
+/** Runs a command in an environment with AWS profiles, but without the servers' variables. */
 async function azimuth(line: string, variables = {}): Promise<string> {
   const env = { AWS_CONFIG_FILE: path('profiles'), AWS_CA_BUNDLE: path('ca.pem'), ...variables };
   return (await promisify(execFile)(process.execPath, [PROGRAM, ...line.split(' ')], { env }))
@@ -102,7 +102,7 @@ async function expectAudited(type: string, eventName: string): Promise<void> {
       .filter((name) => name.endsWith('.json'))
       .map((name) => readFileSync(join(path('trail'), name), 'utf8'))
       .flatMap((text) => (JSON.parse(text) as { Records: unknown[] }).Records);
-    // Only a call that a server has served has an address.
+    // An audit event has a source address only if a server handled the call.
     const [userIdentity, sourceIPAddress] = [
       expect.objectContaining({ type }) as unknown,
       '127.0.0.1',
@@ -120,7 +120,7 @@ function secretOf({ data }: Region) {
 
 beforeAll(async () => {
   const authority = await createAuthority('c'.repeat(32), systemClock);
-  // It is not valid for 127.0.0.1, the address that `--data` finds.
+  // The certificate is not valid for 127.0.0.1, the address that `--data` finds.
   const names = { dnsNames: ['localhost'], addresses: [] };
   const { caPem, certPem, keyPem } = await issueServerCertificate(authority, names, systemClock);
   writeFileSync(path('ca.pem'), caPem);
@@ -144,7 +144,7 @@ it.each([
   await azimuth(`region failover --to east --drain ${both}`);
   expect(await azimuth(`region status ${both}`)).toMatch(/east +active[^]*west +passive/);
   await expectWrites(east, west, `before${flag}`);
-  // The recovery point travels with later copies.
+  // The destination learns the recovery point from later replicated writes.
   await soon(60_000, async () => {
     await east.s3.putObject({ Bucket, Key: 'later', Body: 'later' });
     const points = await azimuth(`region set passive --from east ${flag} ${placeOf('west')}`);
@@ -153,7 +153,7 @@ it.each([
 
   await east.server.stop('SIGKILL');
   expect(await azimuth(`region failover --to west ${both}`)).toMatch(
-    /west takes the writes now\neast does not answer[^]*photos +east +20/,
+    /west takes the writes now\neast does not respond[^]*photos +east +20/,
   );
   await expectWrites(west, null, `during${flag}`);
 
@@ -170,7 +170,7 @@ it.each([
 
 it('mixes a directory with an endpoint, and does not drain without the other region', async () => {
   const failback = `region failback --to west --data ${west.data}`;
-  await expect(azimuth(failback)).rejects.toThrow('region east does not answer');
+  await expect(azimuth(failback)).rejects.toThrow('region east does not respond');
   await azimuth(`${failback} --endpoint ${east.https} --profile east`);
   await expectWrites(west, east, 'mixed');
 });

@@ -6,7 +6,7 @@ import { freePort, PROGRAM } from '@azimuth/testkit';
 import type { ServerProcess } from '@azimuth/testkit';
 
 import { withGameDayContext } from '../../../packages/cli/src/commands/game-day';
-import { openFrontDoor } from '../../../packages/game-day/src/dev-cluster/front-door';
+import { openLoadBalancer } from '../../../packages/game-day/src/dev-cluster/load-balancer';
 import { runScenarios } from '../../../packages/game-day/src/game-day';
 import type { Outage } from '../../../packages/game-day/src/outage';
 import { waitUntilProtected } from '../../../packages/game-day/src/tested-cluster';
@@ -53,7 +53,7 @@ export async function runServerGameDay(
     accessKey: required(env['AZIMUTH_ACCESS_KEY'], 'access key'),
     secretKey: required(env['AZIMUTH_SECRET_KEY'], 'secret key'),
   };
-  const door = await openFrontDoor({ host, port }, targets, clock);
+  const loadBalancer = await openLoadBalancer({ host, port }, targets, clock);
   const run = (context: GameDayContext): Promise<boolean> => {
     let faultMs = 0;
     return runScenarios({ ...PLAN, data, seed }, context, () => ({
@@ -75,5 +75,5 @@ export async function runServerGameDay(
       })),
     }));
   };
-  return withGameDayContext({ data, json: false }, cli, run).finally(() => door.close());
+  return withGameDayContext({ data, json: false }, cli, run).finally(() => loadBalancer.close());
 }

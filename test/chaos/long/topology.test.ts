@@ -18,12 +18,11 @@ const CLIENTS = 4;
  *
  * It is not 0, because a busy machine may pause the metadata service. If a gateway hears nothing
  * from it for 3 s, it fails each read after 1 s, and after 5 s also each write after 1 s, so that
- * clients try another gateway. Here, all gateways are affected alike. When the metadata was stopped
- * for 3.5 s, two attempts of a read failed. In five runs of the stories below, no request failed,
- * although two of the runs had four times as many processes as the machine had processors.
+ * clients try another gateway. Here, all gateways are affected alike. A pause of 3.5 s fails two
+ * attempts of a read.
  */
-const ATTEMPTS_IN_VAIN_MAX = 2;
-const OPERATOR_PATIENCE_MS = 60_000;
+const FAILED_ATTEMPTS_MAX = 2;
+const OPERATOR_TIMEOUT_MS = 60_000;
 const SEED = Number(process.env['AZIMUTH_SEED'] ?? 1_404);
 
 function withOverrides(...overrides: string[]): readonly string[] {
@@ -63,16 +62,16 @@ describe(`topology changes under load (AZIMUTH_SEED=${SEED})`, () => {
     await cluster.stop();
   }, 120_000);
 
-  /** Runs a command like an operator, who retries when a busy cluster does not answer in time. */
+  /** Runs a command like an operator, who retries when a busy cluster does not respond in time. */
   const operate = (...args: string[]): Promise<string> =>
-    soon(OPERATOR_PATIENCE_MS, () => cluster.azimuth(...args));
+    soon(OPERATOR_TIMEOUT_MS, () => cluster.azimuth(...args));
 
   const expectRefusal = (reason: RegExp, ...args: string[]): Promise<void> =>
-    soon(OPERATOR_PATIENCE_MS, () => expect(cluster.azimuth(...args)).rejects.toThrow(reason));
+    soon(OPERATOR_TIMEOUT_MS, () => expect(cluster.azimuth(...args)).rejects.toThrow(reason));
 
   function expectNoOutage(): void {
-    expect(workload.attemptsInVain('read')).toBeLessThanOrEqual(ATTEMPTS_IN_VAIN_MAX);
-    expect(workload.attemptsInVain('write')).toBeLessThanOrEqual(ATTEMPTS_IN_VAIN_MAX);
+    expect(workload.failedAttempts('read')).toBeLessThanOrEqual(FAILED_ATTEMPTS_MAX);
+    expect(workload.failedAttempts('write')).toBeLessThanOrEqual(FAILED_ATTEMPTS_MAX);
   }
 
   it('drains a node until it is proven to be empty, and refuses what would break the zone condition', async () => {
@@ -94,7 +93,7 @@ describe(`topology changes under load (AZIMUTH_SEED=${SEED})`, () => {
         () => false,
       ),
     );
-    const { storage } = await soon(OPERATOR_PATIENCE_MS, () => cluster.status());
+    const { storage } = await soon(OPERATOR_TIMEOUT_MS, () => cluster.status());
     expect(storage.map(({ nodeId }) => nodeId)).not.toContain('a-storage-1');
     await workload.stop();
     await workload.verify();

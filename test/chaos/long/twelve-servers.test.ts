@@ -56,7 +56,7 @@ const s3 = () =>
 const azimuth = (...args: string[]) => runProgram([...args, '--data', first.data], env);
 const kill = (some: readonly ServerProcess[]) => Promise.all(some.map((s) => s.stop('SIGKILL')));
 
-/** Most have no gateway, because twelve whole servers need more than two cores. */
+/** Starts a server. Most get no gateway, because twelve full servers need more than two cores. */
 function startOne(server: ServerProcess): Promise<void> {
   const roles = servers.indexOf(server) < ZONES.length ? [] : ['--roles', 'metadata,storage'];
   const cluster = server === first ? [] : ['--join', first.address];
@@ -69,7 +69,7 @@ async function start(some: readonly ServerProcess[]): Promise<void> {
 
 let hasFailed = false;
 
-/** Each step needs the cluster as the one before has left it. */
+/** Declares a test that continues with the cluster state of the previous one. */
 function step(name: string, run: () => Promise<void>): void {
   it(
     name,
@@ -109,7 +109,7 @@ async function expectAllObjects(): Promise<void> {
   expect(workload.violations).toEqual([]);
 }
 
-/** Resolves at a random moment of the split. */
+/** Starts a split into `to` index groups, and resolves at a random moment during it. */
 async function beginSplit(to: number): Promise<void> {
   await azimuth('metadata', 'split', '--to', `${to}`, '--no-wait');
   await pause(random.below(1_500));
@@ -251,7 +251,7 @@ describe(`twelve servers (AZIMUTH_SEED=${SEED})`, () => {
   });
 
   step('no group takes a blob for an orphan, and no shard outlives its object', async () => {
-    // No upload is under way, so every blob is old enough to be judged.
+    // No upload is in progress, so garbage collection may safely consider blobs of any age.
     await kill(servers);
     Object.assign(env, { AZIMUTH_ORPHAN_AGE_MIN_MS: '10000', AZIMUTH_ORPHAN_INTERVAL_MS: '10000' });
     await Promise.all(servers.map(startOne));

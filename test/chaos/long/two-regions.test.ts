@@ -1,4 +1,4 @@
-/** P5 on real processes: the link, the workers, the leader and the other gateways fail under load. */
+/** Replication (P5) under load, while the link, its workers, the leader and gateways fail. */
 import { DeleteObjectCommand, PutObjectCommand, PutObjectTaggingCommand } from '@aws-sdk/client-s3';
 import type { S3Client } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
@@ -64,7 +64,7 @@ describe(`two regions under faults (AZIMUTH_SEED=${SEED})`, () => {
   const nodesOf = (region: TestRegion, role: string) =>
     region.processes(role).map(({ node }) => node);
 
-  /** `verify` fails while any copy is missing, different or pending. */
+  /** Expects `replication verify` to find no missing, different or pending replica. */
   async function expectEqual(): Promise<void> {
     for (const region of pair.regions) {
       await soon(EQUAL_MS_MAX, () => region.azimuth('replication', 'verify', MIRRORED));

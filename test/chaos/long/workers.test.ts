@@ -77,7 +77,7 @@ afterAll(async () => {
 });
 
 it(`keeps all promises when servers and single workers fail (AZIMUTH_SEED=${SEED})`, async () => {
-  await site.found();
+  await site.bootstrap();
   const servers = ZONES.map((zone) => site.server(zone));
   expect(await runServerGameDay(servers, site.env, SEED, SCENARIOS)).toBe(true);
 }, 1_200_000);

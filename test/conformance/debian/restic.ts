@@ -38,7 +38,7 @@ function backUp(target: Target, { source, scratch }: Workplace, bucket: string):
   assertEqualTrees(source, join(back, source));
 }
 
-/** The same in a bucket with Object Lock. Every deletion then only adds a delete marker. */
+/** The restic scenario in a bucket with Object Lock, where a deletion only adds a delete marker. */
 export const lockedRestic: Scenario = {
   ...restic,
   run(target, workplace) {

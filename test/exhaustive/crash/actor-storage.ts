@@ -111,7 +111,7 @@ async function storeRebuilt(
   }
 }
 
-/** Runs `use` with the machine's store. A machine that is down always answers UNAVAILABLE. */
+/** Runs `use` with the machine's store. A machine that is down always returns UNAVAILABLE. */
 async function onMachine<T>(
   machine: StorageMachine,
   use: (store: SegmentStore) => Promise<T>,
@@ -199,10 +199,10 @@ class LocalShardWriter implements ShardWriter {
 
 async function copyInto(upload: ShardUpload, bytes: Uint8Array): Promise<void> {
   for (let from = 0; from < bytes.byteLength;) {
-    const room = upload.room();
-    if (room.byteLength === 0) throw new StoreError('SHARD_SIZE_MISMATCH');
-    const count = Math.min(room.byteLength, bytes.byteLength - from);
-    room.set(bytes.subarray(from, from + count));
+    const buffer = upload.writeBuffer();
+    if (buffer.byteLength === 0) throw new StoreError('SHARD_SIZE_MISMATCH');
+    const count = Math.min(buffer.byteLength, bytes.byteLength - from);
+    buffer.set(bytes.subarray(from, from + count));
     await upload.fill(count);
     from += count;
   }

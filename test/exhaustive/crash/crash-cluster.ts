@@ -18,7 +18,7 @@ import { LocalGateway } from './local-gateway';
 import { StorageMachine } from './storage-machine';
 
 export const BUCKET = 'bucket';
-/** Time until the root leader notices a silent node. */
+/** Time until the root leader notices an unresponsive node. */
 const DOWN_AFTER_MS = 3_000;
 const ARENA_BYTES = 32 * 1024 * 1024;
 const SETTINGS = {
@@ -33,9 +33,7 @@ const SETTINGS = {
   indexGroups: 1,
 };
 
-/**
- * All clusters share one codec. Every run must free its memory, which {@link CrashCluster} checks.
- */
+/** The erasure codec of all clusters. {@link CrashCluster} checks that a run frees its memory. */
 const codec = createCodec({ arenaBytes: ARENA_BYTES });
 
 /**
@@ -105,7 +103,7 @@ export class CrashCluster implements Machines {
     return machine;
   }
 
-  /** R2: no process may ever delete a referenced blob, whatever it believes. */
+  /** Checks that a blob is unreferenced before any process deletes a shard of it (R2). */
   async beforeDelete(blobId: string, actor: Actor): Promise<void> {
     const { witnesses } = await this.metadata.witnessBlobs(indexGroupOfBlob(blobId), [blobId]);
     if (witnesses[0]?.isReferenced[0] === true) {

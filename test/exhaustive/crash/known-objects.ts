@@ -1,10 +1,10 @@
-/** Null means that the object does not exist. */
+/** The bytes of an object, or null when it does not exist. */
 export type Content = Uint8Array | null;
 
 interface Write {
   readonly content: Content;
   readonly startedAt: number;
-  /** Null until the write is acknowledged. Until then, it may or may not take effect. */
+  /** When the write was acknowledged. While null, it may or may not take effect. */
   acknowledgedAt: number | null;
 }
 

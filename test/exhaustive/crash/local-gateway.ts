@@ -12,8 +12,8 @@ import { isRefused, OPERATIONS } from '@azimuth/gateway';
 import { Targets } from '@azimuth/jobs';
 import { objectContextOf } from '@azimuth/objects';
 
-import { bulkDeleteSlots } from '../../../packages/gateway/src/s3/object/delete/delete-objects';
-import { formUploadSlots } from '../../../packages/gateway/src/s3/object/form/post-object';
+import { bulkDeleteLimiter } from '../../../packages/gateway/src/s3/object/delete/delete-objects';
+import { formUploadLimiter } from '../../../packages/gateway/src/s3/object/form/post-object';
 import type { OperationContext } from '../../../packages/gateway/src/s3/operation';
 import type { S3Request } from '../../../packages/gateway/src/s3/request';
 import { accountDirectory } from '../../../packages/iam/src/access/principals/accounts';
@@ -45,7 +45,7 @@ export interface GatewayCall {
   readonly body?: Uint8Array;
 }
 
-export interface GatewayAnswer {
+export interface GatewayResponse {
   readonly status: number;
   readonly bytes: Buffer;
 }
@@ -72,8 +72,8 @@ export class LocalGateway {
       authorizer: { isAllowed: () => true },
       targets: new Targets({ network: systemNetwork, metadata, view, clock }),
       tails: new EventTails({ metadata, view, clock }),
-      bulkDeletes: bulkDeleteSlots(),
-      formUploads: formUploadSlots(),
+      bulkDeletes: bulkDeleteLimiter(),
+      formUploads: formUploadLimiter(),
       accounts: accountDirectory(view, OWNER),
       committer: new IdentityCommitter({ metadata, view, clock }),
       destinations: { inspect: () => Promise.resolve('missing') },
@@ -84,7 +84,7 @@ export class LocalGateway {
    * Sends a request. Returns status 0 if the outcome is unknown. Throws other errors, because they
    * are bugs.
    */
-  async send(name: string, call: GatewayCall): Promise<GatewayAnswer> {
+  async send(name: string, call: GatewayCall): Promise<GatewayResponse> {
     const operation = OPERATIONS.get(name);
     if (operation === undefined || isRefused(operation)) throw new Error(`no operation ${name}`);
     try {

@@ -20,9 +20,7 @@ import { BUCKET } from './crash-cluster';
 import type { CrashCluster } from './crash-cluster';
 import type { Content } from './known-objects';
 
-/**
- * Longer than the maximum age of a blob at its commit, and longer than an orphan's grace period.
- */
+/** A clock jump that exceeds both a blob's maximum age at commit and the orphan grace period. */
 const ORPHAN_LEAP_MS = 25 * 3_600_000;
 const GRACE_LEAP_MS = 11 * 60_000;
 const ROUNDS_MAX = 8;

@@ -44,7 +44,7 @@ export class StorageMachine {
     return `i${String(this.#lives)}`;
   }
 
-  /** Null while the machine is down. */
+  /** The node's segment store, or null while the machine is down. */
   get store(): SegmentStore | null {
     return this.disk.isCrashed ? null : this.#store;
   }

@@ -33,7 +33,7 @@ import type { Act, Story } from './story';
 const KEY = 'key';
 const GRACE_MS = 11 * 60_000;
 const DAY_MS = 25 * 3_600_000;
-/** The shards of such a body get their own segments, so a dead disk fails with its first block. */
+/** A body size whose shards get their own segments, so a dead disk fails at the first block. */
 const OWN_SEGMENT_BYTES = 610_000;
 
 /**
@@ -272,7 +272,7 @@ export const STORIES: readonly Story[] = [
   { name: 'compaction', prepare: deadSegments, act: compact },
 ];
 
-/** Only `npm run suite explore` runs these, because each takes minutes. */
+/** Stories that take minutes each, so only `npm run suite explore` runs them. */
 export const LONG_STORIES: readonly Story[] = [
   { name: 'put-moved', prepare: nothing, act: putWithMove },
 ];

@@ -33,11 +33,11 @@ export function bodyOf(sizeBytes: number, seed: number): Buffer {
 }
 
 export const INLINE_BYTES = 500;
-/** Stored as three copies. */
+/** A body size that is stored as three copies. */
 export const REPLICA_BYTES = 9_000;
-/** Stored as one short stripe. */
+/** A body size that is stored as one short stripe. */
 export const SMALL_BYTES = 25_000;
-/** A blob of at most two stripes (4 × 64 KiB each) is kept in memory until it is safe. */
+/** A body size of at most two stripes (4 × 64 KiB each), which is buffered until it is durable. */
 export const BUFFERED_BYTES = 270_000;
 export const STREAMED_BYTES = 530_000;
 

@@ -14,7 +14,7 @@ import { RaftNode } from '../../../packages/raft/src/core/raft-node';
 import type { ReadState, Ready } from '../../../packages/raft/src/core/ready';
 import { MemoryGroupLog } from '../../../packages/raft/src/log/memory-log';
 
-/** The founding members of the group, and the settings of its nodes. */
+/** The initial members of the Raft group, and the settings of its nodes. */
 export interface ModelSettings {
   readonly founders: MembershipTarget;
   /**
@@ -70,7 +70,7 @@ const LONGEST: Random = {
   bytes: (count) => Buffer.alloc(count),
 };
 
-/** Greater than all other random numbers that the core draws. */
+/** The smallest nonce. It is above all other random numbers that the Raft core draws. */
 const NONCE_MIN = 10_000;
 
 /** The real Raft core of one node, with a log in memory. */
@@ -107,7 +107,7 @@ export class ModelNode {
     return this.#writing !== null;
   }
 
-  /** @throws AssertionError when the core detects an impossible state. */
+  /** Applies one input. @throws AssertionError when the core detects an impossible state. */
   handle(input: NodeInput): NodeOutput {
     const sent: Message[] = [];
     const readContext = this.#step(input, sent);

@@ -28,7 +28,7 @@ export interface NodeState {
   readonly steps: Map<number, NodeStep>;
 }
 
-/** A message. Each message exists only once. */
+/** An interned Raft message: equal messages share one object. */
 export interface SentMessage {
   readonly message: Message;
   readonly hash: Int32Array;

@@ -53,7 +53,7 @@ export class RaftHistory {
     return this.#facts.committed.length;
   }
 
-  /** @throws Error that names the property that this step violates. */
+  /** The history extended by `step`. @throws Error that names the property that it violates. */
   after(step: Step): RaftHistory {
     const { to, applied, wasLeader } = step;
     let facts = this.#facts;
@@ -120,7 +120,7 @@ function withReads(facts: Facts, { to, reads, readContext, wasLeader }: Step): F
     }
     pending = pending.filter((read) => !isThis(read));
   }
-  // A node that is no longer the leader never answers its pending reads.
+  // A deposed leader never completes its pending reads.
   if (wasLeader && to.role !== 'leader' && pending.length > 0) {
     pending = pending.filter(({ nodeId }) => nodeId !== to.id);
   }

@@ -2,7 +2,7 @@ import { NOTHING_HAPPENS } from './raft-world';
 import type { RaftBounds, RaftBudget } from './raft-world';
 
 const NODES = ['n1', 'n2', 'n3'];
-const FOUNDING = { voters: NODES, learners: [] };
+const INITIAL_MEMBERS = { voters: NODES, learners: [] };
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const ALONE = { voters: ['n1'], learners: [] };
 const OTHERS = { voters: ['n2', 'n3'], learners: [] };
@@ -18,7 +18,7 @@ function instance(
   budget: Partial<RaftBudget>,
   other: Partial<RaftBounds> = {},
 ): RaftInstance {
-  const bounds = { nodes: NODES, founders: FOUNDING, isPreVoting: false, ...other };
+  const bounds = { nodes: NODES, founders: INITIAL_MEMBERS, isPreVoting: false, ...other };
   const fixed = { firstLeader: null, targets: [], fragile: null, ...bounds };
   return { name, bounds: { ...fixed, budget: { ...NOTHING_HAPPENS, ...budget } } };
 }
@@ -35,7 +35,7 @@ const REPLACING = {
 /** The old leader may not know the term in which n3 voted before it lost its disk. */
 const LOSING = { firstLeader: 'n1', fragile: 'n3' };
 
-/** These take seconds. */
+/** The instances whose exploration takes seconds. */
 export const QUICK_INSTANCES: readonly RaftInstance[] = [
   instance('three terms', { timeouts: 3 }),
   instance('a command in two terms', { timeouts: 2, proposals: 1 }),
@@ -48,7 +48,7 @@ export const QUICK_INSTANCES: readonly RaftInstance[] = [
   instance('two learners replace the only voter', { timeouts: 2, changes: 1 }, REPLACING),
 ];
 
-/** These take minutes. */
+/** The instances whose exploration takes minutes. */
 export const LONG_INSTANCES: readonly RaftInstance[] = [
   ...QUICK_INSTANCES,
   instance('four terms (figure 8)', { timeouts: 4 }),

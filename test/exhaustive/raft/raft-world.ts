@@ -84,7 +84,7 @@ export class RaftWorlds {
     this.#inputs = inputsOf(this.states, bounds);
   }
 
-  /** @throws Error that names the property that does not hold at the start. */
+  /** The initial world. @throws Error that names a property that it violates. */
   start(): World {
     const { nodes, budget, firstLeader } = this.#bounds;
     const world: World = {
@@ -109,7 +109,7 @@ export class RaftWorlds {
     return leastOf(parts, Math.imul(seed + 1, 2654435761));
   }
 
-  /** @throws RaftPropertyError when a property does not hold in a next state. */
+  /** Yields all successors of `world`. @throws RaftPropertyError when one violates a property. */
   *next(world: World): Generator<World> {
     const { left, nodes } = world;
     for (let sent = world.network; sent !== null; sent = sent.rest) {

@@ -28,13 +28,13 @@ import type { FuzzRequest, Seen } from './hostile-requests';
 import { HostileValues } from './hostile-values';
 import { replay } from './replay';
 
-/** Each round has a new cluster. */
+/** Number of requests in one fuzzing round. Each round has a new cluster. */
 export const REQUESTS_PER_ROUND = 1_000;
 const SEEN_MAX = 12;
-/** The deepest command is a change of an identity with the versions of a policy. */
+/** Maximum nesting depth of a command. An identity change with policy versions is the deepest. */
 const DEPTH_MAX = 8;
 
-interface Answer {
+interface FuzzResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, unknown>>;
   readonly text: string;
@@ -64,19 +64,20 @@ export async function fuzzApply(seed: number): Promise<string[]> {
       const isSender =
         request.headers?.[REPLICA_HEADER] !== undefined ||
         request.query?.['uploadId'] !== undefined;
-      const answer = await send(
+      const response = await send(
         client,
         new URL(gateway.url).host,
         { request, body },
         isSender ? sender : ROOT,
       );
       const isFault =
-        (answer.status >= 500 && answer.status !== 501) || answer.text.includes('InternalError');
+        (response.status >= 500 && response.status !== 501) ||
+        response.text.includes('InternalError');
       if (isFault)
         throw new Error(
-          [JSON.stringify(request), answer.text, ...gateway.log.lines.slice(-2)].join('\n'),
+          [JSON.stringify(request), response.text, ...gateway.log.lines.slice(-2)].join('\n'),
         );
-      if (answer.status < 300) remember(seen, request, answer);
+      if (response.status < 300) remember(seen, request, response);
     }
   } finally {
     await client.close();
@@ -123,7 +124,7 @@ async function send(
   host: string,
   { request, body }: { readonly request: FuzzRequest; readonly body: Buffer },
   { accessKeyId, secretAccessKey: secretKey }: Keys,
-): Promise<Answer> {
+): Promise<FuzzResponse> {
   const { service, method, path, query = {} } = request;
   const encode = (text: string): string => encodeValue(Buffer.from(text).toString());
   const search = Object.entries(query).map((pair) => pair.map(encode).join('='));
@@ -153,11 +154,15 @@ async function send(
       timestamp: new Date().toISOString().replace(/[-:]|\.\d+/g, ''),
     },
   );
-  const answer = await client.request({ method, path: target, headers, body });
-  return { status: answer.statusCode, headers: answer.headers, text: await answer.body.text() };
+  const response = await client.request({ method, path: target, headers, body });
+  return {
+    status: response.statusCode,
+    headers: response.headers,
+    text: await response.body.text(),
+  };
 }
 
-function remember(seen: Seen, { path, query }: FuzzRequest, { headers, text }: Answer): void {
+function remember(seen: Seen, { path, query }: FuzzRequest, { headers, text }: FuzzResponse): void {
   const add = <T>(list: T[], item: T): void => {
     if (list.push(item) > SEEN_MAX) list.shift();
   };
@@ -171,7 +176,7 @@ function remember(seen: Seen, { path, query }: FuzzRequest, { headers, text }: A
   if (upload !== undefined && typeof etag === 'string') upload.etag = etag;
 }
 
-/** Compares without calling anything on the values, whose names are hostile. */
+/** Deep equality that calls no method on the values, because their property names are hostile. */
 function isSame(made: unknown, logged: unknown, depthLeft: number): boolean {
   if (made instanceof Uint8Array) return Buffer.compare(made, logged as Uint8Array) === 0;
   if (typeof made !== 'object' || made === null) return made === logged;

@@ -16,7 +16,7 @@ export interface FuzzRequest {
 
 type Fields = Readonly<Record<string, string>>;
 
-/** Where earlier answers have shown versions, uploads and keys. */
+/** The versions, uploads and keys that earlier responses have revealed. */
 export interface Seen {
   readonly versions: { readonly path: readonly string[]; readonly versionId: string }[];
   readonly uploads: {
@@ -27,7 +27,7 @@ export interface Seen {
   readonly keyIds: string[];
 }
 
-/** The first has Object Lock, the second has versioning. The others come and go. */
+/** Bucket names. The first has Object Lock, the second versioning. The others are transient. */
 export const BUCKETS = ['locked', 'versioned', 'constructor', 'length'] as const;
 const MODES = ['GOVERNANCE', 'COMPLIANCE'];
 const CLASSES = ['STANDARD', 'STANDARD_IA', 'GLACIER', 'INTELLIGENT_TIERING'];
@@ -178,7 +178,7 @@ export class HostileRequests {
     return { service: 's3', path, headers: { ...headers, ...this.#ciphertextHeaders() }, ...sent };
   }
 
-  /** Without a hostile value, they describe a body of 17 bytes. */
+  /** The headers of a ciphertext replica. Unless mutated, they describe a body of 17 bytes. */
   #ciphertextHeaders(): Record<string, string> {
     const v = this.#v;
     const key = { wrappedKey: Buffer.alloc(76).toString('base64'), sourceBucketId: '0'.repeat(32) };

@@ -79,7 +79,7 @@ export class HostileValues {
     return this.oneIn(10) ? this.pick(...ODD_NUMBERS) : usual;
   }
 
-  /** Few different times, so that versions meet at one place. */
+  /** Picks one of a few timestamps, so that versions collide. */
   timeMs(): number {
     const hourMs = Date.now() - (Date.now() % 3_600_000);
     return this.number(hourMs + this.pick(0, 1, 2, -DAY_MS, DAY_MS - 1, 400 * DAY_MS));

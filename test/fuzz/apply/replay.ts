@@ -18,7 +18,7 @@ const COMMAND_SETS: Record<AppliedEntry['kind'], CommandSetFactory<Machine['comm
  * Replays the log of one group on two replicas. One stays warm. The other takes batches, and
  * between them it restarts or hands its snapshot to a new replica.
  *
- * @throws when an entry throws, an answer is not the first one, or the states differ
+ * @throws when an entry throws, a response differs from the original, or the states differ
  */
 export async function replay(
   kind: AppliedEntry['kind'],
@@ -34,13 +34,13 @@ export async function replay(
   let cold = await open(store);
   while (cold.lastApplied() < log.length) {
     const from = cold.lastApplied();
-    const answers = await cold.apply(entries.slice(from, from + 1 + random.below(16)));
-    for (const [offset, answer] of answers.entries()) {
+    const responses = await cold.apply(entries.slice(from, from + 1 + random.below(16)));
+    for (const [offset, response] of responses.entries()) {
       const first = log[from + offset]!;
       strictEqual(
-        answer?.toString('latin1'),
-        first.answer.toString('latin1'),
-        `another answer to ${JSON.stringify(first.command)}`,
+        response?.toString('latin1'),
+        first.response.toString('latin1'),
+        `a different response to ${JSON.stringify(first.command)}`,
       );
     }
     const snapshot = random.below(8) === 0 ? await snapshotOf(cold) : null;

@@ -5,7 +5,7 @@ export function hadoopClasses(): string {
   return fromMaven(
     'hadoop-3.5.0',
     ...['aws', 'client-api', 'client-runtime'].map((n) => `org.apache.hadoop:hadoop-${n}:3.5.0`),
-    // hadoop-aws needs it, and the client has it only under another name.
+    // hadoop-aws needs this library, and the Hadoop client has only a shaded copy.
     'org.apache.commons:commons-lang3:3.18.0',
   );
 }

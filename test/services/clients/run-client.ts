@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { installed, outputOf } from '../service';
 
-/** Some clients retry without limit. `timeout` also ends the children of a driver. */
+/** Time limit of a driver and its child processes, because some clients retry without limit. */
 const TIME_LIMIT = '180s';
 
 /** The command line of a driver, without the names. */

@@ -97,7 +97,7 @@ class History {
     strictEqual(JSON.stringify(real), JSON.stringify(expected));
   }
 
-  /** A gateway with an old view of the bucket may still write the id `null` (O-17). */
+  /** Writes a version or marker. A gateway with a stale view may still use the id `null` (O-17). */
   #write(isMarker: boolean): void {
     const versioning = this.#pick(['enabled', 'enabled', 'enabled', 'suspended']);
     const isTagged = this.#pick([true, false]);
@@ -147,7 +147,7 @@ class History {
     this.#majority.start();
   }
 
-  /** Each version is a page of its own, so that every page boundary is tried. */
+  /** Scans for due actions with one version per page, so that every page boundary is tested. */
   #scan(): void {
     const planner = new LifecyclePlanner(this.#bucket, DAY);
     const nowMs = this.#time.now();
@@ -163,7 +163,7 @@ class History {
     });
   }
 
-  /** An action must succeed when nothing came between, and may succeed only if it is still right. */
+  /** Applies a queued action. It must succeed if nothing changed, and may only if still valid. */
   #applyQueued(): void {
     const [queued] = this.#queued.splice(this.#random.below(this.#queued.length), 1);
     if (queued === undefined) return;
@@ -221,7 +221,7 @@ class History {
     const majority = new MajorityClock({
       nodeId: 'leader',
       voters: () => NODES,
-      book: { peers: [] },
+      peerList: { peers: [] },
       clock: {
         ...systemClock,
         wallMs: () => wallOf('leader'),
@@ -229,7 +229,7 @@ class History {
         schedule: () => () => undefined,
       },
       client: {
-        askLeaders(listener) {
+        queryLeaders(listener) {
           for (const node of NODES)
             listener(node, [{ group: 'root', term: 1, leader: null, wallMs: wallOf(node) }]);
           return NODES;

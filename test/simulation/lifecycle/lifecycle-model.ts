@@ -1,4 +1,4 @@
-/** Object Lock and lifecycle for one key, written from the rules and without code of the product. */
+/** A reference model of Object Lock and lifecycle for one key. It shares no product code. */
 import type { Retention } from '@azimuth/records';
 
 export const DAY = 86_400_000;
@@ -20,12 +20,12 @@ export interface ModelRule {
   readonly needsTag: boolean;
   readonly days: number;
   readonly keeps: number;
-  /** Undefined for an expiration. */
+  /** The target storage class of a transition. Undefined for an expiration. */
   readonly to: string | undefined;
 }
 
 export class LifecycleModel {
-  /** Newest first. */
+  /** The key's versions, newest first. */
   versions: ModelVersion[] = [];
   /** The true time. It is never midnight, and no retention ends exactly at it. */
   nowMs = Date.UTC(2030, 0, 1, 0, 30);

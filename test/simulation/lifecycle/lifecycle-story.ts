@@ -11,7 +11,7 @@ import { BUCKET, Harness } from '../../../packages/gateway/test/s3/harness';
 
 const GROUP = 'index-0';
 
-/** The S3 operations and the curator over one metadata. It begins on 2 January at 03:04 UTC. */
+/** S3 operations and a curator on shared metadata. The clock starts on 2 January at 03:04 UTC. */
 export class LifecycleStory {
   readonly s3: Harness;
   readonly curator: CuratorContext;

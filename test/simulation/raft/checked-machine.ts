@@ -49,15 +49,15 @@ export class CheckedMachine implements StateMachine {
     for (const { index, term, data } of entries) {
       this.#checker.onApply(this.#group, index, term, data);
     }
-    const applied = this.machine.apply(entries, (entry, answer) => {
-      this.#checkAnswer(entry, answer);
-      onResult?.(entry, answer);
+    const applied = this.machine.apply(entries, (entry, response) => {
+      this.#checkResponse(entry, response);
+      onResult?.(entry, response);
     });
     this.#visibleIndex = entries.at(-1)?.index ?? this.#visibleIndex;
-    const answers = await applied;
-    answers.forEach((answer, position) => this.#checkAnswer(entries[position]!, answer));
+    const responses = await applied;
+    responses.forEach((response, position) => this.#checkResponse(entries[position]!, response));
     await this.#checkState();
-    return answers;
+    return responses;
   }
 
   listFiles(): Promise<readonly StateFile[]> {
@@ -83,8 +83,9 @@ export class CheckedMachine implements StateMachine {
     return this.machine.stateHash();
   }
 
-  #checkAnswer({ index }: CommittedEntry, answer: unknown): void {
-    if (answer !== null) this.#checker.onAnswer(this.#group, index, decodeRecord(answer as Buffer));
+  #checkResponse({ index }: CommittedEntry, response: unknown): void {
+    if (response !== null)
+      this.#checker.onResponse(this.#group, index, decodeRecord(response as Buffer));
   }
 
   async #checkState(): Promise<void> {

@@ -7,10 +7,10 @@ import type { SimNetwork, VirtualClock } from '@azimuth/testkit';
 
 import { checkLinearizable } from './history';
 import type { Operation } from './history';
-import type { Question } from './question';
-import { checkAnswer } from './safety-checker';
+import { checkResponse } from './safety-checker';
 import type { SafetyChecker } from './safety-checker';
 import type { SimNode, SimRead } from './sim-node';
+import type { SimQuery } from './sim-query';
 import type { Swarm } from './swarm';
 import { Workload } from './workload';
 
@@ -31,7 +31,7 @@ interface UnknownWrite {
 }
 
 const THINK_MS_MAX = 250;
-const ANSWER_TIMEOUT_MS = 900;
+const RESPONSE_TIMEOUT_MS = 900;
 const ATTEMPTS_MAX = 4;
 /** A client on the same machine as the node. Its messages do not use the network. */
 const LOCAL = 'local';
@@ -41,7 +41,7 @@ const PROBE_MS = 100;
 /**
  * Clients that change and read versions, uploads, buckets and identities through the entry points
  * of the service. They send the same command again when they do not know its outcome. Requests and
- * answers use the faulty network, but partitions do not affect them. So clients still reach a
+ * responses use the faulty network, but partitions do not affect them. So clients still reach a
  * leader that has lost contact with its peers.
  */
 export class Clients {
@@ -162,8 +162,8 @@ export class Clients {
   }
 
   /**
-   * With `only`, writes once to that node. Otherwise tries the apparent leader until there is an
-   * answer, up to ATTEMPTS_MAX times.
+   * With `only`, writes once to that node. Otherwise tries the apparent leader until there is a
+   * response, up to ATTEMPTS_MAX times.
    */
   async #write(client: string, group: string, only?: SimNode): Promise<void> {
     const { clock, checker } = this.#options;
@@ -173,15 +173,15 @@ export class Clients {
     const attemptsMax = only === undefined ? ATTEMPTS_MAX : 1;
     for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
       if (attempt > 0) this.retries += 1;
-      const answer = await this.#call(client, only ?? this.#choose(group), (node) =>
+      const response = await this.#call(client, only ?? this.#choose(group), (node) =>
         node.submit(group, command),
       );
-      if (answer === null) continue;
+      if (response === null) continue;
       const endMs = clock.monotonicMs();
       const history = checker.history(group);
-      checkAnswer(`command ${commandId}`, history.answerTo(commandId), decodeRecord(answer));
+      checkResponse(`command ${commandId}`, history.responseTo(commandId), decodeRecord(response));
       const index = history.indexOf(commandId);
-      if (index === null) throw new Error(`${commandId} was answered and never committed`);
+      if (index === null) throw new Error(`${commandId} was acknowledged and never committed`);
       this.#operations.push({ kind: 'write', group, startMs, endMs, index });
       return;
     }
@@ -192,27 +192,27 @@ export class Clients {
     client: string,
     node: SimNode,
     group: string,
-    question: Question = this.#workload.question(group),
+    query: SimQuery = this.#workload.query(group),
   ): Promise<void> {
     const { clock, checker } = this.#options;
     const startMs = clock.monotonicMs();
-    const read = await this.#call(client, node, (asked) => asked.read(group, question));
+    const read = await this.#call(client, node, (asked) => asked.read(group, query));
     if (read === null) return;
     const endMs = clock.monotonicMs();
     const history = checker.history(group);
-    const index = placeOf(read, (at) => history.expect(question, at));
+    const index = placeOf(read, (at) => history.expect(query, at));
     if (index === null) {
-      const expected = history.expect(question, read.toIndex);
-      const what = `${node.id} answered ${JSON.stringify(question)} with ${JSON.stringify(read)}`;
+      const expected = history.expect(query, read.toIndex);
+      const what = `${node.id} served ${JSON.stringify(query)} with ${JSON.stringify(read)}`;
       throw new Error(`${what}, not ${JSON.stringify(expected)}`);
     }
     this.#operations.push({ kind: 'read', group, startMs, endMs, index });
   }
 
   /**
-   * Sends one request and waits for the answer. Each message may be lost, duplicated or delayed,
+   * Sends one request and waits for the response. Each message may be lost, duplicated or delayed,
    * except for {@link LOCAL}. Returns null when the request was refused or failed, or when no
-   * answer came in time.
+   * response came in time.
    */
   #call<T>(
     client: string,
@@ -225,7 +225,7 @@ export class Clients {
       else network.send(from, to, deliver);
     };
     return new Promise((resolve) => {
-      const cancel = clock.schedule(ANSWER_TIMEOUT_MS, () => resolve(null));
+      const cancel = clock.schedule(RESPONSE_TIMEOUT_MS, () => resolve(null));
       const settle = (value: T | null): void => {
         cancel();
         resolve(value);
@@ -245,7 +245,7 @@ export class Clients {
   }
 }
 
-/** The first index at which the model gives the same answer. Null when there is none. */
+/** The first index at which the model gives the same response. Null when there is none. */
 function placeOf(
   { fromIndex, toIndex, content }: SimRead,
   expectedAt: (index: number) => unknown,

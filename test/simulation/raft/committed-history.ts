@@ -2,11 +2,11 @@ import { decodeRecord } from '@azimuth/records';
 import type { Command, SessionResponse } from '@azimuth/records';
 
 import { IndexGroupModel, RootGroupModel } from './group-model';
-import type { Question } from './question';
+import type { SimQuery } from './sim-query';
 
 interface Executed {
   readonly index: number;
-  readonly answer: SessionResponse;
+  readonly response: SessionResponse;
 }
 
 /**
@@ -16,7 +16,7 @@ interface Executed {
 export class CommittedHistory {
   readonly model: IndexGroupModel | RootGroupModel;
   readonly #executed = new Map<string, Executed>();
-  readonly #answers = new Map<number, SessionResponse>();
+  readonly #responses = new Map<number, SessionResponse>();
   #nowMs = 0;
 
   constructor(group: string) {
@@ -29,10 +29,10 @@ export class CommittedHistory {
     this.#nowMs = Math.max(this.#nowMs, entryMs);
     let executed = this.#executed.get(command.commandId);
     if (executed === undefined) {
-      executed = { index, answer: this.#execute(index, command) };
+      executed = { index, response: this.#execute(index, command) };
       this.#executed.set(command.commandId, executed);
     }
-    this.#answers.set(index, executed.answer);
+    this.#responses.set(index, executed.response);
   }
 
   /** The index at which the command took effect. Null when it had no effect. */
@@ -40,17 +40,17 @@ export class CommittedHistory {
     return this.#executed.get(commandId)?.index ?? null;
   }
 
-  answerTo(commandId: string): SessionResponse | null {
-    return this.#executed.get(commandId)?.answer ?? null;
+  responseTo(commandId: string): SessionResponse | null {
+    return this.#executed.get(commandId)?.response ?? null;
   }
 
-  answerAt(index: number): SessionResponse | null {
-    return this.#answers.get(index) ?? null;
+  responseAt(index: number): SessionResponse | null {
+    return this.#responses.get(index) ?? null;
   }
 
-  /** The expected answer when all entries up to `index` are applied. */
-  expect(question: Question, index: number): unknown {
-    return this.model.expect(question, index);
+  /** The expected response when all entries up to `index` are applied. */
+  expect(query: SimQuery, index: number): unknown {
+    return this.model.expect(query, index);
   }
 
   #execute(index: number, command: Command): SessionResponse {

@@ -3,15 +3,15 @@ import type { BucketRecord, Command, IdentityEntry } from '@azimuth/records';
 import { IndexModel, listVersionsOf } from '../../../packages/catalog/test/index-model';
 import type { ModelCommand, ModelVersion } from '../../../packages/catalog/test/index-model';
 import { RootModel } from '../../../packages/catalog/test/root-model';
-import type { IndexQuestion, Question, RootQuestion } from './question';
+import type { SimIndexQuery, SimQuery, SimRootQuery } from './sim-query';
 import { Timeline, Timelines } from './timeline';
 
-/** The reference model of a group: the result of each command, and the answers at each index. */
+/** The reference model of a group: the result of each command, and the responses at each index. */
 interface GroupModel {
   /** Returns the result of the command, or `{ code }` when it is refused. */
   execute(command: Command, index: number, nowMs: number): unknown;
-  /** The expected result of `answerTo` when all entries up to `index` are applied. */
-  expect(question: Question, index: number): unknown;
+  /** The expected result of `responseTo` when all entries up to `index` are applied. */
+  expect(query: SimQuery, index: number): unknown;
 }
 
 type PartSummary = {
@@ -37,8 +37,8 @@ export class IndexGroupModel implements GroupModel {
     return result;
   }
 
-  expect(question: Question, index: number): unknown {
-    const asked = question as IndexQuestion;
+  expect(query: SimQuery, index: number): unknown {
+    const asked = query as SimIndexQuery;
     if (asked.kind === 'parts') return this.#parts.at(asked.uploadId, index);
     if (asked.kind === 'version') {
       const { key, versionId } = asked;
@@ -85,8 +85,8 @@ export class RootGroupModel implements GroupModel {
     return result;
   }
 
-  expect(question: Question, index: number): unknown {
-    const asked = question as RootQuestion;
+  expect(query: SimQuery, index: number): unknown {
+    const asked = query as SimRootQuery;
     if (asked.kind === 'bucket') return this.#buckets.at(asked.name, index);
     return this.#identities.at(index);
   }

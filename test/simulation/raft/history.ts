@@ -15,7 +15,7 @@ export interface Operation {
 /**
  * Checks that the operations of each group are linearizable in the order of the log. A write has
  * the position of its index. A read comes directly after the last entry that it saw. The model has
- * already checked that this order explains every answer. So this only checks the times: no
+ * already checked that this order explains every response. So this only checks the times: no
  * operation may come before another one that had ended when it began.
  */
 export function checkLinearizable(operations: readonly Operation[]): void {

@@ -20,7 +20,7 @@ export interface NemesisOptions {
  * Only this node's disk is corrupted or lost. So a majority always has an intact copy of every
  * acknowledged entry.
  */
-const ROTTING_NODE = 'n1';
+const CORRUPTED_NODE = 'n1';
 
 /** Causes the faults of a seed until `heal` is called. */
 export class Nemesis {
@@ -140,23 +140,21 @@ export class Nemesis {
     this.crashes += 1;
     const isPower = random.next() < swarm.powerShare;
     node.crash(isPower ? 'power' : 'process');
-    if (node.id === ROTTING_NODE && nodes.size > 1 && swarm.diskLosses && random.below(3) === 0) {
+    if (node.id === CORRUPTED_NODE && nodes.size > 1 && swarm.diskLosses && random.below(3) === 0) {
       node.replaceDisk();
     }
     // Corrupt the disk only after a process crash. A power cut may also forget how far the log was
     // synced.
-    if (swarm.flips && node.id === ROTTING_NODE && nodes.size > 1 && !isPower) this.#rot();
+    if (swarm.flips && node.id === CORRUPTED_NODE && nodes.size > 1 && !isPower) this.#rot();
     clock.schedule(downMs, () => {
       if (this.#isActive) node.start();
     });
   }
 
-  /**
-   * Flips a bit before the last batch. Damage in the last batch alone could look like a torn write.
-   */
+  /** Flips a bit before the last batch, in which corruption could look like a torn write. */
   #rot(): void {
     const { disks, random, onTrace } = this.#options;
-    const disk = disks.get(ROTTING_NODE);
+    const disk = disks.get(CORRUPTED_NODE);
     if (disk === undefined) return;
     const names = disk.paths('/log').filter((path) => path.startsWith('/log/wal-'));
     const name = names[random.below(names.length)];

@@ -73,12 +73,10 @@ const SURVEY_MS = 500;
  */
 const CORE_COMMIT_MS_MAX = 8_000;
 const CORE_SEEDS = 4;
-/** In one of so many seeds the nodes fall quiet between the faults, although clients go on. */
-const QUIET_SEEDS = 5;
-const ALERT_MS = 600;
-/**
- * Several times the steps of the busiest seed. An endless exchange of messages is also a failure.
- */
+/** In one of this many seeds, the nodes quiesce between faults although clients keep working. */
+const QUIESCED_SEEDS = 5;
+const QUIESCE_AFTER_MS = 600;
+/** Step limit that catches endless message exchanges: several times the busiest seed's steps. */
 const STEPS_MAX = 200_000;
 
 class RaftSimulation {
@@ -101,7 +99,7 @@ class RaftSimulation {
     this.#options = options;
     this.#random = seededRandom(options.seed);
     this.#ending = options.ending ?? (options.seed % CORE_SEEDS === 3 ? 'core' : 'healed');
-    // A bare quorum cannot work when one of its logs is damaged.
+    // A bare quorum cannot work when one of its logs is corrupt.
     const whole = this.#ending === 'core' ? { flips: false, diskLosses: false } : {};
     this.#swarm = { ...swarmOf(this.#random), ...options.swarm, ...whole };
     const { lossRate, duplicationRate, latencyMsMax } = this.#swarm;
@@ -196,7 +194,7 @@ class RaftSimulation {
       compactionBytesMin,
       trailingEntries,
       segmentBytesMax,
-      alertMs: this.#options.seed % QUIET_SEEDS === 4 ? ALERT_MS : undefined,
+      quiesceAfterMs: this.#options.seed % QUIESCED_SEEDS === 4 ? QUIESCE_AFTER_MS : undefined,
       clock: this.#clock,
       skewMs: Math.round((this.#random.next() - 0.5) * 2 * skewMsMax),
       random: this.#random,
@@ -275,7 +273,7 @@ class RaftSimulation {
   }
 }
 
-/** @throws RaftSimulationError with the seed, when a property does not hold. */
+/** Runs one seed. @throws RaftSimulationError with the seed, when a property does not hold. */
 export async function runRaftSimulation(
   options: RaftSimulationOptions,
 ): Promise<RaftSimulationReport> {

@@ -2,7 +2,7 @@ import type { Random } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
 import type { RootGroupModel } from './group-model';
-import type { RootQuestion } from './question';
+import type { SimRootQuery } from './sim-query';
 
 type NamedArgs = readonly [name: string, args: unknown];
 
@@ -42,7 +42,7 @@ export class RootWorkload {
     return ['AcquireLease', { name: 'curator', holder, ttlMs: 500 }];
   }
 
-  question(): RootQuestion {
+  query(): SimRootQuery {
     if (this.#random.below(2) === 0) return { kind: 'identities' };
     return { kind: 'bucket', name: this.#oneOf(NAMES) };
   }
@@ -54,7 +54,7 @@ export class RootWorkload {
     return { name, bucketId, owner: 'me', versioning: this.#versioning(), configurations };
   }
 
-  /** Usually with the latest revision, sometimes with an old one. */
+  /** Builds an identity change, usually on the latest revision and sometimes on a stale one. */
   #identities({ latest }: RootGroupModel): object {
     const isStale = this.#random.below(4) === 0;
     const expectedRevision = isStale ? this.#random.below(50) : latest.identityRevision;

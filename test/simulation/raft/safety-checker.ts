@@ -70,10 +70,10 @@ export class SafetyChecker {
     }
   }
 
-  /** The replica's answer to the entry at `index` must match the model. */
-  onAnswer(group: string, index: number, answer: unknown): void {
+  /** The replica's response to the entry at `index` must match the model. */
+  onResponse(group: string, index: number, response: unknown): void {
     if (!this.#hasModel) return;
-    checkAnswer(`${group}/${String(index)}`, this.history(group).answerAt(index), answer);
+    checkResponse(`${group}/${String(index)}`, this.history(group).responseAt(index), response);
   }
 
   /** Replicas that applied the same entries must have the same state (pitfall 27). */
@@ -122,18 +122,20 @@ export class SafetyChecker {
   }
 }
 
-/**
- * Throws when `answer` differs from the model's answer. For a refusal, only the code is compared.
- */
-export function checkAnswer(what: string, expected: SessionResponse | null, answer: unknown): void {
-  const given = answer as SessionResponse;
+/** Throws when `response` differs from the model's. For an error, only the code is compared. */
+export function checkResponse(
+  what: string,
+  expected: SessionResponse | null,
+  response: unknown,
+): void {
+  const given = response as SessionResponse;
   const isEqual =
     expected !== null && !expected.ok && !given.ok
       ? expected.code === given.code
       : isDeepStrictEqual(expected, given);
   if (isEqual) return;
   throw new Error(
-    `the answer to ${what} is ${JSON.stringify(given)}, not ${JSON.stringify(expected)}`,
+    `the response to ${what} is ${JSON.stringify(given)}, not ${JSON.stringify(expected)}`,
   );
 }
 

@@ -15,15 +15,15 @@ import type { RaftGroup } from '../../../packages/raft/src/driver/state-machine'
 import type { TransportReceiver } from '../../../packages/raft/src/transport/transport';
 import { CheckedMachine } from './checked-machine';
 import type { SimCommandSet } from './checked-machine';
-import { answerTo, isRangeQuestion } from './question';
-import type { Question } from './question';
 import type { SafetyChecker } from './safety-checker';
+import { isRangeQuery, responseTo } from './sim-query';
+import type { SimQuery } from './sim-query';
 import { SimTransport } from './sim-transport';
 
 /** Small limits, so that most values of the workload are stored in many separate files. */
 const VALUE_BYTES_MIN = 16;
 const VALUE_FILE_BYTES_MAX = 1024;
-/** Small, so that flushes and compactions overlap with snapshots. */
+/** A small write buffer, so that flushes and compactions overlap with snapshots. */
 const WRITE_BUFFER = { minBytes: 65_536 };
 
 export interface SimNodeOptions {
@@ -41,7 +41,7 @@ export interface SimNodeOptions {
   readonly compactionBytesMin: number;
   readonly trailingEntries: number;
   readonly segmentBytesMax: number;
-  readonly alertMs?: number | undefined;
+  readonly quiesceAfterMs?: number | undefined;
   readonly onFailure: (error: unknown) => void;
   readonly onTrace: (event: string) => void;
   /** Called when this node becomes the leader of `group`. */
@@ -61,17 +61,17 @@ export interface SimNodeOptions {
   readonly tamper?: ((message: Message) => Message | null) | undefined;
 }
 
-/** The parts of one life of a node. Its clock stops when the process dies. */
+/** The components of a node between one startup and the next crash, which stops its clock. */
 export interface SimProcess {
   readonly driver: MetadataDriver;
   readonly clock: Clock;
   readonly root: GroupEndpoint<SimCommandSet>;
-  /** Changes with each split and move. */
+  /** The index groups on this node. They change with each split and move. */
   readonly indexes: ReadonlyMap<string, GroupEndpoint<SimCommandSet>>;
   readonly dropReplica: (group: string) => Promise<void>;
 }
 
-/** An answer, and the range of log indexes at which the state may have been read. */
+/** A response, and the range of log indexes at which the state may have been read. */
 export interface SimRead {
   readonly fromIndex: number;
   readonly toIndex: number;
@@ -91,8 +91,8 @@ export class SimNode {
   readonly #groups = new Map<string, GroupOfNode>();
   #driver: MetadataDriver | null = null;
   #life = 0;
-  /** False after a power cut, until a start has finished. */
-  #isStateWhole = true;
+  /** Whether the unsynced state can be trusted. False from a power cut until the next startup. */
+  #wasCleanShutdown = true;
   #isStarting = false;
   #isDiskReplaced = false;
   #pausedUntilMs = 0;
@@ -162,10 +162,10 @@ export class SimNode {
     this.#options.disk.crash(kind);
     this.#options.onTrace(`${this.id} ${kind}`);
     if (kind === 'process') return;
-    this.#isStateWhole = false;
+    this.#wasCleanShutdown = false;
   }
 
-  /** Replaces the disk of the dead process by an empty one. The next start uses `rejoin`. */
+  /** Replaces the disk of the dead process by an empty one. The next startup uses `rejoin`. */
   replaceDisk(): void {
     this.#options.disk.wipe('/');
     this.#isDiskReplaced = true;
@@ -186,18 +186,18 @@ export class SimNode {
     this.#clockOf(this.#life).schedule(0, action);
   }
 
-  /** @throws StoreError like the service. */
+  /** Proposes a command. @throws StoreError as the metadata service does. */
   async submit(group: string, command: Command): Promise<Buffer> {
     return this.#require(group).endpoint.submit(command);
   }
 
-  /** Answers like the service. @throws StoreError */
-  async read(group: string, question: Question): Promise<SimRead> {
+  /** Runs a query as the metadata service does. @throws StoreError */
+  async read(group: string, query: SimQuery): Promise<SimRead> {
     const { endpoint, machine } = this.#require(group);
     await endpoint.confirm();
     const toIndex = machine.visibleIndex;
-    const fromIndex = isRangeQuestion(question) ? machine.lastApplied() : toIndex;
-    const content = await answerTo(question, endpoint.commands);
+    const fromIndex = isRangeQuery(query) ? machine.lastApplied() : toIndex;
+    const content = await responseTo(query, endpoint.commands);
     return { fromIndex, toIndex, content };
   }
 
@@ -253,7 +253,7 @@ export class SimNode {
       disk: disk.open(),
       openSnapshotDisk: (group) => Promise.resolve(this.#options.disk.open(`/snapshots/${group}`)),
       children: {
-        ...(wantsChild && { founded: groups, isWanted: wantsChild }),
+        ...(wantsChild && { initial: groups, isWanted: wantsChild }),
         open(name) {
           if (driver.isRunning) onChild();
           return open(name);
@@ -261,7 +261,7 @@ export class SimNode {
         onAdded: add,
       },
       whenEmpty: this.#whenEmpty(),
-      isStateWhole: this.#isStateWhole,
+      wasCleanShutdown: this.#wasCleanShutdown,
       transport: new SimTransport({
         id: this.id,
         clock,
@@ -278,7 +278,7 @@ export class SimNode {
       defer: (callback) => void nodeClock.schedule(0, callback),
       raft: DEFAULT_RAFT_CONFIG,
       tickMs: 95 + random.below(10),
-      alertMs: this.#options.alertMs,
+      quiesceAfterMs: this.#options.quiesceAfterMs,
       compactionBytesMin: this.#options.compactionBytesMin,
       keptLogBytes: this.#options.compactionBytesMin,
       trailingEntries: this.#options.trailingEntries,
@@ -297,7 +297,7 @@ export class SimNode {
     for (const [name, machine] of machines) add(name, driver.addGroup(name, machine));
     this.#driver = driver;
     await driver.start();
-    if (life === this.#life) this.#isStateWhole = true;
+    if (life === this.#life) this.#wasCleanShutdown = true;
     this.#isStarting = false;
     if (life === this.#life && wantsChild !== undefined) this.#announce(driver, endpoints);
   }

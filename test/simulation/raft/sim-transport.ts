@@ -5,12 +5,12 @@ import type { Message } from '../../../packages/raft/src/core/message';
 import type {
   GroupMessage,
   RaftTransport,
-  SnapshotAnswer,
+  SnapshotResponse,
   SnapshotRequest,
   TransportReceiver,
 } from '../../../packages/raft/src/transport/transport';
 
-/** For one step of a transfer. */
+/** Timeout for one step of a snapshot transfer. */
 const SNAPSHOT_TIMEOUT_MS = 300;
 
 export interface SimTransportOptions {
@@ -53,12 +53,12 @@ export class SimTransport implements RaftTransport {
     if (isAlive()) network.send(id, to, () => receiverOf(to)?.woken());
   }
 
-  sendSnapshot(to: string, request: SnapshotRequest): Promise<SnapshotAnswer> {
+  sendSnapshot(to: string, request: SnapshotRequest): Promise<SnapshotResponse> {
     const { id, network, clock, receiverOf, isAlive } = this.#options;
-    return new Promise((onAnswer, onError) => {
+    return new Promise((onResponse, onError) => {
       // A dead process hears nothing.
-      const resolve = (answer: SnapshotAnswer): void => {
-        if (isAlive()) onAnswer(answer);
+      const resolve = (response: SnapshotResponse): void => {
+        if (isAlive()) onResponse(response);
       };
       const reject = (error: Error): void => {
         if (isAlive()) onError(error);
@@ -68,7 +68,7 @@ export class SimTransport implements RaftTransport {
         const receiver = receiverOf(to);
         if (receiver === null) return;
         receiver.receiveSnapshot(request).then(
-          (answer) => network.send(to, id, () => resolve(answer)),
+          (response) => network.send(to, id, () => resolve(response)),
           (error: unknown) => {
             const failure = error instanceof Error ? error : new StoreError('INTERNAL', {}, error);
             network.send(to, id, () => reject(failure));

@@ -1,7 +1,7 @@
 /** The history of a value: each version with the log index from which it was valid. */
 export class Timeline<T> {
   readonly #initial: T;
-  /** Ascending by index. */
+  /** The versions of the value, in ascending order of log index. */
   readonly #values: { readonly index: number; readonly value: T }[] = [];
 
   constructor(initial: T) {

@@ -13,10 +13,10 @@ import type { VirtualClock } from '@azimuth/testkit';
 
 import { RootGroupModel } from './group-model';
 import type { IndexGroupModel } from './group-model';
-import { BUCKET_ID } from './question';
-import type { Question } from './question';
 import { RootWorkload } from './root-workload';
 import type { SafetyChecker } from './safety-checker';
+import { BUCKET_ID } from './sim-query';
+import type { SimQuery } from './sim-query';
 
 export interface WorkloadOptions {
   readonly keys: number;
@@ -31,7 +31,7 @@ type NamedArgs = readonly [name: string, args: unknown];
 const VERSIONS_LIMIT_MAX = 6;
 
 /**
- * Chooses the next commands and questions of the clients. The ids of versions and uploads come from
+ * Chooses the next commands and queries of the clients. The ids of versions and uploads come from
  * the model. So most commands refer to existing data, and some to deleted data.
  */
 export class Workload {
@@ -59,10 +59,10 @@ export class Workload {
     };
   }
 
-  question(group: string): Question {
+  query(group: string): SimQuery {
     const { random } = this.#options;
     const { model } = this.#options.checker.history(group);
-    if (model instanceof RootGroupModel) return this.#root.question();
+    if (model instanceof RootGroupModel) return this.#root.query();
     const key = this.#anyKey();
     const dice = random.below(10);
     if (dice === 0) {

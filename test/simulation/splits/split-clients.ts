@@ -17,9 +17,9 @@ import {
 const CLIENTS = 3;
 const KEYS = 24;
 const PAUSE_MS_MAX = 300;
-/** A client refreshes its view before one of so many requests. */
+/** A client refreshes its cluster view before one in this many requests. */
 const STALENESS = 12;
-const NO_ANSWER = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN', 'OVERLOADED'] as const;
+const NO_RESPONSE = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN', 'OVERLOADED'] as const;
 
 interface SplitClientsOptions {
   readonly clock: Clock;
@@ -29,7 +29,7 @@ interface SplitClientsOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** A version. Its ETag is the id of its blob. `unsure`: its last request had no answer yet. */
+/** A version. Its ETag is the id of its blob. `unsure`: its last request had no response yet. */
 interface Version {
   readonly key: string;
   readonly blobId: string;
@@ -38,8 +38,8 @@ interface Version {
 }
 
 /**
- * Clients with old views. A version that is `stored` before and after a read must be in its answer
- * exactly once, and one that was `deleted` before must not.
+ * Clients with old views. A version that is `stored` before and after a read must be in its
+ * response exactly once, and one that was `deleted` before must not.
  */
 export class SplitClients {
   readonly counts = { writes: 0, reads: 0, refusals: 0 };
@@ -112,7 +112,7 @@ export class SplitClients {
       } catch (error) {
         // Only a request for a whole group is refused. The others follow their key.
         if (hasCode(error, 'WRONG_GROUP') && choice > 5) this.counts.refusals += 1;
-        else if (!hasCode(error, ...NO_ANSWER)) throw error;
+        else if (!hasCode(error, ...NO_RESPONSE)) throw error;
       }
     }
   }
@@ -146,7 +146,7 @@ export class SplitClients {
     version.state = 'deleted';
   }
 
-  /** "Unreferenced" would permit the deletion of the blob. */
+  /** Checks that a stored blob resolves as referenced. Otherwise it could be deleted. */
   async #resolve(version: Version, { indexGroups }: ClusterSettings): Promise<void> {
     const { blobId } = version;
     const group = indexGroupOfBlob(blobId, indexGroups);

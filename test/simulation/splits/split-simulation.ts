@@ -27,7 +27,7 @@ import type { SimProcess } from '../raft/sim-node';
 import { swarmOf } from '../raft/swarm';
 import { SplitClients } from './split-clients';
 
-const FOUNDING_MS = 1_500;
+const BOOTSTRAP_MS = 1_500;
 const FAULT_MS = 10_000;
 const RECOVERY_MS_MAX = 60_000;
 const STEP_MS = 500;
@@ -46,7 +46,7 @@ class SplitSimulation {
   readonly #services = new Map<string, SessionService>();
   readonly #nemesis: Nemesis;
   readonly #clients: SplitClients;
-  readonly #founded: ClusterSettings;
+  readonly #initialSettings: ClusterSettings;
   readonly #wanted: number;
   readonly #founders: readonly MetadataNodeEntry[];
   readonly #metadata: SessionMetadataClient;
@@ -59,7 +59,7 @@ class SplitSimulation {
     const random = (this.#random = seededRandom(seed));
     const groups = ['root', 'index-0', 'index-1'].slice(0, 2 + random.below(2));
     const swarm = { ...swarmOf(random), groups };
-    this.#founded = settingsOf(groups.length - 1);
+    this.#initialSettings = settingsOf(groups.length - 1);
     this.#wanted = groups.length + random.below(3);
     this.#network = new SimNetwork(clock, random, { ...swarm, latencyMsMin: 0.2 });
     const onTrace = (event: string): void => trace?.(`${clock.monotonicMs().toFixed(3)} ${event}`);
@@ -68,7 +68,7 @@ class SplitSimulation {
     const voters = ids.slice(0, swarm.nodeCount);
     this.#founders = ids.map((id) => ({
       ...addressOf(id),
-      ...FOUNDER,
+      ...INITIAL_MEMBER,
       ...(!voters.includes(id) && HOST),
     }));
     const disks = new Map(ids.map((id) => [id, new LogMachine(clock, random)]));
@@ -101,10 +101,10 @@ class SplitSimulation {
   async run() {
     for (const node of this.#nodes.values()) node.start();
     this.#clients.start();
-    await this.#runUntil(() => this.clock.monotonicMs() >= FOUNDING_MS);
+    await this.#runUntil(() => this.clock.monotonicMs() >= BOOTSTRAP_MS);
     this.#nemesis.start();
     await this.#runUntil(() => this.clock.monotonicMs() >= FAULT_MS);
-    const splitsInFaults = this.#settings.indexGroups - this.#founded.indexGroups;
+    const splitsInFaults = this.#settings.indexGroups - this.#initialSettings.indexGroups;
     this.#isFaulty = false;
     this.#nemesis.heal();
     await this.#runUntil(() => this.#settings.indexGroups >= this.#wanted);
@@ -127,14 +127,14 @@ class SplitSimulation {
     return (commands as RootCommandSet | undefined)?.state;
   }
 
-  /** The newest that any replica has applied. */
+  /** The newest root state that any replica has applied. */
   get #root(): RootCommandSet['state'] | undefined {
     const known = [...this.#nodes.keys()].flatMap((id) => this.#rootOf(id) ?? []);
     return known.sort((a, b) => b.counters.mapVersion - a.counters.mapVersion)[0];
   }
 
   get #settings(): ClusterSettings {
-    return this.#root?.settings() ?? this.#founded;
+    return this.#root?.settings() ?? this.#initialSettings;
   }
 
   /**
@@ -181,7 +181,7 @@ class SplitSimulation {
     new MembershipReconciler({
       ...parts,
       ...{ nodeId, client, indexGroupVersionsMax: Infinity, nodeGraceMs: GRACE_MS },
-      founders: () => this.#founders,
+      initialMembers: () => this.#founders,
       isTrusted: () => true,
       dropReplica: (group) => {
         this.#drops += 1;
@@ -201,7 +201,7 @@ class SplitSimulation {
       if (!isRegistered && this.#random.below(3) === 0)
         client.root('RegisterMetadataNode', { ...registration, isRejoining: true }).catch(ignore);
       if (state.settings() === null) {
-        propose('InitializeCluster', { settings: this.#founded });
+        propose('InitializeCluster', { settings: this.#initialSettings });
         return;
       }
       if (state.settings()?.wantedIndexGroups === undefined)
@@ -229,14 +229,14 @@ class SplitSimulation {
         new Promise((resolve, reject) => {
           const cancel = clock.schedule(timeoutMs, () => reject(new StoreError('TIMEOUT')));
           const node = this.#nodes.get(to)!;
-          const answer = (response: Buffer): void =>
+          const response = (response: Buffer): void =>
             this.#network.send(to, from, () => {
               cancel();
               clock.schedule(0, () => resolve(response));
             });
           this.#network.send(from, to, () => {
             if (node.isUp)
-              node.run(() => void this.#services.get(to)?.handle(body, peer).then(answer));
+              node.run(() => void this.#services.get(to)?.handle(body, peer).then(response));
           });
         }),
     });
@@ -271,7 +271,7 @@ class SplitSimulation {
 
 type SessionOptions = ConstructorParameters<typeof SessionService>[0];
 
-const FOUNDER = { incarnation: null, state: 'voter', mayLead: true } as const;
+const INITIAL_MEMBER = { incarnation: null, state: 'voter', mayLead: true } as const;
 const HOST = { state: 'host', groups: [] } as const;
 
 function addressOf(nodeId: string) {
@@ -288,10 +288,10 @@ function settingsOf(indexGroups: number): ClusterSettings {
 }
 
 function ignore(): void {
-  // The simulation checks what has happened, not what was asked for.
+  // The simulation checks the resulting state, so a failed request does not matter.
 }
 
-/** @throws RaftSimulationError with the seed, when a property does not hold */
+/** Runs one seed. @throws RaftSimulationError with the seed, when a property does not hold */
 export async function runSplitSimulation(options: SplitSimulationOptions) {
   const simulation = new SplitSimulation(options);
   try {

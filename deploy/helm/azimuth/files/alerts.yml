@@ -1,4 +1,4 @@
-# First alerts. `critical`: data is at risk or clients fail now. `warning`: look at it today.
+# Alert rules. `critical`: data is at risk or clients fail now. `warning`: look at it today.
 groups:
   - name: azimuth-availability
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook_url: docs/operations/failures.md
-          summary: '{{ $labels.role }} {{ $labels.node }} in zone {{ $labels.zone }} does not answer'
+          summary: '{{ $labels.role }} {{ $labels.node }} in zone {{ $labels.zone }} does not respond'
           action: Start it again, or replace it; `azimuth status` shows what is degraded meanwhile.
 
       - alert: AzimuthZoneDown
@@ -17,8 +17,8 @@ groups:
         labels: { severity: critical }
         annotations:
           runbook_url: docs/operations/failures.md
-          summary: 'nothing in zone {{ $labels.zone }} of {{ $labels.region }} answers'
-          action: New writes go to reduced groups over the zones left. Do not stop another node.
+          summary: 'nothing in zone {{ $labels.zone }} of {{ $labels.region }} responds'
+          action: New writes go to reduced placement groups in the remaining zones. Do not stop another node.
 
       - alert: AzimuthRaftGroupWithoutLeader
         expr: max by (region, group) (azimuth_raft_has_leader) == 0
@@ -34,16 +34,16 @@ groups:
         for: 15s
         labels: { severity: critical }
         annotations:
-          runbook_url: docs/operations/failures.md#links-that-are-cut
-          summary: 'gateway {{ $labels.node }} has lost the root group and refuses writes'
-          action: See AzimuthRaftGroupWithoutLeader; else the network between it and the metadata nodes.
+          runbook_url: docs/operations/failures.md#network-partitions
+          summary: 'gateway {{ $labels.node }} has lost contact with the root Raft group and refuses writes'
+          action: See AzimuthRaftGroupWithoutLeader, or check the network between the gateway and the metadata nodes.
 
       - alert: AzimuthGatewayCutOff
         expr: azimuth_gateway_leader_silence_seconds > 5
         for: 15s
         labels: { severity: warning }
         annotations:
-          runbook_url: docs/operations/failures.md#links-that-are-cut
+          runbook_url: docs/operations/failures.md#network-partitions
           summary: 'gateway {{ $labels.node }} does not reach a metadata leader that other nodes reach'
           action: Its log names the leader. Heal the network between them, or move the leader.
 
@@ -64,7 +64,7 @@ groups:
         annotations:
           runbook_url: docs/operations/failures.md
           summary: '{{ $value | humanizePercentage }} of S3 requests in {{ $labels.region }} fail with 5xx'
-          action: By operation and gateway on the dashboard; the gateway logs have the causes.
+          action: The dashboard shows errors by operation and gateway; the gateway logs have the causes.
 
   - name: azimuth-durability
     rules:
@@ -75,7 +75,7 @@ groups:
         annotations:
           runbook_url: docs/operations/repair.md
           summary: '{{ $value }} shards are missing in {{ $labels.region }} and wait for repair'
-          action: Normal for a while after a node or zone was out. It must fall; see the curator.
+          action: Normal for a while after a node or zone was out. If the count does not fall, check the curator.
 
       - alert: AzimuthRepairStalled
         expr: |
@@ -86,7 +86,7 @@ groups:
         annotations:
           runbook_url: docs/operations/repair.md
           summary: 'shards are missing in {{ $labels.region }} and none was rebuilt for 15 minutes'
-          action: Is a curator leading (azimuth_curator_is_leader)? Its log says why it does not go on.
+          action: Is a curator leading (azimuth_curator_is_leader)? Its log says why repair is stalled.
 
       - alert: AzimuthNoCurator
         expr: sum by (region) (azimuth_curator_is_leader) == 0
@@ -114,7 +114,7 @@ groups:
         annotations:
           runbook_url: docs/operations/failures.md
           summary: 'the disk {{ $labels.path }} of {{ $labels.node }} hangs or does not open'
-          action: Read the log of the node and check the mount. Its slots move after the grace period.
+          action: Read the log of the node and check the mount. The disk's shard slots move after the grace period.
 
       - alert: AzimuthDiskFenced
         expr: azimuth_storage_disk_fenced == 1
@@ -129,9 +129,9 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          runbook_url: docs/operations/failures.md#damage-that-nobody-has-read-yet
-          summary: '{{ $value }} damaged shards on disk {{ $labels.disk }} of {{ $labels.node }}'
-          action: They are rebuilt from other zones. When they come back, replace the disk.
+          runbook_url: docs/operations/failures.md#scrubbing-and-corruption
+          summary: '{{ $value }} corrupt shards on disk {{ $labels.disk }} of {{ $labels.node }}'
+          action: They are rebuilt from other zones. If corruption recurs, replace the disk.
 
       - alert: AzimuthRaftReplicaDamaged
         expr: azimuth_raft_is_damaged == 1
@@ -139,7 +139,7 @@ groups:
         annotations:
           runbook_url: docs/operations/metadata-nodes.md
           summary: '{{ $labels.node }} lost acknowledged log entries of {{ $labels.group }} and abstains'
-          action: One more metadata node lost now may stop the group. Check the disk, then rejoin it.
+          action: Losing one more metadata node may stop the Raft group. Check the disk, then rejoin it.
       - alert: AzimuthRaftReplicaHalted
         expr: azimuth_raft_is_halted == 1
         for: 1m
@@ -166,8 +166,8 @@ groups:
         labels: { severity: critical }
         annotations:
           runbook_url: docs/operations/failures.md#full-metadata-volumes
-          summary: 'the metadata volume of {{ $labels.node }} is short of room'
-          action: With a majority of them short, writes are refused. Delete objects or enlarge the volumes.
+          summary: 'the metadata volume of {{ $labels.node }} is short of space'
+          action: Writes are refused when most metadata volumes are short of space. Delete objects or enlarge the volumes.
 
       - alert: AzimuthDiskSpaceLow
         expr: azimuth_storage_disk_used_bytes / azimuth_storage_disk_capacity_bytes > 0.8
@@ -176,7 +176,7 @@ groups:
         annotations:
           runbook_url: docs/operations/topology.md
           summary: 'disk {{ $labels.disk }} of {{ $labels.node }} is {{ $value | humanizePercentage }} full'
-          action: Add disks before it is refused; repair after a lost node needs room on the others.
+          action: Add disks before this one is full; repair after a node loss needs free space on the others.
 
       - alert: AzimuthDiskFull
         expr: azimuth_storage_disk_full == 1
@@ -185,7 +185,7 @@ groups:
         annotations:
           runbook_url: docs/operations/topology.md
           summary: 'disk {{ $labels.disk }} of {{ $labels.node }} takes no new shards'
-          action: Groups with a slot on it take no new blobs. Add space or delete data.
+          action: Placement groups with a shard slot on this disk take no new blobs. Add space or delete data.
 
   - name: azimuth-replication
     rules:
@@ -199,7 +199,7 @@ groups:
         annotations:
           runbook_url: docs/operations/replication.md
           summary: 'copies of {{ $labels.bucket }} to {{ $labels.destination }} are more than 15 minutes behind'
-          action: These changes exist only in this region. Check the link, the workers and the other region.
+          action: These changes exist only in this region. Check the network, the replication workers and the other region.
 
       - alert: AzimuthReplicationFailed
         expr: azimuth_replication_failed_operations > 0
@@ -264,7 +264,7 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook_url: docs/operations/backup.md
-          summary: The last backup lacks a copy in a zone, or has given up its deleted shards
+          summary: The last backup lacks a copy in a zone, or has released its deleted shards
           action: Run `azimuth backup list`. Add disks, or raise the bound for deleted shards.
 
       - alert: AzimuthRecoveryWindowShortening
@@ -273,7 +273,7 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook_url: docs/operations/rewind.md
-          summary: Somebody has asked to shorten a recovery window
+          summary: A request to shorten a recovery window is pending
           action: Run `azimuth bucket recovery-window list`. If nobody intended it, revoke the key and run `azimuth bucket recovery-window cancel`.
 
       - alert: AzimuthClockJump

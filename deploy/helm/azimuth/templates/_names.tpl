@@ -30,7 +30,7 @@ labels:
 {{ .Values.existingSecret | default (include "azimuth.name" .) }}
 {{- end }}
 
-{{/* Empty without HTTPS. */}}
+{{/* The name of the TLS Secret. Empty without HTTPS. */}}
 {{- define "azimuth.tlsSecret" -}}
 {{ if .Values.tls.issuerRef }}{{ include "azimuth.name" . }}-tls{{ else }}{{ .Values.tls.existingSecret }}{{ end }}
 {{- end }}
@@ -47,7 +47,7 @@ labels:
 {{ if and .Values.controller.enabled (gt (len .Values.zones) 1) }}true{{ end }}
 {{- end }}
 
-{{/* The first pods of the first three zones found the cluster. All other pods join them. */}}
+{{/* The first pods of the first three zones bootstrap the cluster. All other pods join them. */}}
 {{- define "azimuth.founders" -}}
 {{- range $index, $zone := first (chunk 3 .Values.zones) -}}
 {{ if $index }},{{ end }}{{ include "azimuth.name" $ }}{{ if $.Values.metadata.separate }}-metadata{{ end }}-{{ $zone.name }}-0.{{ include "azimuth.peerDomain" $ }}

@@ -15,7 +15,7 @@ securityContext:
   seccompProfile: { type: RuntimeDefault }
 {{- end }}
 
-{{/* Takes the root and true for a pod with disks, which stays on its node: it cannot run elsewhere. */}}
+{{/* Tolerations. Takes the root, and true for a pod with disks, which must stay on its node. */}}
 {{- define "azimuth.tolerations" -}}
 tolerations:
   {{- range list "unreachable" "not-ready" }}
@@ -100,7 +100,7 @@ metadata:
   labels:
     {{- include "azimuth.serverSelector" . | nindent 4 }}
   annotations:
-    # Each pod has its own copy. A shared ConfigMap would change the settings of all zones at once.
+    # Each pod has its own copy of the settings. A shared ConfigMap would change the settings of all zones at once.
     azimuth/settings: {{ include "azimuth.settings" .root | quote }}
     {{- range $name, $value := $values.podAnnotations }}
     {{ $name }}: {{ $value | quote }}

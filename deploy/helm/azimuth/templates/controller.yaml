@@ -28,7 +28,7 @@ metadata: {{- $metadata }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets, deployments], verbs: [list] }
   - { apiGroups: [''], resources: [pods, persistentvolumeclaims], verbs: [list] }
-  {{- /* An empty list of names would allow all. */}}
+  {{- /* An empty resourceNames list would allow all names. */}}
   {{- if $pods }}
   - { apiGroups: [''], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [delete] }
   - { apiGroups: [''], resources: [persistentvolumeclaims], resourceNames: {{ toJson $claims }}, verbs: [patch] }
@@ -69,7 +69,7 @@ spec:
       serviceAccountName: {{ $name }}
       containers:
         - name: azimuth
-          {{- /* The form of 1.0, because image.tag may name that release. */}}
+          {{- /* Uses the 1.0 command form, because image.tag may name that release. */}}
           args: [rollout, controller]
           {{- include "azimuth.container" (dict "root" . "hasRootKey" true "hasCredentials" .Values.gameDay.enabled) | nindent 10 }}
             - { name: AZIMUTH_RELEASE, value: {{ .Release.Name | quote }} }

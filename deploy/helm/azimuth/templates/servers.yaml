@@ -59,7 +59,7 @@ spec:
     {{- end }}
 {{- end }}
 
-{{- /* The controller has a budget of its own, because helm fails on a field that another writes. */}}
+{{- /* The controller has its own disruption budget, because helm fails on fields that others write. */}}
 {{- if not (include "azimuth.hasController" .) }}
 ---
 apiVersion: policy/v1

@@ -1,4 +1,4 @@
-/** Ends and restores the access of principals. See docs/operations/revocation.md. */
+/** Operations that revoke and reinstate principals. See docs/operations/revocation.md. */
 import { Documents, IdentityTable } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import {
@@ -14,7 +14,7 @@ import type { RevocationRecord } from '@azimuth/records';
 
 import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
-import { requireTime } from '../past/past-inputs';
+import { requireTime } from '../rewind/rewind-inputs';
 import { listFailOpenPolicies } from './fail-open-policies';
 import { findPrincipal, holderIdOf, isRootId, nameOf } from './find-principal';
 import type { Directory } from './find-principal';
@@ -24,7 +24,7 @@ const REVOKE = { ...PRINCIPAL, since: text.optional(), dryRun: flag, yes: flag }
 const REINSTATE = { ...PRINCIPAL, undo: flag, since: text.optional() };
 
 export const ACCESS_OPERATIONS = {
-  /** Suspends a principal, and ends its keys and all credentials that derive from it. */
+  /** Suspends a principal, and revokes its keys and all credentials derived from it. */
   RevokePrincipal: writes(REVOKE, revoke),
   /** Lets a principal use new credentials. With `undo`, the revoked ones work again too. */
   ReinstatePrincipal: writes(REINSTATE, reinstate),
@@ -64,9 +64,9 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
   const ownKeyIds = ownKeyIdsOf(id, directory);
   const change = (before: RevocationRecord | null): RevocationRecord => {
     const earlier = [...(before?.revocations ?? [])];
-    // A second call corrects the first one.
+    // Revoking a suspended principal replaces its last revocation.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
-    // Unless its id is recorded, the stolen key would work again after the reinstatement.
+    // Unless the root access key id is recorded, reinstatement would revive the stolen key.
     if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
       throw invalidArgument(
         'these settings do not give the root credentials of a gateway',
@@ -87,8 +87,8 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
 }
 
 /**
- * Remote calls have shares of their own, so a stolen key cannot use up the system's reserve. Ids
- * and subjects can be invented, so they do not count against the share of existing principals.
+ * Returns the quota that a revocation is charged to. Remote calls have separate ones, so a stolen
+ * key cannot exhaust the system reserve. Ids and subjects can be invented, so they share another.
  */
 function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
   if (!isRemote) return undefined;
@@ -100,7 +100,7 @@ function adviseLocalCall(error: unknown): never {
   throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
-/** The keys of web identities are left out, because their lineage covers them. */
+/** A principal's access key ids, except web identity keys, which their lineage covers. */
 function ownKeyIdsOf(id: string, directory: Directory): string[] {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   const stored = identities
@@ -155,7 +155,7 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
   return { id, name };
 }
 
-/** Undoes the last revocation, or all from `sinceMs` on. Null when no record is needed any more. */
+/** Undoes the last revocation, or all since `sinceMs`. Returns null to delete the record. */
 function undone(record: RevocationRecord, sinceMs: number | null): RevocationRecord | null {
   const first =
     sinceMs === null

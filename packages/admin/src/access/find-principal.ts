@@ -4,7 +4,7 @@ import { principalIds, rootArn, webIdentityId } from '@azimuth/iam';
 import { identityName } from '@azimuth/records';
 import type { AccessKeyRecord } from '@azimuth/records';
 
-/** The stored identities, and the root from the settings. */
+/** All known principals: the stored identities and the configured root. */
 export interface Directory {
   readonly identities: IdentitySnapshot;
   readonly rootAccountId: string;
@@ -59,7 +59,7 @@ export function nameOf(id: string, { identities }: Directory): string {
   return isRootId(id) ? rootArn(id) : (principalIds(identities).arnOf(id) ?? id);
 }
 
-/** The former holders of a name, then the current one: a thief can recreate a user as a decoy. */
+/** Ids of a name's former holders, then its current one: a thief can recreate a user as a decoy. */
 function idsOf(text: string, directory: Directory): string[] {
   const { identities } = directory;
   const current = currentIdOf(text, directory);

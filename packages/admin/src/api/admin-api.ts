@@ -16,15 +16,15 @@ import { parseStrictJson } from '@azimuth/s3-protocol';
 import type { S3Response } from '@azimuth/s3-protocol';
 
 import type { ClusterAccess } from '../cluster-access';
-import { answerPeer, PEER_PATH } from '../gateways/gateway-peers';
+import { PEER_PATH, respondToPeer } from '../gateways/gateway-peers';
+import { shareRequestLog } from '../gateways/peer-queries';
+import type { QueryWorkers } from '../gateways/peer-queries';
 import type { RequestLog } from '../gateways/request-log';
-import { shareRequestLog } from '../gateways/request-questions';
-import type { AskWorkers } from '../gateways/request-questions';
 import { callOperation, OPERATIONS } from '../operations';
 import type { CallOptions, OperationName } from '../operations';
 import { openApiDocument } from './openapi';
 import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
-import type { AnswerLine, Refusal } from './protocol';
+import type { Refusal, ResponseLine } from './protocol';
 import { trailParameters } from './trail-parameters';
 import { writeJson } from './write-json';
 
@@ -46,7 +46,7 @@ export interface AdminApiOptions {
   readonly authorizer: Authorizer;
   /** The account of the cluster's root credentials. No other account has any admin permission. */
   readonly operatorAccountId: string;
-  /** Null for a gateway without the admin identity. */
+  /** Cluster access for the operations. Null on a gateway without the admin identity. */
   readonly cluster: ClusterAccess | null;
   readonly view: ClusterView;
   readonly clock: Clock;
@@ -54,14 +54,14 @@ export interface AdminApiOptions {
   readonly siblings: Siblings;
 }
 
-/** A call whose sender is allowed to make it. */
+/** An authenticated and authorized admin call. */
 interface Permitted {
   readonly run: (options: CallOptions<unknown>) => Promise<unknown>;
-  /** @throws when the key or the permission has gone since */
+  /** Repeats the authorization. @throws if the key or permission was removed meanwhile */
   readonly checkAgain: () => Promise<void>;
 }
 
-/** Serves the operations over HTTP, on the S3 port of a gateway. It answers errors too. */
+/** Serves the admin operations on a gateway's S3 port. Errors become HTTP responses. */
 export class AdminApi {
   readonly #options: AdminApiOptions;
   readonly #calls = new FairSemaphore({
@@ -69,14 +69,14 @@ export class AdminApi {
     permits: CALLS_MAX,
     share: 1 / 2,
   });
-  readonly #askWorkers: AskWorkers;
+  readonly #queryWorkers: QueryWorkers;
   readonly #task: BackgroundTask;
   #openApi: string | undefined;
 
   constructor(options: AdminApiOptions) {
     this.#options = options;
     this.#task = schedulerOf(options.clock).background('admin-responses');
-    this.#askWorkers = shareRequestLog(options.requests, options.siblings);
+    this.#queryWorkers = shareRequestLog(options.requests, options.siblings);
   }
 
   async serve(request: QueryRequest): Promise<S3Response> {
@@ -87,19 +87,19 @@ export class AdminApi {
         return await this.#servePeer(request);
       if (head.method === 'GET' && head.rawPath === `${ADMIN_PATH}openapi.json`) {
         await request.onCaller(null);
-        return textAnswer(200, (this.#openApi ??= JSON.stringify(openApiDocument())));
+        return textResponse(200, (this.#openApi ??= JSON.stringify(openApiDocument())));
       }
       const call = await this.#admit(request);
       if (head.headers.get('accept')?.includes(STREAM_TYPE) !== true)
         return this.#resultResponse(await this.#watch(call, signal));
       const write = (sink: ByteSink): Promise<void> => this.#stream(call, request, sink);
-      // Some proxies would hold the progress back.
+      // Disable proxy buffering, which would delay the progress lines.
       const headers = { 'content-type': STREAM_TYPE, 'x-accel-buffering': 'no' };
       return { status: 200, headers, body: { kind: 'stream', write } };
     } catch (error) {
       const refusal = refusalOf(error, request);
       const status = STATUSES[refusal.code] ?? (refusal.isRetryable ? 503 : 400);
-      return textAnswer(status, JSON.stringify({ error: wireForm(refusal) }));
+      return textResponse(status, JSON.stringify({ error: wireForm(refusal) }));
     }
   }
 
@@ -115,11 +115,11 @@ export class AdminApi {
   async #servePeer(request: QueryRequest): Promise<S3Response> {
     const { cluster } = this.#options;
     const { text } = await readForm(request);
-    const answer =
+    const response =
       cluster?.rootKey &&
-      (await answerPeer(this.#askWorkers, cluster.rootKey, text, request.facts.nowMs));
-    if (answer == null) throw new StoreError('PERMISSION_DENIED');
-    return textAnswer(200, answer, 'text/plain');
+      (await respondToPeer(this.#queryWorkers, cluster.rootKey, text, request.facts.nowMs));
+    if (response == null) throw new StoreError('PERMISSION_DENIED');
+    return textResponse(200, response, 'text/plain');
   }
 
   async #admit(request: QueryRequest): Promise<Permitted> {
@@ -142,7 +142,7 @@ export class AdminApi {
     }
     request.onAction(name);
     notes.isReadOnly = operation.isReadOnly;
-    // An old view may know a key that is gone. The operations for an outage must accept that.
+    // A stale view may still have a deleted key. Only outage operations accept that risk.
     if (operation.needsQuorum) requireRecentView(view);
     await this.#authorize(principal, operation.action, facts);
     // A parameter in the URL, such as `dryRun`, must not be ignored.
@@ -180,18 +180,18 @@ export class AdminApi {
   }
 
   async #stream(call: Permitted, request: QueryRequest, sink: ByteSink): Promise<void> {
-    const send = async (line: AnswerLine): Promise<void> =>
+    const send = async (line: ResponseLine): Promise<void> =>
       sink(Buffer.from(`${JSON.stringify(line)}\n`));
     const last = await this.#watch(call, request.signal, send).then(
       (result) => ({ result }),
       (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
     );
-    // The heartbeats have ended, so none can come between the chunks.
+    // Heartbeats have stopped, so none can interleave with the result's chunks.
     await writeJson(last, sink, this.#task);
   }
 
   /** Runs a call. It may last for days, so each heartbeat checks its permission again. */
-  async #watch(call: Permitted, signal: AbortSignal, send?: (line: AnswerLine) => Promise<void>) {
+  async #watch(call: Permitted, signal: AbortSignal, send?: (line: ResponseLine) => Promise<void>) {
     const ended = new AbortController();
     const end = (reason: unknown): void => ended.abort(reason);
     const leave = (): void => end(signal.reason);
@@ -216,7 +216,7 @@ export class AdminApi {
   }
 }
 
-function textAnswer(status: number, text: string, contentType = 'application/json'): S3Response {
+function textResponse(status: number, text: string, contentType = 'application/json'): S3Response {
   return { status, headers: {}, body: { kind: 'text', contentType, text } };
 }
 
@@ -224,7 +224,7 @@ function wireForm({ code, detail }: StoreError): Refusal {
   return { code, detail };
 }
 
-/** Also notes the error for the log and the audit trail. */
+/** Converts an error for the response, and notes it for the log and the audit trail. */
 function refusalOf(error: unknown, { notes }: QueryRequest): StoreError {
   const refusal = asStoreError(error);
   if (refusal.code === 'INTERNAL' && isBug(error)) notes.internalError = error;

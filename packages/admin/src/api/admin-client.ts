@@ -9,10 +9,10 @@ import type { S3Endpoint } from '@azimuth/s3-protocol';
 import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
 import type { AdminCaller } from './admin-caller';
 import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
-import type { AnswerLine } from './protocol';
+import type { ResponseLine } from './protocol';
 
 const LINE_LENGTH_MAX = 256 * 1024 * 1024;
-/** Another S3 server responds with this. Any other 5xx is a load balancer without a backend. */
+/** Status that other S3 servers return. Any other 5xx means a load balancer without a backend. */
 const NOT_IMPLEMENTED = 501;
 
 /** Calls the operations of a cluster through one of its gateways. It never repeats a call. */
@@ -23,7 +23,7 @@ export class AdminClient implements AdminCaller {
   /** @param ca PEM certificates to trust instead of those of the system */
   constructor(endpoint: S3Endpoint, context: NetworkContext, ca?: string) {
     this.#url = endpoint.url;
-    this.#session = new S3Session(endpoint, context, { silentMsMax: 3 * HEARTBEAT_MS, ca });
+    this.#session = new S3Session(endpoint, context, { idleTimeoutMs: 3 * HEARTBEAT_MS, ca });
   }
 
   /** @throws StoreError of the operation; UNAVAILABLE or TIMEOUT when its outcome is unknown */
@@ -35,8 +35,8 @@ export class AdminClient implements AdminCaller {
     const body = Buffer.from(JSON.stringify(input));
     const headers = { accept: STREAM_TYPE, 'x-amz-content-sha256': hash('sha256', body) };
     const decoder = new StringDecoder();
-    let [rest, last]: [string, AnswerLine] = ['', {}];
-    const answerSink = async (chunk: Uint8Array): Promise<void> => {
+    let [rest, last]: [string, ResponseLine] = ['', {}];
+    const responseSink = async (chunk: Uint8Array): Promise<void> => {
       const [first, ...others] = decoder.write(chunk).split('\n');
       const lines = [`${rest}${first ?? ''}`, ...others];
       rest = lines.pop() ?? '';
@@ -46,37 +46,37 @@ export class AdminClient implements AdminCaller {
         if (last.progress !== undefined) await onProgress?.(last.progress);
       }
     };
-    const call = { method: 'POST', path: ADMIN_PATH + name, headers, body, answerSink } as const;
-    const answer = await this.#session.send(call, signal).catch((error: unknown) => {
+    const call = { method: 'POST', path: ADMIN_PATH + name, headers, body, responseSink } as const;
+    const response = await this.#session.send(call, signal).catch((error: unknown) => {
       if (!(error instanceof StoreError) || !error.isRetryable) throw error;
       const hint =
         'check the endpoint, and AWS_CA_BUNDLE for a private certificate; if a change had begun, it goes on';
       throw new StoreError(error.code, { ...error.detail, endpoint: this.#url, hint }, error);
     });
-    if (answer.status !== 200) last = this.#parse(answer.body.toString(), answer.status);
+    if (response.status !== 200) last = this.#parse(response.body.toString(), response.status);
     if (last.error !== undefined) throw refusalError(last.error);
     if ('result' in last) return last.result;
-    throw this.#foreign(answer.status);
+    throw this.#foreign(response.status);
   }
 
   close(): void {
     this.#session.close();
   }
 
-  #parse(text: string, status = 200): AnswerLine {
+  #parse(text: string, status = 200): ResponseLine {
     try {
-      return { ...(JSON.parse(text) as AnswerLine) };
+      return { ...(JSON.parse(text) as ResponseLine) };
     } catch {
       throw this.#foreign(status);
     }
   }
 
-  /** The error for a response that no gateway has sent. */
+  /** The error for a response that did not come from an Azimuth gateway. */
   #foreign(status = 200): StoreError {
     if (status >= 500 && status !== NOT_IMPLEMENTED) {
       const reason = `no gateway behind ${this.#url} takes requests`;
       return new StoreError('UNAVAILABLE', { reason });
     }
-    return invalidArgument(`${this.#url} does not answer like Azimuth`, 'name its S3 endpoint');
+    return invalidArgument(`${this.#url} does not respond like Azimuth`, 'name its S3 endpoint');
   }
 }

@@ -40,7 +40,7 @@ export function openApiDocument(): object {
   const served = [...OPERATIONS].filter(([, { needsLocalCaller }]) => needsLocalCaller !== true);
   const paths = served.map(([name, { input, action, isReadOnly }]) => {
     const schema = z.toJSONSchema(input, { io: 'input' });
-    const answer = { 'application/json': ref('Answer') };
+    const response = { 'application/json': ref('Answer') };
     const post = {
       operationId: name,
       description: `Needs the permission ${action}.${isReadOnly ? ' It changes nothing.' : ''}`,
@@ -48,8 +48,8 @@ export function openApiDocument(): object {
       'x-read-only': isReadOnly,
       requestBody: { content: { 'application/json': { schema } } },
       responses: {
-        200: { description: 'The result.', content: { ...answer, [STREAM_TYPE]: ref('Answer') } },
-        default: { description: 'An error.', content: answer },
+        200: { description: 'The result.', content: { ...response, [STREAM_TYPE]: ref('Answer') } },
+        default: { description: 'An error.', content: response },
       },
     };
     return [ADMIN_PATH + name, { post }] as const;

@@ -3,7 +3,7 @@ import type { Logger } from '@azimuth/common';
 import { TRAIL_NAME, trailDocuments } from '@azimuth/jobs';
 import type { PrivilegedCall } from '@azimuth/jobs';
 
-import { ANSWER_TIMEOUT_MS } from '../cluster-access';
+import { RESPONSE_TIMEOUT_MS } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { callOperation, OPERATIONS } from '../operations';
 import type { CallOptions, InputOf, OperationName, ResultOf, StepOf } from '../operations';
@@ -11,7 +11,7 @@ import type { AdminCaller } from './admin-caller';
 import { trailParameters } from './trail-parameters';
 
 interface SessionOptions {
-  /** Absent when the caller is this process. */
+  /** The caller's IP address. Absent for in-process calls. */
   readonly sourceIp?: string | undefined;
   readonly logger: Logger;
 }
@@ -38,7 +38,7 @@ export class PrivilegedSession implements AdminCaller {
   ): Promise<ResultOf<Name>> {
     const { signal } = this.#closed;
     const run = () => callOperation(this.#cluster, name, input, { ...options, signal });
-    // The trail has no successful reads, and this caller is never refused.
+    // The audit trail omits successful reads, and this caller is never denied.
     if (OPERATIONS.get(name)?.isReadOnly !== false) return run();
     const call = this.#audited(name, input, run);
     this.#running.add(call);
@@ -49,14 +49,14 @@ export class PrivilegedSession implements AdminCaller {
     this.#closed.abort(new StoreError('CANCELLED'));
     // A cancelled change still needs the cluster for its audit event.
     const ended = Promise.allSettled(this.#running);
-    await withTimeout(ended, ANSWER_TIMEOUT_MS, this.#cluster.clock).catch(() => null);
+    await withTimeout(ended, RESPONSE_TIMEOUT_MS, this.#cluster.clock).catch(() => null);
     await this.#cluster.close();
   }
 
   async #audited<Result>(operation: string, input: unknown, run: () => Promise<Result>) {
     const { sourceIp, logger } = this.#options;
     const call = { operation, parameters: trailParameters(input), sourceIp };
-    // Without a quorum, this line is the only record.
+    // Without a quorum, this log line is the only record of the call.
     logger.info(call, 'admin call with the cluster secret');
     let errorCode: string | undefined;
     let endsTrail = false;
@@ -68,8 +68,9 @@ export class PrivilegedSession implements AdminCaller {
       throw error;
     } finally {
       const recorded = this.#record({ ...call, errorCode }, endsTrail);
-      await withTimeout(recorded, ANSWER_TIMEOUT_MS, this.#cluster.clock).catch((error: unknown) =>
-        logger.warn({ operation, error }, 'cannot record an admin call in the audit trail'),
+      await withTimeout(recorded, RESPONSE_TIMEOUT_MS, this.#cluster.clock).catch(
+        (error: unknown) =>
+          logger.warn({ operation, error }, 'cannot record an admin call in the audit trail'),
       );
     }
   }
@@ -80,7 +81,7 @@ export class PrivilegedSession implements AdminCaller {
       await trailDocuments(this.#cluster).outbox.add(call, clock.wallMs());
   }
 
-  /** Asks the leader, because the view may not yet show the change of this very call. */
+  /** True if the audit trail is on. Queries the leader: the view may lack this call's change. */
   async #isTrailOn(): Promise<boolean> {
     return (await trailDocuments(this.#cluster).settings.read(TRAIL_NAME)) !== null;
   }

@@ -1,11 +1,11 @@
 /** The admin API on the wire. See docs/operations/admin-api.md. */
 import type { ErrorDetail } from '@azimuth/common';
 
-/** The name of an operation follows. No bucket can have this name. */
+/** URL path prefix, followed by the operation name. `_azimuth` is not a valid bucket name. */
 export const ADMIN_PATH = '/_azimuth/admin/';
-/** A client that accepts this type gets the progress too. */
+/** Media type of a streamed response. Clients that accept it also receive progress lines. */
 export const STREAM_TYPE = 'application/x-ndjson';
-/** A stream has a line at least this often, so that both sides notice a dead peer. */
+/** Maximum interval between the lines of a stream, so that both sides detect a dead peer. */
 export const HEARTBEAT_MS = 10_000;
 
 export interface Refusal {
@@ -14,8 +14,8 @@ export interface Refusal {
   readonly detail: ErrorDetail;
 }
 
-/** The last line of a stream has `result` or `error`. A heartbeat has no field. */
-export interface AnswerLine {
+/** One line of a response stream. The last has `result` or `error`; a heartbeat is empty. */
+export interface ResponseLine {
   readonly progress?: readonly unknown[];
   readonly result?: unknown;
   readonly error?: Refusal;

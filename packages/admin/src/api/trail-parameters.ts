@@ -11,7 +11,7 @@ export function trailParameters(input: unknown): Readonly<Record<string, string>
   return Object.fromEntries(
     fields.slice(0, TRAIL_FIELDS_MAX).map(([name, value]) => {
       const text = typeof value === 'string' ? value : JSON.stringify(value);
-      // A URL may have a password.
+      // Strip the user info from URLs, because it may contain a password.
       const shown = text.includes('://') ? text.slice(text.lastIndexOf('@') + 1) : text;
       return [name.slice(0, TRAIL_TEXT_MAX), shown.slice(0, TRAIL_TEXT_MAX)];
     }),

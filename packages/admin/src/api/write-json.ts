@@ -30,7 +30,7 @@ function* chunksOf(value: unknown): Generator<Buffer> {
   yield Buffer.from(`${text}\n`);
 }
 
-/** Descends through objects to their lists, and encodes each item of a list as a whole. */
+/** Yields a value's JSON text in pieces. Each array item is one piece. */
 function* tokensOf(value: unknown): Generator<string> {
   if (Array.isArray(value)) {
     yield '[';

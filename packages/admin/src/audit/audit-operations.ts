@@ -1,4 +1,4 @@
-/** The audit of the settings of buckets, and the trail of the decisions of Object Lock. */
+/** Operations that audit bucket settings and the trail of Object Lock decisions. */
 import { indexGroupsOf, parseIndexGroup } from '@azimuth/cluster-client';
 import { mapLimited } from '@azimuth/common';
 import { AUDIT_SCHEDULE_NAME, auditBuckets, auditSchedules, baselineSchema } from '@azimuth/jobs';
@@ -15,14 +15,14 @@ import type { Call } from '../operation';
 const baseline = baselineSchema.default({ rules: [] });
 const anchor = z.strictObject({ group: text, length: z.int(), hash: text });
 
-/** A check of the lock trail reports each problem and recovery, and the end of each index group. */
+/** A lock trail verification step: a problem, a recovery mark, or an index group's last entry. */
 type LockFinding =
   | { readonly problem: string }
   | { readonly group: string; readonly recovery: LockTrailRecovery }
   | z.infer<typeof anchor>;
 
 export const AUDIT_OPERATIONS = {
-  /** Without names, it audits all buckets. */
+  /** Audits the named buckets, or all buckets if `names` is empty. */
   AuditBuckets: reads({ names: z.array(text).default([]), baseline }, async (call, input) => {
     const named = await mapLimited([...new Set(input.names)], 1, (name) => bucketNamed(call, name));
     const chosen = named.length === 0 ? undefined : named;
@@ -41,7 +41,7 @@ export const AUDIT_OPERATIONS = {
   RemoveAuditReport: writes({}, (call) =>
     auditSchedules(call).update(AUDIT_SCHEDULE_NAME, () => null),
   ),
-  /** `anchors` are the ends that an earlier check has returned. */
+  /** Verifies the Object Lock trail, also against the `anchors` that an earlier run returned. */
   VerifyLockTrail: reads(
     { anchors: z.array(anchor).default([]) },
     async ({ metadata, view, clock, signal, report }: Call<LockFinding>, input) => {
@@ -52,7 +52,7 @@ export const AUDIT_OPERATIONS = {
         return report({ problem });
       };
       const names = indexGroupsOf(view.map());
-      // A restore can take the cluster back to before a split.
+      // A restore can roll the cluster back to before an index group split.
       for (const { group, length } of input.anchors) {
         if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
           await reportProblem(
@@ -82,7 +82,7 @@ export const AUDIT_OPERATIONS = {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
     const groups = indexGroupsOf(call.view.map());
     for (const name of groups) {
-      // A child has the trail of its parent up to the split.
+      // A split-off index group inherits its parent's trail, so skip other groups' keys.
       const isShown = (entry: LockDecision): boolean =>
         (bucket === null || entry.bucketId === bucket.bucketId) &&
         indexGroupOfKey(entry, groups.length) === parseIndexGroup(name).group;

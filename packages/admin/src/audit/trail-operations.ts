@@ -1,4 +1,4 @@
-/** The trail of the requests to S3, IAM, STS and KMS. */
+/** Operations on the audit trail of S3, IAM, STS and KMS requests. */
 import { isAbsolute } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
@@ -11,12 +11,12 @@ import { notificationTargetNamed } from '../buckets/notification-operations';
 import { reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 
-/** A gateway looks for a probe each second. */
+/** How long to wait for gateways to confirm a trail probe. They poll for one every second. */
 const PROBE_WAIT_MS = 10_000;
 
 const TRAIL = {
   bucket: text.optional(),
-  /** On the machine of each gateway. Only a local caller may choose it. */
+  /** Destination directory on each gateway's machine. Only a local caller may choose it. */
   directory: text.refine(isAbsolute, 'not an absolute path').optional(),
   /** The name of a notification target. */
   target: text.optional(),
@@ -28,7 +28,7 @@ export const TRAIL_OPERATIONS = {
   SetAuditTrail: writes(TRAIL, async (call, input) => {
     const destination = await destinationOf(call, input);
     await trailDocuments(call).settings.update(TRAIL_NAME, (present) => ({
-      // Above the probes of a trail that was removed.
+      // Start from the wall time, to exceed the probe numbers of any removed trail.
       probe: Math.max(Math.floor(call.clock.wallMs()), (present?.probe ?? 0) + 1),
       trailId: JSON.stringify(destination),
       destination,
@@ -38,7 +38,7 @@ export const TRAIL_OPERATIONS = {
   RemoveAuditTrail: writes({}, (call) =>
     trailDocuments(call).settings.update(TRAIL_NAME, () => null),
   ),
-  /** Returns the id and the end of each chain of files, to check a copy of the trail against. */
+  /** Returns the id and anchor of each hash chain, for verifying a copy of the trail. */
   ListAuditTrailChains: reads({}, (call) => [...chainsOf(call)]),
   ProbeAuditTrail: writes(PERIOD, probeTrail),
 };
@@ -73,7 +73,7 @@ async function requireSafeDirectory(call: Call, directory: string): Promise<void
     throw invalidArgument(`${directory} is reserved for the data of this server`);
 }
 
-/** The fault that `status` reports for a trail among the files of this server. */
+/** The `status` fault for a trail directory that overlaps this server's data. */
 export function trailFaults(call: Call): readonly string[] {
   const directory = directoryOf(trailDocuments(call).settings.all().get(TRAIL_NAME) ?? null);
   if (directory === null || call.isReservedPath?.(directory) !== true) return [];

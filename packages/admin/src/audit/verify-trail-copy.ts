@@ -11,10 +11,10 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024;
 const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
 
 /**
- * Checks that the trail runs, and that no file of the period is missing or changed in a copy of it.
- * It is no operation, because the copy is on the machine of the caller.
+ * Checks that the audit trail is running, and that a copy has no missing or changed file in the
+ * period. Not an admin operation, because the copy is on the caller's machine.
  *
- * @throws StoreError NOT_FOUND without the directory
+ * @throws StoreError NOT_FOUND if the directory does not exist
  */
 export async function verifyTrailCopy(
   files: FileSystem,
@@ -25,7 +25,7 @@ export async function verifyTrailCopy(
   const { sinceMs = 0, untilMs = Infinity } = period;
   if (!files.existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
-  // Before the probe, because the copy cannot have the files that are written meanwhile.
+  // List the chains before probing: the copy cannot contain files written meanwhile.
   const chains = await admin.call('ListAuditTrailChains', {});
   const { events, problems } = await verifyTrail(
     readFiles(files, directory),
@@ -40,7 +40,7 @@ export async function verifyTrailCopy(
   };
 }
 
-/** Asynchronous, because the connection to the admin API needs its heartbeats meanwhile. */
+/** Yields each trail file's name and text. Asynchronous, so that admin heartbeats keep flowing. */
 async function* readFiles(
   files: FileSystem,
   directory: string,
@@ -55,7 +55,7 @@ async function* readFiles(
     try {
       if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
     } catch {
-      // The check reports it as no file of the trail.
+      // `verifyTrail` reports a file that cannot be decompressed as not part of the trail.
     }
     yield [name, content.toString()];
   }

@@ -33,7 +33,7 @@ export const BACKUP_OPERATIONS = {
     ...backupStatusOf(call),
     backups: new BackupCatalog(call).current.backups,
   })),
-  /** Lets the curator take a backup onto the storage disks, unless the last one has all there is. */
+  /** Has the curator take a backup onto the storage disks, unless the last one is current. */
   CreateBackup: writes({ thorough: flag, timeLimitSeconds }, async (call, input) => {
     if (isPaused(call.view, 'backup', call.clock.wallMs()))
       throw invalidArgument('backups are paused', 'run `azimuth jobs resume backup`');
@@ -57,12 +57,12 @@ export const BACKUP_OPERATIONS = {
       throw new StoreError('UNAVAILABLE', { reason: `the backup has failed: ${failure ?? ''}` });
     return { backup, isNew, failure, zonesWithoutCopy: zonesWithoutCopy(call.view.map(), backup) };
   }),
-  /** Default: the newest backup. Damage makes the curator take an intact one. */
+  /** Verifies a backup, by default the newest. If it is corrupt, the curator takes a new one. */
   VerifyBackup: writes({ id: text.optional() }, async (call, input) => {
     const { current } = new BackupCatalog(call);
     const { id = await newestBackupId(call) } = input;
     const backup = await openOnDisks(call, id).catch(async (error: unknown) => {
-      if (hasCode(error, 'NOT_FOUND', 'STATE_CORRUPT')) await noteDamage(call, id);
+      if (hasCode(error, 'NOT_FOUND', 'STATE_CORRUPT')) await noteCorruption(call, id);
       throw error;
     });
     const throttle = new Throttle(call.clock, BACKUP_TRANQUILITY);
@@ -70,10 +70,10 @@ export const BACKUP_OPERATIONS = {
     const places = current.backups.find((each) => each.id === id)?.result?.places ?? [];
     const found = result.copies.map(({ place }) => place);
     const missingCopies = places.filter((place) => !found.includes(place));
-    const isDamaged =
+    const isCorrupt =
       result.copies.some(({ damagedObjects }) => damagedObjects > 0) ||
       missingCopies.some((diskId) => isDiskReadable(call.view.map(), diskId));
-    if (isDamaged) await noteDamage(call, id);
+    if (isCorrupt) await noteCorruption(call, id);
     return { ...result, missingCopies };
   }),
   ConfigureBackups: writes(
@@ -98,12 +98,12 @@ export const BACKUP_OPERATIONS = {
   ),
 };
 
-/** Later backups share chunks with a damaged one, so the next one must read back what it reuses. */
-async function noteDamage(call: Call, id: string | undefined): Promise<void> {
+/** Records a corrupt backup and requests a new one, which must verify the chunks that it reuses. */
+async function noteCorruption(call: Call, id: string | undefined): Promise<void> {
   const catalog = new BackupCatalog(call);
   const entry = catalog.current.backups.find((each) => each.id === id);
   if (entry?.elsewhere !== null || entry.result === null) return;
-  const reason = `\`backup verify\` has found the backup ${entry.id} damaged or unreadable`;
+  const reason = `\`backup verify\` has found the backup ${entry.id} corrupt or unreadable`;
   const failure = { timeMs: Math.floor(call.clock.wallMs()), reason };
   await catalog.change(({ requested }) => ({ requested: requested + 1, isSuspect: true, failure }));
 }
@@ -130,11 +130,11 @@ export async function openOnDisks(call: Call, id: string | undefined): Promise<S
   await requireRootKey(call);
   const { clusterId } = call.view.map().settings;
   // The backup may have an earlier root key, which the cluster no longer needs.
-  const rootKeys = new RootKey(call, call.rootKey).opening();
+  const rootKeys = new RootKey(call, call.rootKey).decryptionKeys();
   return StoredBackup.open(await disksWithBackups(call), rootKeys, { id, clusterId });
 }
 
-/** The disks may have lost the newest backup, and a restored catalog does not know it. */
+/** The newest backup id on the disks or in the catalog. A loss or restore can drop it from one. */
 async function newestBackupId(call: Call): Promise<string | undefined> {
   const { clusterId } = call.view.map().settings;
   const found = await findBackups(await disksWithBackups(call));

@@ -1,4 +1,4 @@
-/** What an operator does with a bucket that S3 has no operation for. */
+/** Bucket administration that has no S3 equivalent. */
 import {
   EventConsumer,
   indexGroupsOf,
@@ -47,7 +47,7 @@ export const BUCKET_OPERATIONS = {
   RemoveBucketConsumer: writes(CONSUMER, async (call, input) => {
     await (await consumerOf(call, input)).remove();
   }),
-  /** Lets the curator count. `versionsStored` is the number that the metadata keeps. */
+  /** Has the curator count a bucket's usage. `versionsStored` is the metadata's own counter. */
   CountBucketUsage: writes({ bucket: text, timeLimitSeconds }, async (call, input) => {
     const { bucket } = input;
     const { bucketId, startedMs, result } = await scanBucket(call, { ...input, purpose: 'usage' });

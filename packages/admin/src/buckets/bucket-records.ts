@@ -7,7 +7,7 @@ import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-
 import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** The root leader encodes a page on its Raft thread, and one bucket can have 4 MiB. */
+/** ListBuckets page limits. Pages are encoded on the Raft thread, and a bucket can take 4 MiB. */
 const PAGE = { limit: 1_000, lengthMax: 1024 * 1024 };
 
 export interface WithMetadata {
@@ -16,7 +16,7 @@ export interface WithMetadata {
 
 export type ViewedCluster = WithMetadata & Pick<ClusterAccess, 'view'>;
 
-/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
+/** Reads a bucket record from the root leader. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
 export async function bucketNamed({ metadata }: WithMetadata, name: string): Promise<BucketRecord> {
   const record = await metadata.queryRoot('GetBucket', { name }, IN_TIME);
   if (record === null) throw new StoreError('BUCKET_NOT_FOUND', { bucket: name });
@@ -45,7 +45,7 @@ export async function configureBucket<Name extends BucketConfigurationName>(
   });
 }
 
-/** Asks the root leader for all buckets, so that none is missing that the view lacks yet. */
+/** Lists all buckets from the root leader, because the cached view may lag. */
 export async function listBuckets({ metadata }: WithMetadata): Promise<readonly BucketRecord[]> {
   const all: BucketRecord[] = [];
   for (;;) {
@@ -65,8 +65,8 @@ export function mapBuckets<Result>(
   return mapLimited([...view.buckets()], 1, (bucket) => task.run(() => map(bucket)));
 }
 
-/** Sends a query to all index groups, and returns their answers. */
-export async function askIndexGroups<Name extends IndexQueryName>(
+/** Sends a query to all index groups, and returns their results. */
+export async function queryIndexGroups<Name extends IndexQueryName>(
   cluster: Pick<ClusterAccess, 'metadata' | 'map'>,
   name: Name,
   args: IndexQueries[Name]['args'],
@@ -77,12 +77,12 @@ export async function askIndexGroups<Name extends IndexQueryName>(
   );
 }
 
-/** Returns the number of versions and delete markers that the metadata keeps with every write. */
+/** Returns a bucket's counter of versions and delete markers, which every write updates. */
 export async function countStoredVersions(
   cluster: ClusterAccess,
   bucketId: string,
 ): Promise<number> {
-  return sumOf(await askIndexGroups(cluster, 'CountVersions', { bucketId }));
+  return sumOf(await queryIndexGroups(cluster, 'CountVersions', { bucketId }));
 }
 
 /** Yields the versions of a bucket in pages, by key, and the newest of a key first. */

@@ -6,13 +6,13 @@ import type { Call } from '../operation';
 
 const POLL_MS = 500;
 
-/** A change to a version, or the news that changes were lost. */
+/** A change to a version, or a notice that events were lost. */
 export type BucketChange =
   ReturnType<typeof changeOf> | { readonly event: 'events-lost'; readonly bucket: string };
 
 interface FollowOptions extends Pick<Call<BucketChange>, 'clock' | 'report'> {
   readonly bucket: string;
-  /** True to stop after the changes so far. */
+  /** True to stop once the consumer has caught up. */
   readonly once: boolean;
 }
 

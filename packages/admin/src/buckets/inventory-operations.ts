@@ -1,4 +1,4 @@
-/** Bucket owners configure inventories through S3. */
+/** Operations that list and run inventories. Bucket owners configure them through S3. */
 import { invalidArgument } from '@azimuth/common';
 import { inventoriesOf, lastRunOf, requestInventory } from '@azimuth/jobs';
 import { isPaused } from '@azimuth/runtime';

@@ -25,7 +25,7 @@ export interface PreviewLine {
   readonly key: string;
   /** The id of the version or the upload. */
   readonly id: string;
-  /** Empty for an action that follows from the storage class. */
+  /** The lifecycle rule. Empty for an action implied by the storage class. */
   readonly rule: string;
 }
 

@@ -15,7 +15,7 @@ export type LifecycleStatus = Awaited<ReturnType<typeof collectLifecycle>>[numbe
 
 const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;
 
-/** @throws StoreError UNAVAILABLE, TIMEOUT */
+/** Returns each bucket's lifecycle status. @throws StoreError UNAVAILABLE, TIMEOUT */
 export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs: number) {
   const dayMs = dayMsOf(view.map().settings);
   const buckets = [...view.buckets()].filter(({ configurations }) => 'lifecycle' in configurations);
@@ -31,7 +31,7 @@ export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs:
     return {
       bucket: name,
       state: isPreviewing ? 'previewing' : stateOf(scan),
-      /** Of the running scan, or of the last one. */
+      /** Progress of the running scan, or else of the last one. */
       progress: scan?.result ?? NO_PROGRESS,
       lagSeconds: scan === null ? 0 : lifecycleLagSeconds(scan, nowMs, dayMs),
       /** The preview of new rules that expire most of the bucket, for a week after it. */

@@ -11,7 +11,7 @@ import { flag, reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { bucketNamed, configureBucket } from './bucket-records';
 
-/** `name` is that of a bucket or, with `account`, the id of an account. */
+/** The subject of a limit. `name` is a bucket name or, with `account`, an account id. */
 const LIMITED = { name: text, account: flag };
 type Limited = Fields<typeof LIMITED>;
 
@@ -85,7 +85,7 @@ async function listQuotas(call: Call) {
   for (const owner of new Set([...byOwner.keys(), ...quotas.keys()])) {
     const accountId = accounts.byCanonicalId(owner)?.accountId ?? owner;
     const buckets = byOwner.get(owner) ?? [];
-    // What the windows of its deleted buckets keep counts against the account too.
+    // The recovery windows of an account's deleted buckets count against its quota too.
     const charged = [...buckets, ...(deletedByOwner.get(owner) ?? [])];
     const usages = await readUsage(call, charged, call.clock.wallMs());
     entries.push(

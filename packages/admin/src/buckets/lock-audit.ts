@@ -11,9 +11,9 @@ import {
 } from '@azimuth/s3-protocol';
 
 const PAGE_ENTRIES = 250;
-/** The most entries that a check keeps in memory. With more, it reads ahead in the trail. */
+/** Maximum unexplained entries held in memory. Beyond it, verification reads ahead in the trail. */
 const UNEXPLAINED_MAX = 50_000;
-/** The same limit in characters, because tenants choose the keys in the entries. */
+/** Maximum total characters of unexplained entries, because tenants choose the keys in them. */
 const UNEXPLAINED_LENGTH_MAX = 32 * 1024 * 1024;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
@@ -44,15 +44,15 @@ export async function* readLockTrail(
 
 interface TrailCheck {
   readonly group: string;
-  /** The result of an earlier check. */
+  /** The anchor that an earlier verification returned. */
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
   readonly unexplainedMax?: number;
-  /** False for a key that has split off. The trail of the other group goes on with it. */
+  /** False for a key that a split moved to another index group, whose trail now covers it. */
   readonly isOwn?: (decision: LockDecision) => boolean;
   readonly report: (problem: string) => Promise<void> | void;
-  /** Receives the marks of recoveries and restores. They are no problem of the trail. */
+  /** Receives the trail's recovery and restore marks, which do not count as problems. */
   readonly onRecovery?: (recovery: LockTrailRecovery) => Promise<void> | void;
 }
 
@@ -65,7 +65,7 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** By version: it was on hold and is gone. A later entry must explain that. */
+  /** Problem texts, by version that vanished under an event hold. A later entry may explain it. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
@@ -102,7 +102,7 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   return end;
 }
 
-/** Removes the versions about which the trail has an allowed decision after `start`. */
+/** Removes from `unexplained` each version that has an allowed decision after `start`. */
 async function explainAhead(
   metadata: Metadata,
   { group, signal }: TrailCheck,

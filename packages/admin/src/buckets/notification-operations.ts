@@ -1,6 +1,6 @@
-/** The receivers of events. Bucket owners choose among them through S3. */
+/** Operations on notification targets. Bucket owners choose among the targets through S3. */
 import { indexGroupsOf, readEventLogs } from '@azimuth/cluster-client';
-import { addTo, getOrAdd, invalidArgument, sealText } from '@azimuth/common';
+import { addTo, getOrAdd, invalidArgument, encryptText } from '@azimuth/common';
 import {
   describeFailure,
   notificationConsumer,
@@ -21,12 +21,12 @@ import { bucketNamed, mapBuckets } from './bucket-records';
 
 const TARGET = {
   name: text,
-  /** May have credentials, so it is stored sealed. */
+  /** The target's URL. It may contain credentials, so it is stored encrypted. */
   url: text,
-  /** Default: the name. A line break would end the command of a text protocol such as NATS. */
+  /** Topic, by default `name`. A line break would inject a command into protocols like NATS. */
   topic: text.refine((topic) => !/\p{Cc}/u.test(topic), 'has a control character').optional(),
   format: z.enum(['s3', 'eventbridge']).default('s3'),
-  /** The ids of the accounts that may use it, or `*`. Default: the root account. */
+  /** Ids of the accounts that may use the target, or `*`. Default: the root account. */
   accounts: z.array(text).optional(),
   /** The bucket that takes the events which are not delivered after `deadAfterSeconds`. */
   deadLetters: text.optional(),
@@ -48,7 +48,7 @@ export const NOTIFICATION_OPERATIONS = {
     return { shownUrl: record.shownUrl };
   }),
   ListNotificationTargets: reads({}, listNotificationTargets),
-  /** Returns the buckets that still name the target. Their events wait. */
+  /** Removes a target, and returns the buckets that still use it. Their events stay queued. */
   RemoveNotificationTarget: writes({ name: text }, async (call, { name }) => {
     await notificationTargetNamed(call, name);
     await new Targets(call).records.update(name, () => null);
@@ -56,7 +56,7 @@ export const NOTIFICATION_OPERATIONS = {
   }),
 };
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Reads a notification target. @throws StoreError INVALID_ARGUMENT if it does not exist */
 export async function notificationTargetNamed(call: Call, name: string): Promise<TargetRecord> {
   const record = await new Targets(call).records.read(name);
   if (record !== null) return record;
@@ -76,14 +76,14 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
     throw invalidArgument('a name has 1 to 80 letters, digits, dots, hyphens or underscores');
   if (url === null || !PROTOCOLS.includes(url.protocol))
     throw invalidArgument(`the URL must begin with one of ${PROTOCOLS.join(' ')}`);
-  // Client libraries would connect to the machine of the gateway.
+  // Without a host, client libraries would connect to the gateway's own machine.
   if (url.hostname === '') throw invalidArgument('the URL has no host');
   if (unknown !== undefined) throw invalidArgument(`there is no account ${unknown}`);
   const bucket = deadLetters === undefined ? undefined : await bucketNamed(call, deadLetters);
   const afterMs = input.deadAfterSeconds * 1_000;
   const rootKey = await requireRootKey(call);
   await new Targets(call).records.update(name, () => ({
-    sealedUrl: sealText(rootKey, targetPurpose(name), url.href),
+    sealedUrl: encryptText(rootKey, targetPurpose(name), url.href),
     shownUrl: `${url.protocol}//${url.host}`,
     topic,
     format,
@@ -95,7 +95,7 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
 
 async function listNotificationTargets(call: Call) {
   const waiting = new Map<string, number>();
-  // One group at a time, because each can have a log for every bucket.
+  // Read one index group at a time, because each can have an event log for every bucket.
   for (const group of indexGroupsOf(call.view.map()))
     for (const { next, consumers } of await readEventLogs(call.metadata, group, call.signal))
       for (const { name, position } of consumers) addTo(waiting, name, next - position);

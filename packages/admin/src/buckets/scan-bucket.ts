@@ -5,7 +5,7 @@ import type { BucketScan, ScanPurpose, ScanResult } from '@azimuth/records';
 import type { ClusterAccess } from '../cluster-access';
 import { bucketNamed } from './bucket-records';
 
-/** A short scan is answered soon, and a long one costs one query in each period of progress. */
+/** Initial interval for polling a scan. It backs off to `PROGRESS_MS`. */
 const FIRST_POLL_MS = 100;
 const POLL_GROWTH = 1.05;
 const PROGRESS_MS = 2_000;
@@ -57,7 +57,7 @@ export async function* followScan<Purpose extends ScanPurpose>(
   for (let pollMs = FIRST_POLL_MS; clock.monotonicMs() <= endMs; pollMs *= POLL_GROWTH) {
     await clock.sleep(Math.min(pollMs, PROGRESS_MS));
     const scan = await findScan(metadata, begun).catch((error: unknown) => {
-      // A scan outlasts an election, and so does the wait for it.
+      // A scan survives a leader election, so keep polling.
       if (error instanceof StoreError && error.isRetryable) return undefined;
       throw error;
     });

@@ -6,16 +6,16 @@ import { outagePolicyOf } from '@azimuth/s3-protocol';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import type { Call } from '../operation';
+import { collectRepairs } from '../status/collect-repairs';
 import {
   BLOBS_SHOWN_MAX,
-  blobsBelowPromise,
+  degradedBlobs,
   durabilityStatement,
   metadataDurability,
   profileDurability,
   weakestOf,
 } from '../status/durability-statement';
-import type { DurabilityAnswers, LossStatement } from '../status/durability-statement';
-import { collectRepairs } from '../status/repair-answers';
+import type { DurabilityInputs, LossStatement } from '../status/durability-statement';
 import { explainedCluster } from './object-explanation';
 
 /** Maximum versions to list in each index group, in one query. */
@@ -41,7 +41,7 @@ export interface BucketSample {
   readonly versions: readonly SampledVersion[];
 }
 
-/** @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
+/** Explains a bucket's durability. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
 export async function explainBucket(call: Call, bucket: string): Promise<BucketExplanation> {
   const { map, metadataNodes, statuses, record } = await explainedCluster(call, bucket);
   const groups = indexGroupsOf(map);
@@ -59,17 +59,16 @@ export async function explainBucket(call: Call, bucket: string): Promise<BucketE
 export function summarizeBucket(
   record: BucketRecord,
   sample: BucketSample,
-  answers: DurabilityAnswers,
+  responses: DurabilityInputs,
 ) {
-  const { map, repairs } = answers;
+  const { map, repairs } = responses;
   const { versions } = sample;
   const blobs = versions.flatMap((version) => version.blobs);
   const used = new Set(blobs.map(({ pgId }) => pgId));
   const profiles = profileDurability(map, (pgId) => used.has(pgId));
   const blobsAtRisk =
-    repairs &&
-    blobsBelowPromise(map, repairs).filter(({ object }) => object?.bucket === record.name);
-  const metadata = metadataDurability(answers);
+    repairs && degradedBlobs(map, repairs).filter(({ object }) => object?.bucket === record.name);
+  const metadata = metadataDurability(responses);
   return {
     bucket: record.name,
     versioning: record.versioning,
@@ -89,14 +88,14 @@ export function summarizeBucket(
     profiles,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     metadata,
-    atLeast: atLeast(answers),
+    atLeast: atLeast(responses),
     ...weakestOf([...profiles, ...(blobsAtRisk ?? []), ...metadata]),
   };
 }
 
-/** What all data in the cluster survives, so also the other versions; null when unknown. */
-function atLeast(answers: DurabilityAnswers): LossStatement | null {
-  const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(answers);
+/** The losses that all cluster data survives: a bound for unsampled versions. Null if unknown. */
+function atLeast(responses: DurabilityInputs): LossStatement | null {
+  const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(responses);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;
   return { losses, survives };
 }

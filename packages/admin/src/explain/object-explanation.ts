@@ -6,14 +6,11 @@ import type { BlobRef } from '@azimuth/records';
 
 import { bucketNamed } from '../buckets/bucket-records';
 import { IN_TIME } from '../cluster-access';
-import { askMetadataNodes } from '../metadata-answers';
+import { queryMetadataNodes } from '../metadata-status';
 import type { Call } from '../operation';
 import { metadataDurability, stated, weakestOf } from '../status/durability-statement';
 
-/**
- * Limits the work: each version of a large object has thousands of shards to read. Use --version-id
- * for further versions.
- */
+/** Maximum versions explained per key. A large object has thousands of shards to read. */
 const VERSIONS_MAX = 100;
 /** No further version is explained after this many blobs. Each takes about a kilobyte. */
 const BLOBS_MAX = 10_000;
@@ -29,8 +26,8 @@ type ExplainedCluster = Awaited<ReturnType<typeof explainedCluster>>;
 
 /** Reads what all explanations need, once. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
 export async function explainedCluster(call: Call, bucket: string) {
-  const answers = await askMetadataNodes(call);
-  return { call, map: call.view.map(), record: await bucketNamed(call, bucket), ...answers };
+  const responses = await queryMetadataNodes(call);
+  return { call, map: call.view.map(), record: await bucketNamed(call, bucket), ...responses };
 }
 
 /**
@@ -88,10 +85,10 @@ async function explainVersion(explained: ExplainedCluster, key: string, versionI
   const { versionId: id, isDeleteMarker, sizeBytes, storageClass, lastModifiedMs } = found.head;
   return {
     bucket: name,
-    /** Not the ETag, the tags or the metadata: an operator need not be allowed to read these. */
+    /** The version head without ETag, tags or metadata, which operators must not see. */
     head: { key, versionId: id, isDeleteMarker, sizeBytes, storageClass, lastModifiedMs },
     indexGroup,
-    /** Durability of the index group; null when no voter answers. */
+    /** Durability of the index group; null if no voter responds. */
     metadata,
     /** Size of a body that is stored in the metadata itself; null for a body in blobs. */
     inlineBytes: found.body?.inline?.length ?? null,
@@ -100,7 +97,7 @@ async function explainVersion(explained: ExplainedCluster, key: string, versionI
   };
 }
 
-/** `zones` counts the intact shards. `reasons` is empty when the blob has its full protection. */
+/** Verifies a blob's shards. `zones` counts intact ones; `reasons` is empty at full protection. */
 async function explainBlob({ call, map }: ExplainedCluster, blob: BlobRef) {
   call.signal.throwIfAborted();
   const known = map.groups.get(blob.pgId);

@@ -1,9 +1,9 @@
 import type { ClusterAccess } from '../cluster-access';
-import { askGateways } from './gateway-peers';
+import { queryGateways } from './gateway-peers';
 import { ADMISSION_LIMITS, SLOT_MS } from './request-log';
 import type { ActivitySlot, AdmissionLimit } from './request-log';
 
-/** Longer than a request waits for admission, so that a queue that stays full is always seen. */
+/** How far back to look for rejections. Exceeds the admission timeout, so a full queue shows. */
 const RECENT_MS = 120_000;
 const REMEDIES: Record<AdmissionLimit, string> = {
   bodyMemoryBytes: 'raise `bodyMemoryBytes` or the descriptor limit',
@@ -14,10 +14,10 @@ const REMEDIES: Record<AdmissionLimit, string> = {
 export async function admissionFaults(cluster: ClusterAccess): Promise<string[]> {
   if (cluster.rootKey === null) return [];
   const fromSlot = Math.floor((cluster.clock.wallMs() - RECENT_MS) / SLOT_MS);
-  return describeRejections(await askGateways(cluster, () => ({ kind: 'activity', fromSlot })));
+  return describeRejections(await queryGateways(cluster, () => ({ kind: 'activity', fromSlot })));
 }
 
-/** One fault for each limit that a gateway has reached in its slots. Pure. */
+/** Returns one fault for each admission limit that a gateway reached in the time slots. Pure. */
 export function describeRejections(
   activity: readonly (readonly [gateway: string, slots: readonly ActivitySlot[] | null])[],
 ): string[] {

@@ -1,19 +1,19 @@
-/** The requests that the gateways serve, and the game day of a development cluster. */
+/** Operations that show gateway traffic, and that control a development cluster's zones. */
 import { getOrAdd, groupBy, invalidArgument, sendHttp, sumOf } from '@azimuth/common';
 import * as z from 'zod';
 
-import { ANSWER_TIMEOUT_MS, requireRootKey } from '../cluster-access';
+import { requireRootKey, RESPONSE_TIMEOUT_MS } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import { reads, timeLimitSeconds, withoutQuorum, writes } from '../operation';
 import type { Call } from '../operation';
-import { askGateways } from './gateway-peers';
+import { queryGateways } from './gateway-peers';
+import type { TraceCursor } from './peer-queries';
 import { latencyOfClass, SLOT_MS, SLOTS_KEPT, TRACE_FILTER } from './request-log';
 import type { ActivitySlot, TracedRequest } from './request-log';
-import type { TraceCursor } from './request-questions';
 
 const TRACE_POLL_MS = 250;
 
-/** A request, or news about a gateway: it is traced now, is silent, or has had too many to show. */
+/** A traced request, a change in a gateway's reachability, or its count of skipped requests. */
 export type TraceStep = { readonly gateway: string } & (
   TracedRequest | { readonly isAnswering: boolean } | { readonly skipped: number }
 );
@@ -29,20 +29,20 @@ export const GATEWAY_OPERATIONS = {
       const cursors = new Map<string, TraceCursor | null>();
       const endMs = call.clock.monotonicMs() + 1_000 * seconds;
       do {
-        const answers = await askGateways(call, (gateway) => {
+        const responses = await queryGateways(call, (gateway) => {
           return { kind: 'trace', from: cursors.get(gateway) ?? [], filter } as const;
         });
         const steps: TraceStep[] = [];
-        for (const [gateway, answer] of answers) {
-          const [before, isAnswering] = [cursors.get(gateway), answer !== null];
+        for (const [gateway, response] of responses) {
+          const [before, isAnswering] = [cursors.get(gateway), response !== null];
           if (before === undefined || (before !== null) !== isAnswering)
             steps.push({ gateway, isAnswering });
-          cursors.set(gateway, answer?.next ?? null);
-          if (answer !== null && answer.skipped > 0)
-            steps.push({ gateway, skipped: answer.skipped });
+          cursors.set(gateway, response?.next ?? null);
+          if (response !== null && response.skipped > 0)
+            steps.push({ gateway, skipped: response.skipped });
         }
-        const requests = answers.flatMap(([gateway, answer]) =>
-          (answer?.requests ?? []).map((request) => ({ gateway, ...request })),
+        const requests = responses.flatMap(([gateway, response]) =>
+          (response?.requests ?? []).map((request) => ({ gateway, ...request })),
         );
         await call.report([...steps, ...requests.sort((a, b) => a.timeMs - b.timeMs)]);
         await call.clock.sleep(TRACE_POLL_MS);
@@ -56,7 +56,7 @@ export const GATEWAY_OPERATIONS = {
       async ({ gameDayUrl, network, clock }, { action, zone }) => {
         if (gameDayUrl === undefined)
           throw invalidArgument('only the gateways of a development cluster can kill a zone');
-        const request = { method: 'POST', timeoutMs: ANSWER_TIMEOUT_MS, network, clock };
+        const request = { method: 'POST', timeoutMs: RESPONSE_TIMEOUT_MS, network, clock };
         const { status, body } = await sendHttp(`${gameDayUrl}/${action}/${zone}`, request);
         if (status !== 202) throw invalidArgument(body.toString());
       },
@@ -64,21 +64,21 @@ export const GATEWAY_OPERATIONS = {
   ),
 };
 
-/** By gateway. The past of one that has died stays in the charts. */
+/** Cached activity by view and gateway, so that a crashed gateway's history stays in the charts. */
 const histories = new WeakMap<object, Map<string, readonly ActivitySlot[]>>();
 
 /**
- * The S3 requests of all gateways in the last hour, as series with one value for each ten seconds.
- * A gateway forgets its past when it restarts.
+ * Returns the last hour's S3 traffic of all gateways, as time series in ten-second steps. A gateway
+ * loses its history when it restarts.
  */
 export async function readActivity(cluster: ClusterAccess) {
   const history = getOrAdd(histories, cluster.view, () => new Map());
   const current = Math.floor(cluster.clock.wallMs() / SLOT_MS);
   const first = current - SLOTS_KEPT;
-  const answers = await askGateways(cluster, (gateway) => {
+  const responses = await queryGateways(cluster, (gateway) => {
     return { kind: 'activity', fromSlot: history.get(gateway)?.at(-1)?.slot ?? first } as const;
   });
-  for (const [gateway, slots] of answers) {
+  for (const [gateway, slots] of responses) {
     const older = history.get(gateway)?.filter(({ slot }) => slot < (slots?.[0]?.slot ?? Infinity));
     history.set(gateway, [...(older ?? []), ...(slots ?? [])]);
   }
@@ -87,11 +87,11 @@ export async function readActivity(cluster: ClusterAccess) {
     if (recent.length === 0) history.delete(gateway);
     else history.set(gateway, recent);
   }
-  const silentGateways = answers.flatMap(([gateway, slots]) => (slots === null ? gateway : []));
+  const silentGateways = responses.flatMap(([gateway, slots]) => (slots === null ? gateway : []));
   return { ...seriesOf([...history.values()].flat(), first), silentGateways };
 }
 
-/** Adds up the slots of all gateways, for the hour from the slot `first` on. Pure. */
+/** Sums the time slots of all gateways, for the hour that starts at slot `first`. Pure. */
 export function seriesOf(slots: readonly ActivitySlot[], first: number) {
   const bySlot = groupBy(slots, ({ slot }) => slot);
   const steps = Array.from({ length: SLOTS_KEPT }, (_, at) => bySlot.get(first + at) ?? []);
@@ -104,7 +104,7 @@ export function seriesOf(slots: readonly ActivitySlot[], first: number) {
     errorsPerSecond: perSecond('errors'),
     receivedBytesPerSecond: perSecond('receivedBytes'),
     sentBytesPerSecond: perSecond('sentBytes'),
-    /** Of the time to the first byte, up to 41 % too high. Null without requests. */
+    /** Median time to first byte, overestimated by up to 41 %. Null without requests. */
     p50Ms: steps.map((ofStep) => percentileOf(ofStep, 0.5)),
     p99Ms: steps.map((ofStep) => percentileOf(ofStep, 0.99)),
   };

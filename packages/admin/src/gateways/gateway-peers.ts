@@ -1,34 +1,34 @@
 /**
- * Each gateway knows only its own requests. So each one lists its address in `root`, and answers
- * questions about them on its S3 port. The root key seals both questions and answers.
+ * Each gateway knows only its own requests. It registers its address in the root group, and serves
+ * queries about them on its S3 port. The root key encrypts queries and responses.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
 import {
+  encryptText,
   formatAddress,
   getOrAdd,
   mapLimited,
-  sealText,
   secureBytes,
   sendHttp,
   StoreError,
-  tryOpenText,
+  tryDecryptText,
 } from '@azimuth/common';
 import type { Job } from '@azimuth/runtime';
 
 import type { ClusterAccess } from '../cluster-access';
-import type { Answers, AskWorkers, Question } from './request-questions';
+import type { PeerQuery, PeerResponses, QueryWorkers } from './peer-queries';
 
 export const PEER_PATH = '/_azimuth/peer';
-const QUESTION = 'gateway-question';
-const ANSWER_TIMEOUT_MS = 1_000;
-const ANSWER_BYTES_MAX = 8 * 1024 * 1024;
+const QUERY_PURPOSE = 'gateway-question';
+const RESPONSE_TIMEOUT_MS = 1_000;
+const RESPONSE_BYTES_MAX = 8 * 1024 * 1024;
 const PEERS_IN_PARALLEL = 32;
-/** A question may be as old as a signature, because that much is allowed between two clocks. */
-const QUESTION_AGE_MS_MAX = 15 * 60_000;
-/** A gateway that is only cut off lists itself again. */
+/** Maximum age of a peer query: the clock skew that request signatures also allow. */
+const QUERY_AGE_MS_MAX = 15 * 60_000;
+/** Time until an unresponsive gateway is deregistered. A partitioned one registers again. */
 const FORGET_AFTER_MS = 10 * 60_000;
-const SILENT_PAUSE_MS = 3_000;
+const RETRY_PAUSE_MS = 3_000;
 
 interface GatewayAddress {
   readonly host: string;
@@ -36,7 +36,7 @@ interface GatewayAddress {
 }
 
 interface Envelope {
-  readonly question: Question;
+  readonly question: PeerQuery;
   readonly nonce: string;
   readonly timeMs: number;
 }
@@ -45,7 +45,7 @@ function directoryOf(access: DocumentAccess): Documents<GatewayAddress> {
   return new Documents(access, 'gateway');
 }
 
-/** The job of a gateway that keeps it in the list. It writes only when its entry is wrong. */
+/** The job that keeps a gateway's address registered. It writes only when the entry is wrong. */
 export function listGatewayJob(access: DocumentAccess, nodeId: string, own: GatewayAddress): Job {
   const directory = directoryOf(access);
   const isOwn = (other?: GatewayAddress): boolean =>
@@ -57,7 +57,7 @@ export function listGatewayJob(access: DocumentAccess, nodeId: string, own: Gate
     async run() {
       const listed = directory.all();
       if (isOwn(listed.get(nodeId))) return;
-      // An earlier gateway at this address would count each request twice.
+      // Deregister an earlier gateway at this address, or requests would be counted twice.
       for (const [name, address] of listed)
         if (isOwn(address)) await directory.update(name, () => null);
       await directory.update(nodeId, () => own);
@@ -65,67 +65,69 @@ export function listGatewayJob(access: DocumentAccess, nodeId: string, own: Gate
   };
 }
 
-/** Returns the sealed answer to a sealed question; null unless a holder of the key asks it now. */
-export async function answerPeer(
-  askWorkers: AskWorkers,
+/** Returns the encrypted response to an encrypted peer query; null if it is forged or expired. */
+export async function respondToPeer(
+  queryWorkers: QueryWorkers,
   rootKey: Buffer,
-  sealed: string,
+  ciphertext: string,
   nowMs: number,
 ) {
-  const text = tryOpenText(rootKey, QUESTION, sealed);
+  const text = tryDecryptText(rootKey, QUERY_PURPOSE, ciphertext);
   if (text === null) return null;
-  const { question, nonce, timeMs } = JSON.parse(text) as Envelope;
-  if (Math.abs(nowMs - timeMs) > QUESTION_AGE_MS_MAX) return null;
-  const answer = await askWorkers(question);
-  return sealText(rootKey, `gateway-answer:${nonce}`, JSON.stringify(answer));
+  const { question: query, nonce, timeMs } = JSON.parse(text) as Envelope;
+  if (Math.abs(nowMs - timeMs) > QUERY_AGE_MS_MAX) return null;
+  const response = await queryWorkers(query);
+  return encryptText(rootKey, `gateway-answer:${nonce}`, JSON.stringify(response));
 }
 
-/** By gateway: when it has failed first and last, without an answer in between. */
-const silences = new WeakMap<object, Map<string, { sinceMs: number; lastMs: number }>>();
+/** Times of the first and last consecutive query failure, by view and gateway. */
+const failures = new WeakMap<object, Map<string, { sinceMs: number; lastMs: number }>>();
 
-/** Asks all gateways. The answer of one that is silent is null. */
-export function askGateways<Kind extends Question['kind']>(
+/** Queries all gateways. An unresponsive gateway's response is null. */
+export function queryGateways<Kind extends PeerQuery['kind']>(
   cluster: ClusterAccess,
-  questionFor: (nodeId: string) => Question & { readonly kind: Kind },
-): Promise<(readonly [nodeId: string, answer: Answers[Kind] | null])[]> {
+  queryFor: (nodeId: string) => PeerQuery & { readonly kind: Kind },
+): Promise<(readonly [nodeId: string, response: PeerResponses[Kind] | null])[]> {
   const { clock, view } = cluster;
   const directory = directoryOf(cluster);
-  const silent = getOrAdd(silences, view, () => new Map());
+  const failing = getOrAdd(failures, view, () => new Map());
   return mapLimited([...directory.all()], PEERS_IN_PARALLEL, async ([nodeId, address]) => {
-    const { sinceMs = clock.monotonicMs(), lastMs = -Infinity } = silent.get(nodeId) ?? {};
-    if (clock.monotonicMs() < lastMs + SILENT_PAUSE_MS) return [nodeId, null] as const;
-    const answer = (await ask(cluster, address, questionFor(nodeId))) as Answers[Kind] | null;
-    silent.delete(nodeId);
-    if (answer !== null) return [nodeId, answer] as const;
+    const { sinceMs = clock.monotonicMs(), lastMs = -Infinity } = failing.get(nodeId) ?? {};
+    if (clock.monotonicMs() < lastMs + RETRY_PAUSE_MS) return [nodeId, null] as const;
+    const response = (await queryPeer(cluster, address, queryFor(nodeId))) as
+      PeerResponses[Kind] | null;
+    failing.delete(nodeId);
+    if (response !== null) return [nodeId, response] as const;
     if (clock.monotonicMs() < sinceMs + FORGET_AFTER_MS)
-      silent.set(nodeId, { sinceMs, lastMs: clock.monotonicMs() });
+      failing.set(nodeId, { sinceMs, lastMs: clock.monotonicMs() });
     else void directory.update(nodeId, () => null).catch(() => null);
     return [nodeId, null] as const;
   });
 }
 
-async function ask(
+async function queryPeer(
   { rootKey, network, clock }: ClusterAccess,
   { host, port }: GatewayAddress,
-  question: Question,
+  query: PeerQuery,
 ): Promise<unknown> {
   if (rootKey === null) return null;
   const nonce = secureBytes(16).toString('hex');
-  const envelope: Envelope = { question, nonce, timeMs: clock.wallMs() };
+  const envelope: Envelope = { question: query, nonce, timeMs: clock.wallMs() };
   const url = `http://${formatAddress({ host, port })}${PEER_PATH}`;
-  const answer = await sendHttp(url, {
+  const response = await sendHttp(url, {
     method: 'POST',
-    // Without a dot, it is never the host of a bucket.
+    // A host name without a dot is never taken for a virtual-hosted bucket.
     headers: { host: 'gateway' },
-    body: Buffer.from(sealText(rootKey, QUESTION, JSON.stringify(envelope))),
-    timeoutMs: ANSWER_TIMEOUT_MS,
-    answerBytesMax: ANSWER_BYTES_MAX,
+    body: Buffer.from(encryptText(rootKey, QUERY_PURPOSE, JSON.stringify(envelope))),
+    timeoutMs: RESPONSE_TIMEOUT_MS,
+    responseBytesMax: RESPONSE_BYTES_MAX,
     network,
     clock,
   }).catch((error: unknown) => {
     if (error instanceof StoreError) return null;
     throw error;
   });
-  const text = answer && tryOpenText(rootKey, `gateway-answer:${nonce}`, answer.body.toString());
+  const text =
+    response && tryDecryptText(rootKey, `gateway-answer:${nonce}`, response.body.toString());
   return JSON.parse(text ?? 'null');
 }

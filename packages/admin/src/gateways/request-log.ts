@@ -1,4 +1,4 @@
-/** What one gateway remembers of its requests, in memory: counters, and on demand single ones. */
+/** A gateway's in-memory request statistics and, on demand, traces of single requests. */
 import type { Clock } from '@azimuth/common';
 import * as z from 'zod';
 
@@ -10,25 +10,25 @@ export const SLOTS_KEPT = 360;
 /** Class c of a latency histogram ends at `latencyOfClass(c)`: from 0.25 ms to 3 minutes. */
 const LATENCY_CLASSES = 40;
 const FIRST_CLASS_MS = 0.25;
-/** Single requests are kept only for this time after a reader has asked for them. */
+/** How long tracing stays on after the last read of the trace. */
 const TRACED_MS = 5_000;
 const TRACED_MAX = 4_096;
-const TRACED_PER_ANSWER_MAX = 500;
+const TRACED_PER_RESPONSE_MAX = 500;
 
 /** The settings that bound the admission queues of a gateway. */
 export const ADMISSION_LIMITS = ['bodyMemoryBytes', 'requestsInFlightMax'] as const;
 export type AdmissionLimit = (typeof ADMISSION_LIMITS)[number];
 
-/** The S3 requests of ten seconds. */
+/** S3 request counters for one ten-second time slot. */
 export interface ActivitySlot {
-  /** The time of its start, divided by `SLOT_MS`. */
+  /** The time slot's start, divided by `SLOT_MS`. */
   readonly slot: number;
   requests: number;
-  /** Answers with a status of 500 or above. */
+  /** Responses with a status of 500 or above. */
   errors: number;
   receivedBytes: number;
   sentBytes: number;
-  /** The number of requests in each class of the time to the first byte. */
+  /** Histogram of the time to first byte: requests per latency class. */
   readonly latencies: number[];
   /** The limits that have rejected a request. A gateway of 1.0 reports none. */
   limitsReached?: readonly AdmissionLimit[];
@@ -43,17 +43,17 @@ export interface TracedRequest {
   /** The ARN of the sender; `*` without credentials. */
   readonly principal: string;
   readonly sourceIp: string;
-  /** 0 when the client has left. */
+  /** HTTP status; 0 if the client disconnected. */
   readonly status: number;
   readonly errorCode: string | null;
   readonly receivedBytes: number;
   readonly sentBytes: number;
   readonly durationMs: number;
-  /** The time of each step, in the order of their ends. Steps may overlap. */
+  /** Duration of each step, in completion order. Steps may overlap. */
   readonly spans: readonly (readonly [name: string, durationMs: number])[];
 }
 
-/** A request must match all that is given. */
+/** Trace filter fields. A request must match all that are set. */
 export const TRACE_FILTER = {
   bucket: text.optional(),
   prefix: text.optional(),
@@ -72,7 +72,7 @@ export function latencyOfClass(latencyClass: number): number {
 export class RequestLog {
   readonly #clock: Clock;
   #slots: ActivitySlot[] = [];
-  /** A ring. Request number n is at n modulo its size. */
+  /** Ring buffer of traced requests. Request number n is at n modulo `TRACED_MAX`. */
   #traced: TracedRequest[] = [];
   #next = 0;
   #tracedUntilMs = -Infinity;
@@ -119,13 +119,13 @@ export class RequestLog {
   readTrace(from: number | null, filter: TraceFilter) {
     this.#tracedUntilMs = this.#clock.monotonicMs() + TRACED_MS;
     const next = this.#next;
-    // A greater number is from before a restart of this gateway.
+    // A cursor beyond `next` predates a restart of this gateway.
     const wanted = Math.min(from ?? next, next);
     const first = Math.max(wanted, next - TRACED_MAX);
     const matching = Array.from({ length: next - first }, (_, at) => first + at)
       .flatMap((number) => this.#traced[number % TRACED_MAX] ?? [])
       .filter((request) => matches(request, filter));
-    const requests = matching.slice(0, TRACED_PER_ANSWER_MAX);
+    const requests = matching.slice(0, TRACED_PER_RESPONSE_MAX);
     return { requests, next, skipped: first - wanted + matching.length - requests.length };
   }
 

@@ -1,4 +1,4 @@
-/** The proof at the end of an import, and its end. */
+/** Verification and completion of an import. */
 import { hasCode, mapLimited, StoreError, sumOf } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/iam';
 import {
@@ -42,17 +42,17 @@ export const KEY_LIST = {
     .max(1_000),
 };
 
-/** Each step is a difference between the two sides. */
+/** A call whose progress steps are differences between the source and this cluster. */
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
 
-/** What a command finds beside the reports of single keys. Differences keep an import open. */
+/** Findings other than per-key reports. Differences prevent the import from finishing. */
 interface Findings {
   readonly notes: ImportNote[];
   readonly differences: ImportNote[];
 }
 
-/** Has a pass compare each version with the source, and mend what it can. */
+/** Runs a pass that compares each version with the source, and fixes what it can. */
 export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>) {
   const source = await requireSource(call);
   const found: Findings = { notes: [], differences: [] };
@@ -64,7 +64,7 @@ export async function verifyImport(call: Reporting, input: Fields<typeof VERIFY>
 }
 
 /**
- * Verifies, follows the last changes, and then lets go of the source for good.
+ * Verifies the import, copies the last changes, and permanently detaches the source.
  *
  * @throws StoreError PRECONDITION_FAILED, unless `force`, when the source fails or still changes
  */
@@ -97,12 +97,12 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
   return { ...report, isFinished: true, otherBuckets: others.length };
 }
 
-/** Has the next pass look at those of the keys that are not here. Returns their number. */
+/** Queues the given keys that are not imported yet for the next pass, and counts them. */
 export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LIST>) {
   const { metadata, view } = call;
   const documents = new ImportDocuments(call);
   const { bucketId } = (await documents.buckets.read(bucket)) ?? {};
-  // The drives also have the keys of buckets that are not imported.
+  // A key list made from the source's drives also covers buckets that are not imported.
   if (bucketId === undefined) return { missing: 0, isImported: false };
   const missing = await mapLimited(keys, KEYS_IN_PARALLEL, async (key) => {
     const address = { bucketId, key };
@@ -139,8 +139,8 @@ async function settle(
 }
 
 /**
- * Asks the gateway that imports for a pass over each bucket, and waits for them. Returns those
- * whose pass has ended. One whose pass keeps failing is a difference.
+ * Requests an import pass over each bucket, and waits. Returns the buckets whose pass completed. A
+ * pass that keeps failing is recorded as a difference.
  */
 async function runPass(
   call: Reporting,
@@ -152,7 +152,7 @@ async function runPass(
   const asked = await mapLimited(names, PARALLEL_MAX, async (name) => {
     const record = await buckets.update(name, (before) => {
       if (before === null || before.isClosing) return before;
-      // A command that was interrupted and runs again must not lose days of work.
+      // Join a matching running pass, so that an interrupted command does not lose days of work.
       const { request, running } = before;
       const isSame =
         request.depth === wanted.depth && request.acceptsDeletions === wanted.acceptsDeletions;
@@ -196,7 +196,7 @@ function requireRunning({ view, clock }: Reporting): void {
     throw refusal('the import is paused', 'see `azimuth jobs list`');
 }
 
-/** Takes up new buckets and the changes to users. */
+/** Imports the source's new buckets and user changes. */
 async function followSource(call: Reporting, record: SourceRecord, found: Findings) {
   requireRunning(call);
   const documents = new ImportDocuments(call);
@@ -209,7 +209,7 @@ async function followSource(call: Reporting, record: SourceRecord, found: Findin
   found.differences.push(...(identities?.differences ?? []));
 }
 
-/** A bucket that is left out is a difference too, when the report is about all buckets. */
+/** Reports all differences and returns totals. With `isAll`, skipped buckets count too. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],
@@ -255,7 +255,7 @@ async function recordsOf(call: Reporting, names: readonly string[]): Promise<Nam
   return records.flat();
 }
 
-/** @throws StoreError NOT_FOUND for a bucket that is not being imported */
+/** The named buckets, or all being imported. @throws StoreError NOT_FOUND for any other name */
 async function chosenBuckets(call: Reporting, named: readonly string[]): Promise<string[]> {
   // The view may lack a bucket that was opened a moment ago.
   const all = (await listBuckets(call)).filter(isImporting).map(({ name }) => name);

@@ -1,4 +1,4 @@
-/** The users of a MinIO. They are followed only while that cannot undo what an operator did. */
+/** Synchronizes users from a MinIO source, as long as that cannot undo an operator's change. */
 import { counted, invalidArgument } from '@azimuth/common';
 import {
   clusterRootPrincipal,
@@ -25,7 +25,7 @@ class NotFollowed extends Error {}
 export interface FollowedIdentities {
   readonly counts: Omit<IdentityImport, 'notes'>;
   readonly notes: readonly ImportNote[];
-  /** Not empty when they were not followed. A key that the source has revoked then works here. */
+  /** Why the users were not synchronized, if so. Keys revoked at the source then still work. */
   readonly differences: readonly ImportNote[];
 }
 
@@ -51,7 +51,7 @@ export async function followIdentities(
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
-  // Each user can add and remove service accounts, so they count only where the root has them all.
+  // Users can add and remove service accounts, so count those only if there are no users.
   const count = counts.users || counts.serviceAccounts;
   const { sources } = new ImportDocuments(call);
   const running = await sources.read(SOURCE);
@@ -91,7 +91,7 @@ async function exportOf({ signal }: Call, source: SourceStore) {
   }
 }
 
-/** A revoked key must not come back, and a source without its drives must not remove all users. */
+/** Throws if a sync could revive a revoked key, or the source has lost most of its users. */
 function requireFollowable(
   before: Announced | undefined,
   { digests, count }: Announced,

@@ -6,7 +6,7 @@ import { planImport, START, startImport } from './start-import';
 import { STATED_SOURCE } from './stated-source';
 
 export const IMPORT_OPERATIONS = {
-  /** It changes nothing. But it calls an endpoint, which a read-only operator must not name. */
+  /** Dry run of an import. Classed as a write: read-only operators must not choose an endpoint. */
   PlanImport: writes(STATED_SOURCE, planImport),
   StartImport: writes(START, startImport),
   GetImportStatus: reads({}, importStatus),

@@ -7,7 +7,7 @@ import type { Call } from '../operation';
 import { blindSpotsOf } from './stated-source';
 
 const SHOWN_PROBLEMS_MAX = 100;
-/** Clients can seal millions of keys, and the status must answer at once. */
+/** Maximum key records that one status call reads. Client writes can create millions. */
 const READ_RECORDS_MAX = 10_000;
 const SHRUNK =
   'the source has lost many versions, so we remove none; if that is right, run `azimuth import verify --accept-deletions`';
@@ -16,7 +16,7 @@ const OMITTED =
 const PHANTOM =
   'the source lists this key, but does not serve it; if it was deleted meanwhile, verify again';
 
-/** Null when no import runs. */
+/** Returns the import's progress and problems, or null if no import is running. */
 export async function importStatus(call: Call) {
   const documents = new ImportDocuments(call);
   const source = await documents.sources.read(SOURCE);
@@ -43,12 +43,12 @@ export async function importStatus(call: Call) {
 function summaryOf({ view }: Call, name: string, record: BucketImport) {
   const { bucketId, running, last, failure, isClosing } = record;
   const isMissing = !isClosing && view.knownBucket(name)?.bucketId !== bucketId;
-  // During the first pass, they count only so far.
+  // During the first pass, the counts are partial.
   const { versions, bytes } = (last ?? running)?.counts ?? { versions: 0, bytes: 0 };
   return {
     ...{ name, state: stateOf(record), versions, bytes },
     afterKey: running?.afterKey ?? null,
-    /** All that the source listed at this time is here, or in the report. */
+    /** Everything that the source listed at this time is imported or reported as a problem. */
     completeAsOfMs: last && last.startedMs,
     failure: isMissing
       ? 'it was not created; run `azimuth import start` again'

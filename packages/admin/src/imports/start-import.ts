@@ -1,4 +1,4 @@
-import { invalidArgument, mapLimited, sealText, sumOf } from '@azimuth/common';
+import { invalidArgument, mapLimited, encryptText, sumOf } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/iam';
 import {
   bucketNote,
@@ -34,7 +34,7 @@ const OTHER_STORE = 'this is another store: it has none of the imported versions
 
 export const START = {
   ...STATED_SOURCE,
-  /** Null for no limit. Default: as it is. */
+  /** Copy rate limit; null for none. Default: unchanged. */
   bytesPerSecond: z
     .int()
     .min(64 * 1024)
@@ -43,11 +43,11 @@ export const START = {
   ignoreEtags: flag,
   /** Confirms that another endpoint is the same store. */
   moved: flag,
-  /** Takes the users, and undoes what was changed here. */
+  /** Imports the source's users even if that overwrites local changes. */
   overwriteIdentities: flag,
 };
 
-/** Lists all that an import would copy. Each step is something that would not come along. */
+/** Surveys what an import would copy. Each progress step is something that it would skip. */
 export async function planImport(call: Call<ImportNote>, stated: Fields<typeof STATED_SOURCE>) {
   const { source, found } = await connectSource(call, stated);
   return using(source, async () => {
@@ -82,7 +82,7 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
     survey.keys += 1;
     survey.versions += versions.length;
     survey.bytes += sumOf(versions.map(({ sizeBytes }) => sizeBytes));
-    // An import takes an ETag that the listing lacks from a HEAD.
+    // A missing ETag is no problem: the import would fetch it with a HEAD request.
     const there = versions.map((entry) => ({ ...entry, etag: entry.etag || 'unlisted' }));
     const { problems } = planKey({ there, here: [], nowMs: call.clock.wallMs() });
     if (problems.length > 0) await call.report(problems.map((each) => keyNote(name, key, each)));
@@ -108,7 +108,11 @@ export async function startImport(call: Call, input: Fields<typeof START>) {
       if (typeof reason === 'string')
         throw refusal(`the bucket ${name} cannot be imported: ${reason}`);
     });
-  const sealedSecretKey = sealText(rootKey, sourceSecretPurpose(found.endpoint), input.secretKey);
+  const sealedSecretKey = encryptText(
+    rootKey,
+    sourceSecretPurpose(found.endpoint),
+    input.secretKey,
+  );
   const next = (before: SourceRecord | null): SourceRecord => {
     if (before !== null && before.endpoint !== found.endpoint && !input.moved)
       throw refusal(

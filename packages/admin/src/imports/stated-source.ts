@@ -1,4 +1,4 @@
-/** The source as an operator names it, and what belongs to it as a whole. */
+/** The import source as an operator specifies it: input fields and connection helpers. */
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/iam';
 import { headerOf, SourceError, SourceStore } from '@azimuth/jobs';
@@ -9,7 +9,7 @@ import { text } from '../operation';
 import type { Call, Fields } from '../operation';
 import { parseEndpoint } from '../regions/target-operations';
 
-/** Empty for all buckets. */
+/** Input field that selects buckets by name. Empty means all buckets. */
 export const bucketNames = z.array(z.string().max(255)).max(1_000).default([]);
 
 export const STATED_SOURCE = {
@@ -21,18 +21,18 @@ export const STATED_SOURCE = {
   accessKey: z.string().regex(/^[!-~]{1,256}$/),
   secretKey: text.min(1),
   buckets: bucketNames,
-  /** Only MinIO has them. Default: true for all buckets, false for named ones. */
+  /** Whether to import users (MinIO only). Default: true unless `buckets` are named. */
   identities: z.boolean().optional(),
 };
 
-/** Connects, and finds out whether it is MinIO. */
+/** Connects to the import source, and detects whether it is MinIO. */
 export async function connectSource(call: Call, stated: Fields<typeof STATED_SOURCE>) {
   const { region, accessKey, secretKey } = stated;
   const endpoint = parseEndpoint(stated.endpoint);
   const { clusterId } = call.view.map().settings;
   const open = (isMinio: boolean): SourceStore =>
     new SourceStore({ url: endpoint, region, accessKey, secretKey, isMinio, clusterId }, call);
-  // A proxy may replace the header `server`, but the refusal of a HEAD also has one of MinIO's own.
+  // A proxy may replace the `server` header, but a failed HEAD also has a MinIO-specific one.
   const headers = await using(open(false), (source) => source.probe(call.signal));
   const isMinio =
     'x-minio-error-code' in headers || headerOf(headers, 'server')?.startsWith('MinIO') === true;
@@ -45,7 +45,7 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
   };
 }
 
-/** Runs `work`, and closes the source. @throws StoreError PRECONDITION_FAILED when that fails */
+/** Runs `work`, then closes the source. @throws StoreError PRECONDITION_FAILED on source errors */
 export async function using<Result>(
   source: SourceStore,
   work: (source: SourceStore) => Promise<Result>,
@@ -60,7 +60,7 @@ export async function using<Result>(
   }
 }
 
-/** What no pass can see. */
+/** Notes on the source data that no import pass can discover. */
 export function blindSpotsOf(record: Pick<SourceRecord, 'isMinio' | 'hasKeyList'>): ImportNote[] {
   const advice = record.hasKeyList
     ? 'only those of `--keys-from` were found, so make that list after the last write there'

@@ -6,7 +6,7 @@ import { counted, getOrAdd, invalidArgument } from '@azimuth/common';
 import type { Call } from '../operation';
 import { keyImpact } from './key-impact';
 
-/** By view, so that each status parses only the keys that have changed. */
+/** Parsed keyring by view, so that each status call parses only the changed keys. */
 const cachedKeys = new WeakMap<object, Keyring['keys']>();
 
 /** The fault that `status` reports while the keyring has invalid records, as `reason; advice`. */

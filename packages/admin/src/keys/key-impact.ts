@@ -16,14 +16,14 @@ export async function keyImpact(call: Call, { keyId, arn }: KeyRecord) {
   const impacts = [];
   for (const bucket of [...view.buckets()]) {
     const impact = { bucket: bucket.name, versions: 0, bytes: 0, lockedVersions: 0 };
-    const isSealedByKey = bucketKeysOf(bucket).map(
+    const isWrappedByKey = bucketKeysOf(bucket).map(
       ({ sealed }) => keyIdOfCiphertext(Buffer.from(sealed, 'base64')) === keyId,
     );
     for await (const { versions } of versionPages(call, bucket)) {
       signal.throwIfAborted();
       for (const head of versions.map((version) => required(version.head, 'head'))) {
         const { keyArn, bucketKey = -1 } = head.encryption ?? {};
-        if (keyArn !== arn && isSealedByKey[bucketKey] !== true) continue;
+        if (keyArn !== arn && isWrappedByKey[bucketKey] !== true) continue;
         impact.versions += 1;
         impact.bytes += head.sizeBytes;
         impact.lockedVersions += Number(isLocked(head, nowMs));

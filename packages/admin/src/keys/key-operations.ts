@@ -22,14 +22,14 @@ import { reads, text, writes } from '../operation';
 import type { Call } from '../operation';
 import { pruneKeyring } from './invalid-keys';
 import { keyImpact } from './key-impact';
-import { resealSecrets } from './reseal-secrets';
+import { rewrapSecrets } from './rewrap-secrets';
 
 /** The id of a key of any account, its ARN or an alias. */
 const KEY = { key: text };
-/** What a list shows of an invalid record, whose fields may have any type. */
+/** Placeholder values listed for an invalid key record, whose own fields may have any type. */
 const INVALID_KEY = { accountId: '', state: 'Invalid', externalKey: undefined, description: '' };
 
-/** `total` is the number of versions that the bucket had at the start. */
+/** Progress of encrypting or rewrapping a bucket. `total` is its initial version count. */
 type Conversion = EncryptionProgress & { readonly bucket: string; readonly total: number };
 
 export const KEY_OPERATIONS = {
@@ -44,11 +44,11 @@ export const KEY_OPERATIONS = {
       return { keyId, accountId, state, externalKey, versions: key.materials.length, description };
     }),
   ),
-  /** The fingerprints of the root keys that the cluster needs. The first one seals. */
+  /** Fingerprints of the root keys that the cluster needs. The first one encrypts new secrets. */
   ListRootKeys: reads({}, async (call) => (await recordedRootKey(call)).record?.needed ?? []),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
-    // The scan does not see what recovery windows keep.
+    // `keyImpact` does not see the versions that recovery windows retain.
     const isHeld = (await lockEndOfKey(call, key.arn)) === HELD_UNTIL_MS;
     return { key: key.arn, isHeld, buckets: await keyImpact(call, key) };
   }),
@@ -78,11 +78,11 @@ export const KEY_OPERATIONS = {
   EncryptBucket: writes({ bucket: text }, (call: Call<Conversion>, { bucket }) =>
     convert(call, bucket, 'encrypt'),
   ),
-  // A client can make locked versions unreadable through their key. The next two undo that.
+  // ResetKeyPolicy and EnableKey rescue locked versions whose key a client made unusable.
   ResetKeyPolicy: writes(KEY, async (call, input) => {
     const { keyId, accountId, isManaged } = keyNamed(call, input.key);
     if (isManaged === true) throw invalidArgument('the policy of a managed key is fixed');
-    // Not `keyring.change`: an account that has filled its share must not prevent this.
+    // Bypass `keyring.change`: an exhausted account quota must not prevent the reset.
     await new Keyring(call).keys.update(keyId, (key) => {
       if (key === null) throw keyNotFound(keyId);
       return { ...key, policy: defaultKeyPolicy(accountId) };
@@ -95,7 +95,7 @@ export const KEY_OPERATIONS = {
     await new Keyring(call).change(keyId, (key) => ({ ...key, ...enabled }));
     return { keyId };
   }),
-  ResealSecrets: writes({ fingerprint: text.optional() }, resealSecrets),
+  ResealSecrets: writes({ fingerprint: text.optional() }, rewrapSecrets),
   RotateTokenKey: writes({}, async (call) => {
     await requireRootKey(call);
     const { changes } = await changeIdentities(call.metadata, ({ identities }) => ({
@@ -106,15 +106,18 @@ export const KEY_OPERATIONS = {
     return { removed: changes.length };
   }),
   /**
-   * `keyring` comes from a backup elsewhere, and needs the `signature` of a holder of the root key.
-   * Default: the keyring of the backup `id` on the disks.
+   * Restores keys from the backup `id` on the disks, or from an exported backup's `keyring`, which
+   * needs a `signature` made with the root key.
    */
   RestoreKeyring: writes(
     { id: text.optional(), keyring: z.string().optional(), signature: text.default('') },
     async (call, { id, keyring: given, signature }) => {
       await requireRootKey(call);
       const keyring = new Keyring(call);
-      if (given !== undefined && !isSignedKeyring(given, signature, keyring.rootKey.opening()))
+      if (
+        given !== undefined &&
+        !isSignedKeyring(given, signature, keyring.rootKey.decryptionKeys())
+      )
         throw invalidArgument(
           'the keyring is not signed with a root key of this server',
           'use `azimuth kms restore --from` of this release, with the root key of the servers',
@@ -123,14 +126,14 @@ export const KEY_OPERATIONS = {
       return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
-  /** Skips the waiting period of a key deletion, so an access key is not enough. */
+  /** Removes invalid key records. Local only, because it skips the deletion waiting period. */
   PruneKeyring: {
     ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
     needsLocalCaller: true,
   },
 };
 
-/** An id or an ARN names at most one key, whatever other records and aliases claim. */
+/** Finds a key by id, ARN or alias. An id or ARN wins over what other records and aliases claim. */
 function keyNamed(call: Call, name: string): KeyRecord {
   const keyring = new Keyring(call);
   const keys = [...keyring.keys.all()].flatMap(([id, key]) => (isValidKey(id, key) ? key : []));
@@ -147,7 +150,7 @@ function keyNamed(call: Call, name: string): KeyRecord {
   throw invalidArgument(reason, '`azimuth kms list` shows the ids');
 }
 
-/** Lets the curator convert a bucket. Returns how many versions have failed. */
+/** Has the curator encrypt or rewrap a bucket. Returns the number of failed versions. */
 async function convert(call: Call<Conversion>, bucket: string, purpose: 'encrypt' | 'rewrap') {
   const total = await countStoredVersions(call, (await bucketNamed(call, bucket)).bucketId);
   const { result } = await scanBucket(call, { bucket, purpose, timeLimitSeconds: Infinity }, (at) =>

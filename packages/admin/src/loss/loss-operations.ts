@@ -1,4 +1,4 @@
-/** A loss beyond the parity. See docs/operations/data-loss.md. */
+/** Operations for data loss beyond what parity can repair. See docs/operations/data-loss.md. */
 import { indexGroupsOf } from '@azimuth/cluster-client';
 import { mapLimited, StoreError } from '@azimuth/common';
 import {
@@ -27,12 +27,13 @@ const LOSS_APPLY_VERSION = 28;
 export const LOSS_OPERATIONS = {
   /** Reports each lost version, accepted or not. */
   ListLostVersions: reads({}, (call: Call<LostVersion>) => surveyLoss(call, false)),
-  /** As `ListLostVersions`. With `yes`, repair stops waiting for them. It deletes nothing. */
+  /** Reports each lost version. With `yes`, repair stops waiting for them. Deletes nothing. */
   AcceptLoss: writes({ yes: flag }, (call: Call<LostVersion>, { yes }) => surveyLoss(call, yes)),
 };
 
 /**
- * Idempotent. The groups are released last, so `status` keeps asking for a call that was cut off.
+ * Reports the lost versions, and optionally accepts the loss. Idempotent. Placement groups are
+ * released last, so `status` keeps prompting after an interrupted call.
  *
  * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index
  *   group does not respond
@@ -89,7 +90,7 @@ async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
   };
 }
 
-/** The disks that are down but not declared lost, and without which some group cannot be read. */
+/** Disks that are down but not declared lost, and that an unreadable placement group needs. */
 function awaitedDisks(map: ClusterMap) {
   const unreadable = [...map.groups.values()].filter(
     (group) => !hasSources(map, group) && !isBeyondParity(map, group) && !isVacant(map, group),

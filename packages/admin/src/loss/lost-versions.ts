@@ -6,7 +6,7 @@ import { listBuckets } from '../buckets/bucket-records';
 import type { Call } from '../operation';
 import type { BlobReference } from './loss-candidates';
 
-/** Beyond this many multipart versions, one may be listed once for each of its lost parts. */
+/** Maximum multipart versions to deduplicate. Further ones may be listed once per lost part. */
 const DEDUPLICATED_MAX = 200_000;
 
 /** A version, or a part of an open upload, with at least one lost blob. */
@@ -50,7 +50,7 @@ export async function versionFinder(call: Call) {
     const query = { bucketId, key, bodyId };
     const holders = await metadata.queryIndex(indexGroup, 'ListBodyHolders', query, { signal });
     if (holders.length === 0) return [{ ...common, state: 'unknown' }];
-    // A digest, so that long keys take no more memory.
+    // Hash the id, so that long keys take no extra memory.
     const id = hash('sha256', [bucketId, bodyId, common.isAccepted, key].join('/'), 'base64');
     if (seen.has(id)) return [];
     const hasOtherBlobs = holders.some(

@@ -11,15 +11,15 @@ import type { Call } from '../operation';
 /** The blobs of one placement group that are kept in memory, to count each of them once. */
 const GROUP_BLOBS_MAX = 1_000_000;
 
-/** The blobs that were written after the kept metadata and before the recovery, and that no object uses. */
+/** Unreferenced blobs written between the surviving metadata's last entry and the recovery. */
 export interface LostBlobs {
   count: number;
   sizeBytes: number;
-  /** When the last of them was begun; 0 without any. */
+  /** Creation time of the newest lost blob; 0 if there is none. */
   lastMs: number;
-  /** The placement groups that have such blobs, and that the cluster map does not know. */
+  /** Placement groups that hold lost blobs but are not in the cluster map. */
   readonly unknownGroups: number[];
-  /** False when a disk did not answer or a group has too many. There may be more then. */
+  /** False if a disk did not respond or a placement group hit the limit: more may be lost. */
   isComplete: boolean;
 }
 
@@ -27,13 +27,13 @@ type Source = Pick<Call, 'metadata' | 'view' | 'signal'> & {
   readonly storage: Pick<Call['storage'], 'listGroups' | 'listShards'>;
 };
 
-interface Place {
+interface ShardLocation {
   readonly node: StorageNodeEntry;
   readonly diskId: string;
   readonly pgId: number;
 }
 
-/** Compares the disks with the metadata. It skips the older shards, so it costs little at any size. */
+/** Finds the blobs whose metadata a recovery lost. Skips older shards, so it stays cheap. */
 export async function findLostBlobs(source: Source, recovery: Recovery): Promise<LostBlobs> {
   const { metadata, storage, view, signal } = source;
   const map = view.map();
@@ -46,7 +46,7 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
     isComplete: true,
   };
   const disks = [...map.disks.values()].filter(({ state }) => state !== 'lost');
-  const places = await mapLimited(disks, PARALLEL_MAX, async ({ diskId, nodeId }) => {
+  const locations = await mapLimited(disks, PARALLEL_MAX, async ({ diskId, nodeId }) => {
     const node = isDiskReadable(map, diskId) ? map.nodes.get(nodeId) : undefined;
     const pgIds = node === undefined ? null : await storage.listGroups(node, diskId);
     if (node !== undefined && pgIds !== null) return pgIds.map((pgId) => ({ node, diskId, pgId }));
@@ -57,10 +57,10 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
     const group = indexGroupOfBlob(blobIdBefore(slot, 0), indexGroups);
     return recovery.points.find((point) => point.group === group)?.timeMs ?? 0;
   };
-  for (const [pgId, ofGroup] of groupBy(places.flat(), (place) => place.pgId)) {
+  for (const [pgId, ofGroup] of groupBy(locations.flat(), (location) => location.pgId)) {
     const sizes = new Map<string, number>();
-    for (const place of ofGroup) {
-      const isListed = await listBetween(source, place, [keptMs, recovery.recoveredMs], sizes);
+    for (const location of ofGroup) {
+      const isListed = await listBetween(source, location, [keptMs, recovery.recoveredMs], sizes);
       lost.isComplete &&= isListed;
     }
     const resolved = await resolveBlobs(metadata, indexGroups, [...sizes.keys()], { signal });
@@ -75,10 +75,10 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
   return lost;
 }
 
-/** Adds the blobs of a span of time to `sizes`. Returns false when it has not reached the end. */
+/** Adds the blobs created in a time span to `sizes`. Returns false if the listing is incomplete. */
 async function listBetween(
   { storage, signal }: Source,
-  { node, diskId, pgId }: Place,
+  { node, diskId, pgId }: ShardLocation,
   [fromMsOf, untilMs]: readonly [(slot: number) => number, number],
   sizes: Map<string, number>,
 ): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** What follows a recovery or a restore. See docs/operations/recovery.md. */
+/** Operations that follow a recovery or a restore. See docs/operations/recovery.md. */
 import { Documents } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
 import { ImportDocuments, SOURCE } from '@azimuth/jobs';
@@ -20,7 +20,7 @@ export const RECOVERY_OPERATIONS = {
   FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
     const source = await new ImportDocuments(call).sources.read(SOURCE);
-    // An import that had ended would follow what was deleted at its source since then.
+    // A finished import that the restore revived would mirror later deletions at its source.
     if (wasHeld && source !== null && !resumeImport)
       throw new StoreError('PRECONDITION_FAILED', {
         reason: `the metadata has an import from ${source.endpoint}, which would go on`,

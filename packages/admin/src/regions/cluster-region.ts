@@ -6,16 +6,16 @@ import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord } from '@azimuth/records';
 import { replicationTargetsOf } from '@azimuth/s3-protocol';
 
-import { askIndexGroups, listBuckets } from '../buckets/bucket-records';
-import { ANSWER_TIMEOUT_MS, PARALLEL_MAX, requireMap } from '../cluster-access';
+import { queryIndexGroups, listBuckets } from '../buckets/bucket-records';
+import { RESPONSE_TIMEOUT_MS, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import type { Backlog, RecoveryPoint, RegionAccess } from './region-switch';
 
-/** A region behind the metadata of its cluster. */
+/** `RegionAccess` implemented directly on the cluster's metadata. */
 export class ClusterRegion implements RegionAccess {
   readonly name: string;
   readonly #cluster: Pick<ClusterAccess, 'clock' | 'metadata' | 'map'>;
-  /** The state after our last change, which the view may not show yet. */
+  /** The region state after our last change, which the view may not show yet. */
   #changed: RegionState | null = null;
 
   /** @throws StoreError INVALID_ARGUMENT when the admin settings do not name the region */
@@ -31,15 +31,15 @@ export class ClusterRegion implements RegionAccess {
   }
 
   async state(): Promise<RegionState | null> {
-    const map = await this.#cluster.map(ANSWER_TIMEOUT_MS);
+    const map = await this.#cluster.map(RESPONSE_TIMEOUT_MS);
     if (map === null) return null;
     const seen = regionStateOf(map);
     return this.#changed !== null && this.#changed.epoch > seen.epoch ? this.#changed : seen;
   }
 
   /**
-   * First the gateways learn the mode, so that they refuse writes early. Then every index group
-   * gets a fence, which also stops the writes of gateways that do not know the mode yet.
+   * Publishes the region mode, so that gateways reject writes early. Then fences the region in
+   * every index group, which also stops gateways that have not seen the mode yet.
    */
   async setMode(mode: RegionState['mode']): Promise<void> {
     const { metadata } = this.#cluster;
@@ -73,7 +73,7 @@ export class ClusterRegion implements RegionAccess {
       }
       const { bucketId } = bucket;
       const isThere = ({ destination }: { destination: string }) => destinations.has(destination);
-      for (const found of await askIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId })) {
+      for (const found of await queryIndexGroups(this.#cluster, 'GetCopyBacklog', { bucketId })) {
         for (const { pendingVersions, pendingBytes, failed } of found.rules.filter(isThere)) {
           totals.versions += pendingVersions;
           totals.bytes += pendingBytes;
@@ -91,8 +91,8 @@ export class ClusterRegion implements RegionAccess {
       await listBuckets(this.#cluster),
       PARALLEL_MAX,
       async ({ name, bucketId }) => {
-        const answers = await askIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
-        const points = answers.flat().filter(([region]) => region === from);
+        const responses = await queryIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
+        const points = responses.flat().filter(([region]) => region === from);
         // A future-dated point is from a wrong clock, and proves nothing.
         const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
         const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));

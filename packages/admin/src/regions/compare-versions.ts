@@ -24,14 +24,14 @@ type Status = ReplicationState['status'] | undefined;
 /**
  * What the comparison says about a version:
  *
- * - `equal`: both regions have it, with the same bytes, attributes and place.
+ * - `equal`: both regions have it, with the same bytes, attributes and position.
  * - `pending` or `failed`: that is the state of its copy, so it is not equal yet.
  * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted
  *   it there by its id.
  * - `unverified`: a plain S3 store has too many versions of the key to look for this copy.
  * - `not-requested`: no rule has asked for a copy, for example because it is older than the rules.
  * - `outdated` or `hidden-here`: the same for the newest version of a key, or for a delete marker
- *   in that place, while the other side serves another version.
+ *   in that position, while the other side serves another version.
  * - `not-kept`: a plain S3 store keeps no versions of this key, so a newer copy has replaced it.
  * - `tags-unknown`: the copy is in a plain S3 store, which denies the request for its tags.
  * - `deleted-here` or `deleted-there`: the other region has a copy, or the original, of a version
@@ -58,28 +58,25 @@ export interface VersionVerdict {
   readonly verdict: Verdict;
   readonly key: string;
   readonly versionId: string;
-  /**
-   * What differs: `size`, `etag`, `order`, `lock`, `origin` (id, time and place), or the names of
-   * attributes.
-   */
+  /** What differs: `size`, `etag`, `order`, `lock`, `origin`, or attribute names. */
   readonly differences: readonly string[];
 }
 
 /** The two sides of a comparison. */
-export interface ComparedPlaces {
+export interface ComparedSides {
   /** Name of this region. */
   readonly region: string;
-  /** Name of the destination bucket, which the states of copies have. */
+  /** Name of the destination bucket, by which replication states are keyed. */
   readonly destination: string;
   readonly rules: readonly ReplicationRule[];
 }
 
 /**
- * Versions of a key that are on one side only are remembered up to this number. The lists have the
- * same order, so a version that is so far behind has no partner.
+ * Maximum unpaired versions of one key held in memory. Both listings have the same order, so a
+ * version that is this far behind has no counterpart.
  */
 const UNPAIRED_MAX = 10_000;
-/** The ids of one key in a plain S3 store that are kept in memory. */
+/** Maximum version ids of one key in a plain S3 store that are held in memory. */
 const COPY_IDS_MAX = 200_000;
 
 /**
@@ -90,7 +87,7 @@ const COPY_IDS_MAX = 200_000;
 export async function* compareVersions(
   here: AsyncIterable<VersionHead>,
   there: AsyncIterable<RemoteVersion>,
-  places: ComparedPlaces,
+  sides: ComparedSides,
 ): AsyncGenerator<VersionVerdict> {
   const ours = new Lookahead(here);
   const theirs = new Lookahead(there);
@@ -100,7 +97,7 @@ export async function* compareVersions(
     const first = our === null || (their !== null && compareKeys(their.key, our.key) < 0);
     const key = (first ? their : our)?.key;
     if (key === undefined) return;
-    yield* compareKey(key, ours, theirs, places);
+    yield* compareKey(key, ours, theirs, sides);
   }
 }
 
@@ -112,15 +109,15 @@ export async function* compareVersions(
 export async function* compareContents(
   here: AsyncIterable<VersionHead>,
   there: AsyncIterable<ListedVersion>,
-  places: ComparedPlaces,
+  sides: ComparedSides,
   store: PlainStore,
 ): AsyncGenerator<VersionVerdict> {
   const theirs = new Lookahead(there);
   const ours = new Lookahead(here);
   const statusHere = (head: VersionHead): Status =>
-    head.replica === undefined ? statusOf(head, places) : undefined;
+    head.replica === undefined ? statusOf(head, sides) : undefined;
   const idsOf = ({ replication }: VersionHead): readonly string[] =>
-    lookUp(replication, places.destination)?.copyIds ?? [];
+    lookUp(replication, sides.destination)?.copyIds ?? [];
   const isCopied = (head: VersionHead): boolean =>
     !head.isDeleteMarker && statusHere(head) !== undefined && !isUnversioned(idsOf(head));
   let contents: KeyContents | null = null;
@@ -136,7 +133,8 @@ export async function* compareContents(
     if (status !== undefined) {
       const judge = (listed: KeyContents): Verdict =>
         openVerdict(status) ?? verdictIn(listed, our, idsOf(our), isOverCopy);
-      // The listing of the bucket may be unordered or incomplete, and a repair would add duplicates.
+      // Relist the key: the bucket listing may be unordered or incomplete, and a needless repair
+      // would add duplicates.
       if (status === 'COMPLETED' && (contents.top === null || judge(contents) !== 'equal'))
         contents = await relisted(contents, store);
       verdict = judge(contents);
@@ -230,12 +228,12 @@ function verdictIn(
   return isTopChecked || present.some((id) => id === top?.versionId) ? 'equal' : 'different';
 }
 
-/** MinIO gives the id `null` to each copy of a key that ends in a slash. */
+/** True if the last copy has the id `null`, as MinIO assigns for keys that end in a slash. */
 function isUnversioned(copyIds: readonly string[]): boolean {
   return copyIds.at(-1) === 'null';
 }
 
-/** Somebody may have put the same bytes there before the rules began. */
+/** True if the store's current version differs from ours. An equal one may predate the rules. */
 function servesOther(top: ListedVersion | null, our: VersionHead): boolean {
   return top !== null && !top.isDeleteMarker && (our.isDeleteMarker || top.etag !== our.etag);
 }
@@ -248,14 +246,14 @@ async function* compareKey(
   key: string,
   ours: Lookahead<VersionHead>,
   theirs: Lookahead<RemoteVersion>,
-  places: ComparedPlaces,
+  sides: ComparedSides,
 ): AsyncGenerator<VersionVerdict> {
   const pairs = new Pairing();
   const [newest, top] = [await ours.peek(), await theirs.peek()];
   const servesOurs =
-    top?.key === key && !top.isDeleteMarker && top.attributes.replica.region === places.region;
+    top?.key === key && !top.isDeleteMarker && top.attributes.replica.region === sides.region;
   const judge = (pair: Pair): VersionVerdict => {
-    const found = verdictOf(pair, places);
+    const found = verdictOf(pair, sides);
     if (!servesOurs || found.verdict !== 'not-requested' || pair.our !== newest) return found;
     return { ...found, verdict: uncopiedVerdict(required(newest, 'version')) };
   };
@@ -274,24 +272,24 @@ interface Pair {
   readonly isInOrder: boolean;
 }
 
-interface Placed<Version> {
+interface Indexed<Version> {
   readonly version: Version;
-  readonly place: number;
+  readonly index: number;
 }
 
 /** Finds the pairs of versions of one key by their ids. */
 class Pairing {
-  readonly #ours = new Map<string, Placed<VersionHead>>();
-  readonly #theirs = new Map<string, Placed<RemoteVersion>>();
-  #place = 0;
+  readonly #ours = new Map<string, Indexed<VersionHead>>();
+  readonly #theirs = new Map<string, Indexed<RemoteVersion>>();
+  #index = 0;
   #last = { our: -1, their: -1 };
 
   /** Takes the next version of each side. Returns the pairs that are complete now. */
   add(our: VersionHead | null, their: RemoteVersion | null): readonly Pair[] {
-    const place = this.#place;
-    this.#place += 1;
-    if (our !== null) this.#ours.set(our.versionId, { version: our, place });
-    if (their !== null) this.#theirs.set(their.versionId, { version: their, place });
+    const index = this.#index;
+    this.#index += 1;
+    if (our !== null) this.#ours.set(our.versionId, { version: our, index });
+    if (their !== null) this.#theirs.set(their.versionId, { version: their, index });
     const found = new Set([our?.versionId, their?.versionId]);
     const pairs = [...found].flatMap((id) => (id === undefined ? [] : this.#pairOf(id)));
     return [...pairs, ...this.#takeRest(UNPAIRED_MAX)];
@@ -307,12 +305,12 @@ class Pairing {
     if (our === undefined || their === undefined) return [];
     this.#ours.delete(id);
     this.#theirs.delete(id);
-    const isInOrder = our.place > this.#last.our && their.place > this.#last.their;
-    if (isInOrder) this.#last = { our: our.place, their: their.place };
+    const isInOrder = our.index > this.#last.our && their.index > this.#last.their;
+    if (isInOrder) this.#last = { our: our.index, their: their.index };
     return [{ our: our.version, their: their.version, isInOrder }];
   }
 
-  /** Gives up the oldest versions without a partner until each side has only `limit` left. */
+  /** Evicts and returns the oldest unpaired versions until each side has at most `limit`. */
   #takeRest(limit: number): readonly Pair[] {
     const ours = takeFirst(this.#ours, this.#ours.size - limit);
     const theirs = takeFirst(this.#theirs, this.#theirs.size - limit);
@@ -323,7 +321,7 @@ class Pairing {
   }
 }
 
-function takeFirst<Version>(from: Map<string, Placed<Version>>, count: number): Version[] {
+function takeFirst<Version>(from: Map<string, Indexed<Version>>, count: number): Version[] {
   const taken: Version[] = [];
   for (const [id, { version }] of from) {
     if (taken.length >= count) break;
@@ -333,28 +331,28 @@ function takeFirst<Version>(from: Map<string, Placed<Version>>, count: number): 
   return taken;
 }
 
-function verdictOf(pair: Pair, places: ComparedPlaces): VersionVerdict {
+function verdictOf(pair: Pair, sides: ComparedSides): VersionVerdict {
   const { our, their, isInOrder } = pair;
   const { key = '', versionId = '' } = our ?? their ?? {};
   if (our === null || their === null) {
-    return { verdict: verdictOfSingle(pair, places), key, versionId, differences: [] };
+    return { verdict: verdictOfSingle(pair, sides), key, versionId, differences: [] };
   }
-  const differences = [...differencesOf(our, their, places), ...(isInOrder ? [] : ['order'])];
-  const unequal = openVerdict(statusOf(our, places)) ?? 'different';
+  const differences = [...differencesOf(our, their, sides), ...(isInOrder ? [] : ['order'])];
+  const unequal = openVerdict(statusOf(our, sides)) ?? 'different';
   return { verdict: differences.length === 0 ? 'equal' : unequal, key, versionId, differences };
 }
 
-function verdictOfSingle({ our, their }: Pair, places: ComparedPlaces): Verdict {
+function verdictOfSingle({ our, their }: Pair, sides: ComparedSides): Verdict {
   if (our === null) {
-    const isCopy = their?.attributes.replica.region === places.region;
+    const isCopy = their?.attributes.replica.region === sides.region;
     return isCopy ? 'deleted-here' : 'written-there';
   }
-  const status = statusOf(our, places);
+  const status = statusOf(our, sides);
   if (status !== undefined) return openVerdict(status) ?? 'missing';
   return our.replica === undefined ? 'not-requested' : 'deleted-there';
 }
 
-function statusOf({ replication }: VersionHead, { destination }: ComparedPlaces): Status {
+function statusOf({ replication }: VersionHead, { destination }: ComparedSides): Status {
   return lookUp(replication, destination)?.status;
 }
 
@@ -364,8 +362,8 @@ function openVerdict(status: Status): Verdict | null {
 }
 
 /**
- * The time of a change only decides between changes, and the states of other copies stay at home.
- * The origin is compared by itself.
+ * Attributes that may differ between regions, such as change times and replication states. The
+ * origin (`replica`) is compared separately.
  */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'changed',
@@ -378,10 +376,10 @@ const NOT_COMPARED: ReadonlySet<string> = new Set([
 function differencesOf(
   our: VersionHead,
   their: RemoteVersion,
-  places: ComparedPlaces,
+  sides: ComparedSides,
 ): readonly string[] {
   const { attributes } = their;
-  const expected = expectedCopy(our, places);
+  const expected = expectedCopy(our, sides);
   const isOwnedByBucket = [attributes.owner, expected.owner].includes(BUCKET_OWNER);
   const names = new Set([...Object.keys(expected), ...Object.keys(attributes)]);
   const others = [...names].filter((name) => {
@@ -407,7 +405,7 @@ function differencesOf(
   ];
 }
 
-/** The time when the copy arrived does not count. */
+/** Compares two replica origins, ignoring the arrival time. */
 function isSameOrigin(a: ReplicaOrigin, b: ReplicaOrigin): boolean {
   const compared = ['region', 'versionId', 'sequence', 'lastModifiedMs'] as const;
   return compared.every((name) => a[name] === b[name]);
@@ -416,7 +414,7 @@ function isSameOrigin(a: ReplicaOrigin, b: ReplicaOrigin): boolean {
 /** The attributes that the copy of a version should have (R-15). */
 function expectedCopy(
   head: VersionHead,
-  { region, destination, rules }: ComparedPlaces,
+  { region, destination, rules }: ComparedSides,
 ): ReplicaAttributes {
   const id = lookUp(head.replication, destination)?.rule;
   const { storageClass = head.storageClass, overridesOwner = false } =
@@ -429,7 +427,7 @@ function expectedCopy(
 /** Reads a list one version ahead. */
 class Lookahead<Version extends { readonly key: string }> {
   readonly #versions: AsyncIterator<Version>;
-  /** Null at the end; undefined when it was not read yet. */
+  /** The peeked version. Null at the end of the list; undefined if not read yet. */
   #next: Version | null | undefined;
 
   constructor(versions: AsyncIterable<Version>) {

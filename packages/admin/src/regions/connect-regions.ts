@@ -2,16 +2,16 @@ import { invalidArgument, StoreError, withTimeout } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import type { AdminCaller } from '../api/admin-caller';
-import { ANSWER_TIMEOUT_MS, VIEW_POLL_MS } from '../cluster-access';
+import { RESPONSE_TIMEOUT_MS, VIEW_POLL_MS } from '../cluster-access';
 import type { RegionAccess } from './region-switch';
 
-/** Enough to connect, and for a region without a quorum to say so. */
-const CONTACT_TIMEOUT_MS = 3 * ANSWER_TIMEOUT_MS;
-const RETRY_MS_MAX = 2 * ANSWER_TIMEOUT_MS;
+/** Timeout for contacting a region. It allows one without a quorum to report that. */
+const CONTACT_TIMEOUT_MS = 3 * RESPONSE_TIMEOUT_MS;
+const RETRY_MS_MAX = 2 * RESPONSE_TIMEOUT_MS;
 
 /** The admin API of a region whose name is not known yet. */
 export interface RegionEndpoint extends Pick<AdminCaller, 'call'> {
-  /** What the operator wrote: a URL, a profile or a path. */
+  /** The endpoint as the operator gave it: a URL, a profile or a path. */
   readonly label: string;
 }
 
@@ -37,7 +37,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
     if (found === null) return unreachable(inferred ?? endpoint.label);
     return {
       name: found.name,
-      // A switch reads the state only before its first change.
+      // The cached state is enough: a switch reads it only before its first change.
       state: () => Promise.resolve(found.state),
       async setMode(mode) {
         await retrying(() => endpoint.call('SetRegionMode', { mode }), clock);
@@ -60,7 +60,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
 
 async function contact(endpoint: RegionEndpoint, clock: Clock) {
   try {
-    // A busy region is not lost, and must be fenced.
+    // Retry on overload: a busy region is not lost, and must be fenced.
     const isBusy = (error: StoreError): boolean => error.code === 'OVERLOADED';
     const asked = retrying(() => endpoint.call('GetRegion', {}), clock, isBusy);
     return { endpoint, found: await withTimeout(asked, CONTACT_TIMEOUT_MS, clock), note: null };

@@ -1,4 +1,4 @@
-/** Which region takes the writes. */
+/** Operations that show and change which region accepts writes. */
 import * as z from 'zod';
 
 import { reads, text, timeLimitSeconds, withoutQuorum, writes } from '../operation';
@@ -8,7 +8,7 @@ import { describeRegions, failOver, switchOver } from './region-switch';
 import type { AwaitedCopies, RegionAccess } from './region-switch';
 
 export const REGION_OPERATIONS = {
-  /** `state` is null without a quorum. `peers` are the regions that this one replicates to. */
+  /** Returns this region's name, `state` (null without a quorum) and replication `peers`. */
   GetRegion: withoutQuorum(
     reads({}, async (call) => {
       const region = new ClusterRegion(call);
@@ -17,8 +17,8 @@ export const REGION_OPERATIONS = {
     }),
   ),
   GetRegionBacklog: reads({ to: text }, (call, { to }) => ownRegion(call).backlog(to)),
-  // These three remain for API clients of release 1.0, and see only this region. A switch among
-  // several regions runs in the client, which alone has the credentials for all of them.
+  // ListRegions, FailOver and SwitchOver remain for 1.0 clients, and see only this region. A
+  // multi-region switch runs in the client, which alone has every region's credentials.
   ListRegions: withoutQuorum(reads({}, (call) => describeRegions(regionsOf(call)))),
   FailOver: withoutQuorum(writes({ to: text }, (call, { to }) => failOver(regionsOf(call), to))),
   SwitchOver: withoutQuorum(
@@ -26,7 +26,7 @@ export const REGION_OPERATIONS = {
       switchOver(regionsOf(call), { ...input, timeLimitMs: 1_000 * input.timeLimitSeconds }, call),
     ),
   ),
-  /** Changes this region, without access to the others. */
+  /** Makes this region active or passive, without contacting the others. */
   SetRegionMode: writes({ mode: z.enum(['active', 'passive']) }, async (call, { mode }) => {
     const region = ownRegion(call);
     await region.setMode(mode);

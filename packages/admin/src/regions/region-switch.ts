@@ -7,7 +7,7 @@ import type { Call } from '../operation';
 export interface Backlog {
   readonly versions: number;
   readonly bytes: number;
-  /** When the oldest of these changes was made; null when there is none, or it is unknown. */
+  /** Time of the oldest unreplicated change; null if there is none, or it is unknown. */
   readonly sinceMs: number | null;
   /** Versions that will not arrive by themselves, because their copy failed for good. */
   readonly failedVersions: number;
@@ -19,37 +19,37 @@ export interface RecoveryPoint {
   readonly bucket: string;
   /** The region that sent the copies. */
   readonly from: string;
-  /** Every change that it acknowledged before this time has arrived. 0 when no time is known. */
+  /** Every change that region `from` acknowledged before this time has arrived. 0 if unknown. */
   readonly completeMs: number;
 }
 
-/** A region, as an operator changes it. Calls reject with UNAVAILABLE or TIMEOUT when it is out. */
+/** Admin access to one region. Calls reject with UNAVAILABLE or TIMEOUT while it is down. */
 export interface RegionAccess {
   readonly name: string;
-  /** Null when the region does not answer. */
+  /** Returns the region's mode and epoch, or null if it does not respond. */
   state(): Promise<RegionState | null>;
-  /** Resolves when no write can be added any more that the new mode forbids. */
+  /** Sets the region mode. Resolves once no write that the mode forbids can commit. */
   setMode(mode: RegionState['mode']): Promise<void>;
   backlog(to: string): Promise<Backlog>;
-  /** One for each bucket of this region. */
+  /** Returns each local bucket's recovery point for replication from region `from`. */
   recoveryPoints(from: string): Promise<readonly RecoveryPoint[]>;
 }
 
-/** What a switch found in a region that takes no writes any more. */
+/** The state of a region that a failover or switchover has switched away from. */
 export interface FormerRegion {
   readonly name: string;
-  /** Null when the region did not answer. It then could not be fenced either. */
+  /** Unreplicated changes. Null if the region did not respond, and so was not fenced. */
   readonly backlog: Backlog | null;
 }
 
 export interface SwitchReport {
   readonly active: string;
   readonly former: readonly FormerRegion[];
-  /** Empty unless a region did not answer. */
+  /** The new active region's recovery points for the regions that did not respond. */
   readonly recoveryPoints: readonly RecoveryPoint[];
 }
 
-/** A switch reports each region whose copies it waits for. */
+/** A switchover progress step: a region whose replication backlog it is waiting for. */
 export interface AwaitedCopies {
   readonly waitsFor: string;
   readonly backlog: Backlog;
@@ -57,15 +57,15 @@ export interface AwaitedCopies {
 
 type SwitchTools = Pick<Call<AwaitedCopies>, 'clock' | 'report'>;
 
-/** A switch stops the writes only when the copies are less than this behind. */
+/** Replication lag below which a switchover stops writes and drains the backlog. */
 const CAUGHT_UP_MS = 10_000;
 const POLL_MS = 1_000;
 
 /**
  * Makes `to` the only region that takes writes, at once. First fences the other regions that
- * answer, so that two regions never take writes, and reports what has not arrived.
+ * respond, so that two regions never take writes, and reports what has not arrived.
  *
- * @throws StoreError NOT_FOUND; UNAVAILABLE when `to` does not answer. Nothing has changed then.
+ * @throws StoreError NOT_FOUND; UNAVAILABLE when `to` does not respond. Nothing has changed then.
  *   Any later error says that it may have left no region active.
  */
 export async function failOver(
@@ -90,7 +90,7 @@ export async function failOver(
  * Makes `to` the only region that takes writes, and loses nothing: waits until the copies have
  * almost caught up, stops the writes, waits for the last copies, and goes on in `to`.
  *
- * @throws StoreError NOT_FOUND; UNAVAILABLE when a region does not answer; TIMEOUT when the copies
+ * @throws StoreError NOT_FOUND; UNAVAILABLE when a region does not respond; TIMEOUT when the copies
  *   do not arrive in time. The regions that took writes before then do so again, except `to`.
  *   If that rollback fails, the error says so.
  */
@@ -104,10 +104,10 @@ export async function switchOver(
   const active: RegionAccess[] = [];
   for (const region of others) {
     const state = await region.state();
-    if (state === null) throw silent(region.name);
+    if (state === null) throw unresponsive(region.name);
     if (state.mode === 'active') active.push(region);
   }
-  // A region that was lost takes writes when it returns, until somebody fences it.
+  // Fence the target region: one that was lost still accepts writes when it returns.
   if (active.length > 0) await target.setMode('passive');
   const { clock } = tools;
   const isCaughtUp = ({ versions, sinceMs }: Backlog): boolean =>
@@ -143,7 +143,7 @@ function interrupted(error: unknown): unknown {
   const detail = {
     ...error.detail,
     reason: `the switch was interrupted, and possibly no region takes writes: ${error.reason}`,
-    hint: 'run `azimuth region status`, and `azimuth region failover --to` a region that answers',
+    hint: 'run `azimuth region status`, and `azimuth region failover --to` a region that responds',
   };
   return new StoreError(error.code, detail, error);
 }
@@ -155,7 +155,7 @@ export function describeRegions(regions: readonly RegionAccess[]): Promise<Regio
   return Promise.all(regions.map((region) => statusOf(region, regions)));
 }
 
-/** `state` is null when the region does not answer. `backlogs` has what each other region lacks. */
+/** A region's `state` (null if unresponsive) and its backlog towards each other region. */
 async function statusOf(region: RegionAccess, regions: readonly RegionAccess[]) {
   const { name } = region;
   const state = await region.state();
@@ -172,14 +172,14 @@ async function chooseTarget(regions: readonly RegionAccess[], to: string) {
     const known = regions.map(({ name }) => name).join(', ');
     throw new StoreError('NOT_FOUND', { region: to, hint: `the regions are ${known}` });
   }
-  if ((await target.state()) === null) throw silent(to);
+  if ((await target.state()) === null) throw unresponsive(to);
   return { target, others: regions.filter((region) => region !== target) };
 }
 
-function silent(region: string): StoreError {
+function unresponsive(region: string): StoreError {
   return new StoreError('UNAVAILABLE', {
-    reason: `region ${region} does not answer`,
-    hint: 'nothing has changed; `azimuth region status` shows the regions that answer',
+    reason: `region ${region} does not respond`,
+    hint: 'nothing has changed; `azimuth region status` shows the regions that respond',
   });
 }
 

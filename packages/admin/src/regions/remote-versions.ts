@@ -17,12 +17,12 @@ import {
   parseTaggingResponse,
   textOf,
 } from '@azimuth/s3-protocol';
-import type { ListedVersion, S3Answer, S3Call } from '@azimuth/s3-protocol';
+import type { ListedVersion, S3ClientResponse, S3Call } from '@azimuth/s3-protocol';
 
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
 
-/** A version in another region, as a list for that purpose describes it. */
+/** A version in another Azimuth region, as its replica listing describes it. */
 export interface RemoteVersion extends Omit<
   ListedVersion,
   'isLatest' | 'lastModifiedMs' | 'replicaHeader'
@@ -31,7 +31,7 @@ export interface RemoteVersion extends Omit<
   readonly attributes: ReplicaAttributes;
 }
 
-/** What a comparison asks a plain S3 store beside its listing. */
+/** The lookups that a comparison makes in a plain S3 store, besides listing the bucket. */
 export interface PlainStore {
   /** Lists the versions of one key. */
   versionsOf(key: string): AsyncIterable<ListedVersion>;
@@ -43,7 +43,7 @@ export interface PlainStore {
 
 interface RemoteBucket {
   readonly bucket: string;
-  readonly send: (call: S3Call) => Promise<S3Answer>;
+  readonly send: (call: S3Call) => Promise<S3ClientResponse>;
   readonly clock: Clock;
 }
 
@@ -94,17 +94,18 @@ export function plainStore(remote: RemoteBucket): PlainStore {
 function versionPages(remote: RemoteBucket, prefix: string) {
   return listBucket(
     { operation: 'ListObjectVersions', prefix },
-    async (query) => (await ask(remote, { method: 'GET', path: `/${remote.bucket}`, query })).body,
+    async (query) =>
+      (await request(remote, { method: 'GET', path: `/${remote.bucket}`, query })).body,
   );
 }
 
-/** A version that never had tags costs no request. */
+/** True if the copy has the version's tags; null if denied. No request if it never had tags. */
 async function hasTagsOf(remote: RemoteBucket, head: VersionHead, copyId: string) {
   const ours = new Map(Object.entries(head.tags));
   if (ours.size === 0 && head.changed === undefined) return true;
   const path = `/${remote.bucket}/${encodeKey(head.key)}`;
   const query = `tagging=&versionId=${encodeValue(copyId)}`;
-  const { status, body } = await ask(remote, { method: 'GET', path, query }, [403, 404, 501]);
+  const { status, body } = await request(remote, { method: 'GET', path, query }, [403, 404, 501]);
   if (status === 403) return null;
   return isDeepStrictEqual(ours, new Map(Object.entries(parseTaggingResponse(body) ?? {})));
 }
@@ -126,7 +127,7 @@ async function hasLockOf(
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
   // A copy that was deleted meanwhile has no lock.
-  const { headers } = await ask(remote, { method: 'HEAD', path, query }, [404]);
+  const { headers } = await request(remote, { method: 'HEAD', path, query }, [404]);
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
   // Some stores drop the milliseconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
@@ -138,15 +139,15 @@ async function hasLockOf(
   );
 }
 
-async function ask(
+async function request(
   { send, clock }: RemoteBucket,
   call: S3Call,
   expectedStatuses: readonly number[] = [],
-): Promise<S3Answer> {
+): Promise<S3ClientResponse> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      const answer = await send(call);
-      return expectedStatuses.includes(answer.status) ? answer : requireSuccess(answer);
+      const response = await send(call);
+      return expectedStatuses.includes(response.status) ? response : requireSuccess(response);
     } catch (error) {
       const isTemporary = hasCode(error, 'UNAVAILABLE', 'TIMEOUT');
       if (!isTemporary || attempt === ATTEMPTS_MAX) throw error;
@@ -155,11 +156,11 @@ async function ask(
   }
 }
 
-function requireSuccess(answer: S3Answer): S3Answer {
-  const { status, body } = answer;
-  if (status === 200) return answer;
+function requireSuccess(response: S3ClientResponse): S3ClientResponse {
+  const { status, body } = response;
+  if (status === 200) return response;
   const code = textOf(body.toString(), 'Code');
-  const reason = `the other region answers ${code || String(status)}`;
+  const reason = `the other region returned ${code || String(status)}`;
   if (status >= 500) throw new StoreError('UNAVAILABLE', { reason });
   if (status !== 403) throw invalidArgument(reason);
   throw new StoreError('PERMISSION_DENIED', {

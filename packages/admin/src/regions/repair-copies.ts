@@ -13,21 +13,20 @@ const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
 
 /**
- * Asks again for the copies that a comparison finds missing, different or failed. From the first
- * gap to its end, a running scan keeps the bucket from having a recovery point. So a repair that is
- * cut off leaves the bucket without one.
+ * Requeues the copies that a comparison finds missing, different or failed. From the first gap
+ * until `finish`, an open scan suspends the bucket's recovery point, also after an interruption.
  */
 export class CopyRepair {
   readonly #cluster: ViewedCluster;
   readonly #bucket: BucketRecord;
   readonly #destination: string;
-  /** The ids of versions by key, newest first. */
+  /** Version ids waiting to be requeued, by key, newest first. */
   readonly #batch = new Map<string, string[]>();
   #batchVersions = 0;
   #requested = 0;
   #hasGap = false;
 
-  /** @throws StoreError INVALID_ARGUMENT when no worker would make the copies */
+  /** @throws StoreError INVALID_ARGUMENT if no replication rule has this destination */
   constructor(cluster: ViewedCluster, bucket: BucketRecord, destination: string) {
     if (!destinationsOf(bucket).includes(destination)) {
       throw invalidArgument(`bucket ${bucket.name} has no replication rule for ${destination}`);
@@ -37,7 +36,7 @@ export class CopyRepair {
     this.#destination = destination;
   }
 
-  /** Takes the verdicts in the order of the comparison. */
+  /** Queues a version for repair if its verdict needs one. Call it in comparison order. */
   async add({ verdict, key, versionId }: VersionVerdict): Promise<void> {
     if (!REPAIRED.has(verdict)) return;
     if (!this.#hasGap) await this.#record(true);
@@ -49,7 +48,7 @@ export class CopyRepair {
     this.#batchVersions += 1;
   }
 
-  /** Returns the number of versions for which it has asked. */
+  /** Flushes the last batch and closes the repair. Returns the number of requeued versions. */
   async finish(): Promise<number> {
     await this.#requestBatch();
     await this.#record(false);
@@ -72,7 +71,7 @@ export class CopyRepair {
     await metadata.root('SaveBucketScan', { ...at, revision: scan.revision, ...progress });
   }
 
-  /** Oldest first, because a plain S3 store orders versions by their arrival. */
+  /** Requeues the batch oldest first, because a plain S3 store orders versions by arrival. */
   async #requestBatch(): Promise<void> {
     await mapLimited([...this.#batch], KEYS_IN_PARALLEL, async ([key, versionIds]) => {
       for (const versionId of versionIds.reverse()) await this.#request(key, versionId);

@@ -1,4 +1,4 @@
-/** The copies of buckets in other regions. */
+/** Operations that inspect, verify and repair cross-region replication. */
 import { indexGroupsOf } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
 import { hasApplyVersion } from '@azimuth/records';
@@ -15,12 +15,12 @@ import { replicationReports } from './replication-status';
 import { destinationsOf, verifyCopies } from './verify-copies';
 
 const REQUEST = { bucket: text, timeLimitSeconds };
-/** Without a destination, all destinations of the rules are compared. */
+/** Input of a comparison. Without `destination`, it covers every rule's destination. */
 const COMPARED = { bucket: text, destination: text.optional() };
 
-/** Metadata nodes with an earlier apply version do not know replica horizons. */
+/** The first apply version that supports replica horizons. */
 const HORIZON_APPLY_VERSION = 28;
-/** The sequences of versions stop being safe integers in 2109. */
+/** A replica horizon date. Bounded, because version sequences exceed safe integers in 2109. */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
 /** The verdicts that replication should have prevented, or that may hide such a case. */
@@ -33,11 +33,11 @@ const FAULTS: readonly Verdict[] = [
   'unverified',
 ];
 
-/** The end of the comparison with one destination. */
+/** The summary of a comparison with one replication destination. */
 export interface ComparisonTotals {
   /** True when every copy is there. */
   readonly isEqual: boolean;
-  /** For a repair: the number of versions whose copies it has asked for again. */
+  /** For a repair: the number of versions that it requeued for replication. */
   readonly requested: number | undefined;
   readonly versions: Partial<Record<Verdict, number>>;
 }
@@ -55,7 +55,7 @@ export const REPLICATION_OPERATIONS = {
         clock.wallMs(),
       ),
   ),
-  /** Asks for copies of the versions that are older than the rules. */
+  /** Queues replication of the versions that predate the rules. */
   BackfillCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-backfill')),
   RetryCopies: writes(REQUEST, (call, input) => request(call, input, 'replication-retry')),
   /** Lets a bucket accept future-dated replicas up to the end of `day` (UTC). */
@@ -71,7 +71,7 @@ export const REPLICATION_OPERATIONS = {
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
 };
 
-/** Waits until the curator has asked for all copies. The copies themselves take longer. */
+/** Has the curator queue a bucket's copies. Waits for the queuing, not for the replication. */
 async function request(
   call: Call,
   input: Fields<typeof REQUEST>,

@@ -44,7 +44,7 @@ async function reportOf(
     .map(({ purpose, startedMs, result }) => ({
       purpose,
       startedMs,
-      /** The versions for which it has asked for copies so far. */
+      /** The versions that the scan has queued for replication so far. */
       requested: result ?? { versions: 0, bytes: 0 },
     }));
   const oldest = backlog.oldest.map((copy) => ({
@@ -53,11 +53,11 @@ async function reportOf(
   }));
   return {
     bucket: name,
-    /** All rules, and removed rules that have left copies undone. */
+    /** The backlog of each rule, including removed rules with unfinished copies. */
     rules: backlog.rules,
     /** For each destination that waits for copies, the version that waits longest. */
     oldest,
-    /** The curator asks for more copies of versions that are not new. */
+    /** Running curator scans that queue existing versions for replication. */
     scans,
     /** Destinations whose `verify --repair` still runs, or was cut off. */
     unrepaired: backlog.repair?.result ?? [],

@@ -1,5 +1,5 @@
-/** The buckets in other regions that the rules of a bucket may copy to. */
-import { invalidArgument, lookUp, sealText, StoreError } from '@azimuth/common';
+/** Operations on replication targets: the remote buckets that a bucket's rules may copy to. */
+import { invalidArgument, lookUp, encryptText, StoreError } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import { replicationOf, replicationTargetsOf, targetSecretPurpose } from '@azimuth/s3-protocol';
@@ -14,7 +14,7 @@ import type { Call, Fields } from '../operation';
 
 const BUCKET_NAME = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const REGION_NAME = /^[a-z0-9-]{1,32}$/;
-/** The document of a bucket's targets is limited, and so is the work for each version. */
+/** Maximum replication targets per bucket. Bounds their document and the work per version. */
 const TARGETS_MAX = 32;
 
 const TARGET = { bucket: text, destination: text };
@@ -23,7 +23,7 @@ const STATED_TARGET = {
   ...TARGET,
   endpoint: text,
   region: text,
-  /** Default: the kind that the target has, and `azimuth` for a new one. */
+  /** The remote store's type. Default: unchanged, or `azimuth` for a new target. */
   kind: z.enum(['azimuth', 's3']).optional(),
   accessKey: text,
   secretKey: text,
@@ -58,7 +58,7 @@ async function setTarget(call: Call, input: Fields<typeof STATED_TARGET>) {
   const bucket = await bucketNamed(call, name);
   const purpose = targetSecretPurpose(bucket.bucketId, destination);
   const kind = stated.kind ?? lookUp(replicationTargetsOf(bucket), destination)?.kind ?? 'azimuth';
-  const sealedSecretKey = sealText(rootKey, purpose, secretKey);
+  const sealedSecretKey = encryptText(rootKey, purpose, secretKey);
   const target = { ...stated, kind, endpoint, sealedSecretKey };
   const targets = { ...replicationTargetsOf(bucket), [destination]: target };
   if (Object.keys(targets).length > TARGETS_MAX) {
@@ -90,7 +90,7 @@ async function removeTarget(call: Call, { bucket: name, destination }: Fields<ty
   await storeTargets(call, bucket, targets);
 }
 
-/** @throws StoreError PRECONDITION_FAILED when the targets have changed since `bucket` was read */
+/** Replaces a bucket's targets. @throws StoreError PRECONDITION_FAILED on a concurrent change */
 export function storeTargets(
   cluster: WithMetadata,
   bucket: BucketRecord,
@@ -100,7 +100,7 @@ export function storeTargets(
   return configureBucket(cluster, bucket, 'replication-targets', stored, { ifUnchanged: true });
 }
 
-/** Returns only the origin, because S3 has no path before the name of a bucket. */
+/** Parses an http(s) URL without a path, and returns its origin. S3 endpoints have no path. */
 export function parseEndpoint(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   const isOrigin = url !== null && [url.origin, `${url.origin}/`].includes(url.href);

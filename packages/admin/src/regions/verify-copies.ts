@@ -1,4 +1,4 @@
-import { invalidArgument, lookUp, openSealedText, required } from '@azimuth/common';
+import { invalidArgument, lookUp, decryptText, required } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 import {
   replicationOf,
@@ -15,7 +15,7 @@ import { compareContents, compareVersions } from './compare-versions';
 import type { VersionVerdict } from './compare-versions';
 import { listedVersions, plainStore, remoteVersions } from './remote-versions';
 
-const SILENT_MS_MAX = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * Compares all versions of a bucket with those of a destination of its rules.
@@ -36,7 +36,7 @@ export async function* verifyCopies(
   }
   if (rootKey === null) {
     throw invalidArgument(
-      'the admin settings have no root key, which opens the secret key of the target',
+      'the admin settings have no root key, which decrypts the secret key of the target',
       'add `rootKey` with the value that the gateways have',
     );
   }
@@ -45,17 +45,17 @@ export async function* verifyCopies(
     url: target.endpoint,
     region: target.region,
     accessKey: target.accessKey,
-    secretKey: openSealedText(rootKey, purpose, target.sealedSecretKey),
+    secretKey: decryptText(rootKey, purpose, target.sealedSecretKey),
   };
-  const session = new S3Session(endpoint, cluster, { silentMsMax: SILENT_MS_MAX });
+  const session = new S3Session(endpoint, cluster, { idleTimeoutMs: IDLE_TIMEOUT_MS });
   try {
     const remote = { bucket: destination, send: (call: S3Call) => session.send(call), clock };
     const here = versionsHere(cluster, bucket);
     const rules = replicationOf(bucket)?.rules ?? [];
-    const places = { region: view.map().settings.region, destination, rules };
+    const sides = { region: view.map().settings.region, destination, rules };
     yield* target.kind === 'azimuth'
-      ? compareVersions(here, remoteVersions(remote), places)
-      : compareContents(here, listedVersions(remote), places, plainStore(remote));
+      ? compareVersions(here, remoteVersions(remote), sides)
+      : compareContents(here, listedVersions(remote), sides, plainStore(remote));
   } finally {
     session.close();
   }

@@ -9,11 +9,11 @@ import { jobsOf } from '../job-operations';
 import { keyringFaults } from '../keys/invalid-keys';
 import { rootKeyFaults } from '../keys/root-key-faults';
 import type { Call } from '../operation';
-import { pendingWindows } from '../past/window-operations';
+import { pendingWindows } from '../rewind/window-operations';
 import { collectStatus } from './collect-status';
 import { healthOf } from './health';
 
-/** The status of the cluster with all that an operator must know besides, and its verdict. */
+/** Returns the cluster status, its operational faults, and the overall health verdict. */
 export async function checkHealth(call: Call) {
   const collected = await collectStatus(call);
   const overloads = collected.clusterId === null ? [] : await admissionFaults(call);

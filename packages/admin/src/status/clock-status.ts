@@ -3,7 +3,7 @@ import { counted } from '@azimuth/common';
 import { CLOCK_TOLERANCE_MS } from '@azimuth/records';
 import type { ClockJump, MetadataStatus } from '@azimuth/records';
 
-import { rootLeaderOf } from '../metadata-answers';
+import { rootLeaderOf } from '../metadata-status';
 
 type ClockSummary = ReturnType<typeof summarizeClocks>;
 

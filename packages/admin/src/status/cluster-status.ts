@@ -5,7 +5,7 @@ import {
   intentsOf,
   isBeyondParity,
   isDiskReadable,
-  isGroupWhole,
+  isGroupWritable,
   isLossAccepted,
   isVacant,
   TopologyCache,
@@ -20,49 +20,49 @@ import {
   raftGroupsOf,
   rootLeaderOf,
   votersOf,
-} from '../metadata-answers';
-import type { MetadataAnswers } from '../metadata-answers';
+} from '../metadata-status';
+import type { MetadataResponses } from '../metadata-status';
 import { summarizeClocks } from './clock-status';
 import { durabilityStatement, isOfOneZoneClass } from './durability-statement';
-import type { RepairAnswers } from './durability-statement';
+import type { RepairSample } from './durability-statement';
 import { blobsBeyondRepair, outagesOf, waitingShare } from './outages';
 import { summarizeScrub } from './scrub-status';
-import type { ScrubAnswer } from './scrub-status';
+import type { DiskScrubProgress } from './scrub-status';
 
 export type OutboxCounts = IndexQueries['CountOutbox']['result'];
 
-/** The answers of the cluster. Null means that a question was not answered. */
-export interface ClusterAnswers extends MetadataAnswers {
+/** The raw responses that the cluster status is built from. Null means no response. */
+export interface ClusterResponses extends MetadataResponses {
   readonly map: ClusterMap | null;
   readonly outboxes: readonly { readonly group: string; readonly counts: OutboxCounts | null }[];
-  /** Shards on disks that cannot be read now, estimated from the other disks of their groups. */
+  /** Shards on unreadable disks, estimated from the other disks of their placement groups. */
   readonly unreadableShards: number | null;
   /**
    * Corrupt shards that are still referenced, by disk. A disk without an entry counts all of its
    * corrupt shards.
    */
   readonly corruptShards: ReadonlyMap<DiskId, number>;
-  readonly repairs: RepairAnswers | null;
+  readonly repairs: RepairSample | null;
   /** Progress of the repair; null when it is unknown. */
   readonly repair: RepairRecord | null;
-  /** Scrub progress of the disks whose nodes answer. */
-  readonly scrubs: readonly ScrubAnswer[];
-  /** Time of the answers. */
+  /** Scrub progress of the disks whose nodes respond. */
+  readonly scrubs: readonly DiskScrubProgress[];
+  /** Wall time at which the responses were collected. */
   readonly nowMs: number;
 }
 
 export type ClusterStatus = ReturnType<typeof summarizeCluster>;
 export type SlotWork = ReturnType<typeof slotWorkOf>;
 
-/** The repair of whole slots. Their shards are in no outbox, so the curator counts none. */
+/** Counts moving and unreadable shard slots. They are in no outbox, so the curator omits them. */
 export function slotWorkOf(map: ClusterMap | null) {
   if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
-  const damaged = unreadableSlots(map);
+  const degraded = unreadableSlots(map);
   return {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
-    unreadable: sumOf(damaged.map(({ slots }) => slots.length)),
-    /** Groups with too few readable slots to rebuild the others. */
-    groupsWithoutSources: damaged.filter(({ group }) => !canMove(map, group)).length,
+    unreadable: sumOf(degraded.map(({ slots }) => slots.length)),
+    /** Placement groups with too few readable shard slots to rebuild the others. */
+    groupsWithoutSources: degraded.filter(({ group }) => !canMove(map, group)).length,
   };
 }
 
@@ -73,26 +73,26 @@ function countBeyondParity(map: ClusterMap | null): number {
   ).length;
 }
 
-/** False when some data cannot be read, or when a part of the cluster does not answer. */
+/** False when some data cannot be read, or when a part of the cluster does not respond. */
 export function servesAllData({ shardsMissing, durability }: ClusterStatus): boolean {
   return shardsMissing !== null && durability !== null && durability.losses.length > 0;
 }
 
-/** Builds the status from the answers. Pure. */
-export function summarizeCluster(answers: ClusterAnswers) {
-  const { map, statuses, outboxes } = answers;
+/** Builds the status from the responses. Pure. */
+export function summarizeCluster(responses: ClusterResponses) {
+  const { map, statuses, outboxes } = responses;
   const storage = map === null ? [] : storageNodes(map, statuses);
-  const metadata = metadataNodes(answers);
-  const toRepair = answers.repairs?.entries;
+  const metadata = metadataNodes(responses);
+  const toRepair = responses.repairs?.entries;
   const sum = (name: keyof OutboxCounts): number =>
     sumOf(outboxes.map(({ counts }) => counts?.[name] ?? 0));
   const corrupt = storage
     .filter(({ state }) => state === 'up')
     .flatMap(({ disks }) => disks)
-    .map((disk) => answers.corruptShards.get(disk.diskId) ?? disk.corruptShards);
+    .map((disk) => responses.corruptShards.get(disk.diskId) ?? disk.corruptShards);
   const isKnown =
     map !== null &&
-    answers.unreadableShards !== null &&
+    responses.unreadableShards !== null &&
     outboxes.length === map.settings.indexGroups &&
     outboxes.every(({ counts }) => counts !== null);
   return {
@@ -100,21 +100,23 @@ export function summarizeCluster(answers: ClusterAnswers) {
     region: map?.settings.region ?? null,
     zones: zoneStatuses(map, storage, metadata),
     metadata,
-    raftGroups: raftGroups(answers),
+    raftGroups: raftGroups(responses),
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
     /** Placement groups with more disks gone than parity, until an operator accepts the loss. */
     groupsBeyondParity: countBeyondParity(map),
     /** The losses that all data survives now. */
-    durability: map === null ? null : durabilityStatement({ ...answers, map }),
+    durability: map === null ? null : durabilityStatement({ ...responses, map }),
     backlog: {
       ...countOutboxEntries(sum),
       waitingShare: map === null ? null : waitingShare(map, toRepair),
       blobsBeyondRepair: blobsBeyondRepair(map, toRepair),
     },
     outages:
-      map === null ? [] : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: answers.nowMs }),
+      map === null
+        ? []
+        : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: responses.nowMs }),
     /** Stored data that metadata nodes had to rebuild, newest last. */
     findings: statuses
       .flatMap(({ nodeId, findings }) => findings.map((finding) => ({ ...finding, nodeId })))
@@ -125,19 +127,19 @@ export function summarizeCluster(answers: ClusterAnswers) {
     ),
     haltedGroups: haltedGroups(statuses),
     clock: summarizeClocks(statuses),
-    repair: answers.repair,
-    scrub: map === null ? [] : summarizeScrub(map, answers.scrubs),
+    repair: responses.repair,
+    scrub: map === null ? [] : summarizeScrub(map, responses.scrubs),
     /** Shards to rebuild, corrupt shards, and shards on unreadable disks; null when unknown. */
     shardsMissing: isKnown
-      ? sum('missingShards') + answers.unreadableShards + sumOf(corrupt)
+      ? sum('missingShards') + responses.unreadableShards + sumOf(corrupt)
       : null,
   };
 }
 
 /**
- * Slots that cannot be read now, by group. Their shards count as missing until the disk is back.
- * Groups of the class ONEZONE_IA that are out as a whole do not count: the class allows that, and
- * no disk can say whether they have any object.
+ * Unreadable shard slots by placement group. Their shards count as missing until the disk returns.
+ * Entirely unavailable ONEZONE_IA groups are omitted: the class allows that, and no disk can tell
+ * whether they hold any object.
  */
 export function unreadableSlots(map: ClusterMap) {
   return unreadable.get(map, '', () => findUnreadableSlots(map));
@@ -146,7 +148,7 @@ export function unreadableSlots(map: ClusterMap) {
 const unreadable = new TopologyCache<ReturnType<typeof findUnreadableSlots>>();
 
 function findUnreadableSlots(map: ClusterMap) {
-  // A vacant group has no blobs, and may have no other disk that could say so.
+  // Skip vacant placement groups: they hold no blobs, but may have no readable disk to confirm it.
   return [...map.groups.values()]
     .filter((group) => !isVacant(map, group))
     .map((group) => ({
@@ -157,7 +159,7 @@ function findUnreadableSlots(map: ClusterMap) {
     .filter(({ group, slots }) => !isOfOneZoneClass(group) || slots.length < group.slots.length);
 }
 
-function metadataNodes({ metadataNodes: known, statuses }: MetadataAnswers) {
+function metadataNodes({ metadataNodes: known, statuses }: MetadataResponses) {
   return known.map(({ nodeId, zone, state, mayLead }) => ({
     nodeId,
     zone,
@@ -180,7 +182,7 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]) {
     nodeId: node.nodeId,
     zone: node.zone,
     state: node.state,
-    /** The directories of its disks that are down, if it has reported any. */
+    /** The directories of the node's failed disks, if it has reported any. */
     ...downPathsOf(heard.get(node.nodeId)),
     disks: [...map.disks.values()]
       .filter((disk) => disk.nodeId === node.nodeId)
@@ -198,10 +200,10 @@ function storageNodes(map: ClusterMap, statuses: readonly MetadataStatus[]) {
               ? (intentsOf(map, disk.diskId)[0]?.kind ?? null)
               : 'drained',
           capacityBytes: disk.capacityBytes,
-          /** Null when the root leader has received no heartbeat from the node. */
+          /** Bytes in use; null if the root leader has received no heartbeat from the node. */
           usedBytes: seen?.usedBytes ?? null,
           shardCount: seen?.shardCount ?? null,
-          /** As the node reports them; some may belong to deleted objects. */
+          /** Corrupt shards as the node reports them. Some may belong to deleted objects. */
           corruptShards: seen?.corruptShards ?? 0,
         };
       }),
@@ -225,7 +227,7 @@ function zoneStatuses(
     const metadataNodesUp = voters.filter(({ isReachable }) => isReachable).length;
     return {
       zone,
-      /** The metadata nodes decide only when no storage node of the zone is known. */
+      /** Up if a storage node is up or, in a zone without any, if a metadata node is. */
       state: (ofZone.length > 0 ? up.length : metadataNodesUp) > 0 ? 'up' : 'down',
       /** What an operator requested: `maintenance`, `drain`, …; null in service. */
       intent: map?.intents?.get(intentKey('zone', zone))?.kind ?? null,
@@ -237,10 +239,10 @@ function zoneStatuses(
   });
 }
 
-function raftGroups(answers: MetadataAnswers) {
-  return raftGroupsOf(answers).map((name) => {
-    const voters = votersOf(answers, name).map(({ nodeId }) => nodeId);
-    const views = answers.statuses.flatMap(({ nodeId, groups }) =>
+function raftGroups(responses: MetadataResponses) {
+  return raftGroupsOf(responses).map((name) => {
+    const voters = votersOf(responses, name).map(({ nodeId }) => nodeId);
+    const views = responses.statuses.flatMap(({ nodeId, groups }) =>
       groups.filter(({ group }) => group === name).map((view) => ({ ...view, nodeId })),
     );
     const applied = views
@@ -248,8 +250,7 @@ function raftGroups(answers: MetadataAnswers) {
       .map((view) => view.lastApplied);
     const term = Math.max(0, ...views.map((view) => view.term));
     const commitIndex = Math.max(0, ...views.map((view) => view.commitIndex));
-    // Only the leader of the newest term counts: an old leader may not know yet that it lost its
-    // role.
+    // Only the newest term's leader counts: a deposed leader may not know it yet.
     const leader = views.find((view) => view.role === 'leader' && view.term === term);
     return {
       group: name,
@@ -257,7 +258,7 @@ function raftGroups(answers: MetadataAnswers) {
       voters,
       term,
       commitIndex,
-      /** Entries that the slowest answering voter has not applied yet. */
+      /** Entries that the slowest responding voter has not applied yet. */
       applyLag: commitIndex - Math.min(commitIndex, ...applied),
     };
   });
@@ -273,7 +274,7 @@ function countGroups(map: ClusterMap | null) {
   for (const group of map.groups.values()) {
     if (isVacant(map, group)) continue;
     if (group.isReduced) counts.reduced += 1;
-    else if (isGroupWhole(map, group) && group.backfill === null) counts.whole += 1;
+    else if (isGroupWritable(map, group) && group.backfill === null) counts.whole += 1;
     else counts.degraded += 1;
   }
   return counts;

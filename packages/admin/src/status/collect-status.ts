@@ -4,23 +4,20 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId, PlacementGroup } from '@azimuth/placement';
 import type { RepairRecord } from '@azimuth/records';
 
-import { ANSWER_TIMEOUT_MS, IN_TIME, PARALLEL_MAX } from '../cluster-access';
+import { IN_TIME, PARALLEL_MAX, RESPONSE_TIMEOUT_MS } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
-import { askMetadataNodes } from '../metadata-answers';
+import { queryMetadataNodes } from '../metadata-status';
 import { summarizeCluster, unreadableSlots } from './cluster-status';
 import type { ClusterStatus } from './cluster-status';
+import { collectRepairs } from './collect-repairs';
 import { countCorruptShards } from './corrupt-shards';
-import { collectRepairs } from './repair-answers';
 
-/**
- * Queries all parts of the cluster in parallel. A part that does not answer is unknown, not an
- * error.
- */
+/** Queries all cluster components concurrently. An unresponsive one is unknown, not an error. */
 export async function collectStatus(cluster: ClusterAccess): Promise<ClusterStatus> {
   const { metadata, storage } = cluster;
   const [map, { metadataNodes, statuses }] = await Promise.all([
-    cluster.map(ANSWER_TIMEOUT_MS),
-    askMetadataNodes(cluster),
+    cluster.map(RESPONSE_TIMEOUT_MS),
+    queryMetadataNodes(cluster),
   ]);
   const groups = map === null ? [] : indexGroupsOf(map);
   const nodesUp = [...(map?.nodes.values() ?? [])].filter(({ state }) => state === 'up');
@@ -34,7 +31,7 @@ export async function collectStatus(cluster: ClusterAccess): Promise<ClusterStat
     map === null ? null : countUnreadableShards(cluster, map),
     map === null ? new Map<DiskId, number>() : countCorruptShards(cluster, map, statuses),
     collectRepairs(cluster, groups),
-    // Without a map `root` does not serve, and the question would only wait for its timeout.
+    // Without a map the root group is unavailable, so the query would only time out.
     map === null ? null : readRepair(cluster).catch(() => null),
     mapLimited(nodesUp, PARALLEL_MAX, (node) => storage.scrubsOf(node)),
   ]);
@@ -52,27 +49,26 @@ export async function collectStatus(cluster: ClusterAccess): Promise<ClusterStat
   });
 }
 
-/** Reads the last report of the curator; null before its first one. */
+/** Reads the curator's last repair report; null before its first one. */
 export function readRepair({ metadata }: ClusterAccess): Promise<RepairRecord | null> {
   return metadata.queryRoot('GetRepair', {}, IN_TIME);
 }
 
 /**
- * Estimates the shards on disks that cannot be read. Each blob of a group has one shard on every
- * slot, so another slot of the group has the same count. We use the fullest slot because others may
- * lack some shards.
+ * Estimates the shards on unreadable disks. Each blob has one shard in every slot of its placement
+ * group, so the fullest readable slot gives the count. Others may lack some shards.
  */
 async function countUnreadableShards(
   { storage }: ClusterAccess,
   map: ClusterMap,
 ): Promise<number | null> {
-  const damaged = unreadableSlots(map);
+  const degraded = unreadableSlots(map);
   const held = await countShardsOn(
     storage,
     map,
-    damaged.map(({ group }) => group),
+    degraded.map(({ group }) => group),
   );
-  const counts = damaged.map(({ group, slots }) => {
+  const counts = degraded.map(({ group, slots }) => {
     const known = group.slots.flatMap((diskId) => held.get(diskId) ?? []);
     const fullest = Math.max(...known.map((ofDisk) => ofDisk.get(group.pgId) ?? 0));
     return known.length === 0 ? null : fullest * slots.length;
@@ -80,7 +76,7 @@ async function countUnreadableShards(
   return counts.every((count) => count !== null) ? sumOf(counts) : null;
 }
 
-/** Asks the readable disks of some groups for their counters; null for one that does not answer. */
+/** Shard counts from the readable disks of some placement groups; null for an unresponsive disk. */
 export async function countShardsOn(
   storage: ClusterAccess['storage'],
   map: ClusterMap,

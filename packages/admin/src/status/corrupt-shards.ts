@@ -7,7 +7,7 @@ import type { MetadataStatus } from '@azimuth/records';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** A disk with more findings keeps the count that its node reports. */
+/** Maximum findings resolved per disk. Beyond it, the node's own corrupt shard count is used. */
 const FINDINGS_MAX = 1_000;
 
 /**
@@ -15,7 +15,7 @@ const FINDINGS_MAX = 1_000;
  * object, which waits for garbage collection, and a shard on a disk that is not its slot. Neither
  * protects any data.
  *
- * A disk has no entry when its heartbeat reports no corrupt shards, when it did not answer, or when
+ * A disk has no entry when its heartbeat reports no corrupt shards, when its query failed, or when
  * some of its findings could not be resolved. An unresolved finding never counts as unreferenced.
  */
 export async function countCorruptShards(
@@ -29,8 +29,7 @@ export async function countCorruptShards(
     async ({ diskId, node }) => {
       const findings = await cluster.storage.findingsOf(node, diskId, FINDINGS_MAX);
       if (findings === null || findings.length >= FINDINGS_MAX) return null;
-      // An unreadable index entry does not name its group. Count its shard, because it may be in
-      // place.
+      // An unreadable index entry has no placement group. Count its shard, since it may be in use.
       const inPlace = findings.filter(
         ({ pgId, shardIndex }) => (map.groups.get(pgId)?.slots[shardIndex] ?? diskId) === diskId,
       );

@@ -13,8 +13,8 @@ import {
 import type { ClusterMap, PlacementGroup, SurvivedLosses } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-import { raftGroupsOf, votersOf } from '../metadata-answers';
-import type { MetadataAnswers } from '../metadata-answers';
+import { raftGroupsOf, votersOf } from '../metadata-status';
+import type { MetadataResponses } from '../metadata-status';
 
 /** Maximum entries shown of a long list. The totals count all entries. */
 const GROUPS_SHOWN_MAX = 200;
@@ -29,28 +29,28 @@ export interface LossStatement {
 
 export type DurabilityStatement = ReturnType<typeof durabilityStatement>;
 export type GroupAtRisk = ReturnType<typeof groupAtRisk>;
-export type BlobAtRisk = ReturnType<typeof blobsBelowPromise>[number];
+export type BlobAtRisk = ReturnType<typeof degradedBlobs>[number];
 export type MetadataDurability = ReturnType<typeof metadataDurability>[number];
 
-/** All groups of one profile. `losses` is the result of the weakest group. */
+/** Durability of all placement groups with one profile. `losses` is that of the weakest. */
 export interface ProfileDurability extends LossStatement {
   readonly profile: string;
   readonly isReduced: boolean;
-  /** True when each group is stored in a single zone (class ONEZONE_IA) and is lost with it. */
+  /** True if each placement group lies in one zone (class ONEZONE_IA) and is lost with it. */
   readonly isOneZone: boolean;
   readonly groups: number;
-  /** Maximum slots that one group has in each zone. */
+  /** Maximum shard slots that one placement group has in each zone. */
   readonly slotsByZone: Readonly<Record<string, number>>;
 }
 
-/** The input for a durability statement. Null means that a question was not answered. */
-export interface DurabilityAnswers extends MetadataAnswers {
+/** The input for a durability statement. Null means that a query got no response. */
+export interface DurabilityInputs extends MetadataResponses {
   readonly map: ClusterMap;
-  readonly repairs: RepairAnswers | null;
+  readonly repairs: RepairSample | null;
 }
 
 /** Repair work of all index groups: a part of the entries, and the total number. */
-export interface RepairAnswers {
+export interface RepairSample {
   readonly entries: readonly OutboxEntry[];
   readonly total: number;
   /** Bucket and key by blob id. */
@@ -60,13 +60,13 @@ export interface RepairAnswers {
 /**
  * Computes what the whole cluster survives, from its weakest placement group and Raft group. Pure.
  * `losses` covers the metadata and all data that is spread over the zones. The fields about blobs
- * are null when an index group does not answer.
+ * are null when an index group does not respond.
  */
-export function durabilityStatement(answers: DurabilityAnswers) {
-  const { map, repairs } = answers;
+export function durabilityStatement(responses: DurabilityInputs) {
+  const { map, repairs } = responses;
   const ofGroups = statements.get(map, '', () => statementOfGroups(map));
-  const blobsAtRisk = repairs === null ? null : blobsBelowPromise(map, repairs);
-  const metadata = metadataDurability(answers);
+  const blobsAtRisk = repairs === null ? null : degradedBlobs(map, repairs);
+  const metadata = metadataDurability(responses);
   const blobs = (blobsAtRisk ?? []).map((blob) => ({
     ...blob,
     isOneZone: isOfOneZoneClass(map.groups.get(blob.pgId)),
@@ -80,7 +80,7 @@ export function durabilityStatement(answers: DurabilityAnswers) {
     ...ofGroups,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
-    /** `losses` covers only the inspected blobs. */
+    /** Number of repair entries inspected. `losses` covers only those blobs. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
   };
@@ -90,7 +90,7 @@ const statements = new TopologyCache<ReturnType<typeof statementOfGroups>>();
 
 function statementOfGroups(map: ClusterMap) {
   const kinds = kindsOf(map);
-  const atRisk = groupsBelowPromise(map, kinds);
+  const atRisk = degradedGroups(map, kinds);
   return {
     profiles: kinds.map(durabilityOfKind),
     groupsAtRisk: atRisk.slice(0, GROUPS_SHOWN_MAX).map(({ group }) => groupAtRisk(map, group)),
@@ -116,7 +116,7 @@ export function profileDurability(
 
 type Kind = ReturnType<typeof kindsOf>[number];
 
-/** The groups that may hold data, by profile, and within that by what they survive. */
+/** Classifies the non-vacant placement groups by profile, and then by the losses they survive. */
 function kindsOf(map: ClusterMap, isIncluded: (pgId: number) => boolean = () => true) {
   const all = [...map.groups.values()].filter(
     (group) => isIncluded(group.pgId) && !isVacant(map, group),
@@ -144,16 +144,16 @@ function durabilityOfKind({ groups, classes }: Kind): ProfileDurability {
   };
 }
 
-/** An interim group is inside one zone too, but its objects expect to survive that zone. */
+/** True for a ONEZONE_IA group. Not for an interim one, whose objects must survive its zone. */
 export function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
   return group?.zone !== undefined && group.interim === undefined;
 }
 
 const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
-/** The groups below normal protection, weakest first. */
-function groupsBelowPromise(map: ClusterMap, kinds: readonly Kind[]) {
-  // Skip complete groups that are reduced and sealed: they count as re-striping backlog.
+/** The placement groups below normal protection, weakest first. */
+function degradedGroups(map: ClusterMap, kinds: readonly Kind[]) {
+  // Skip intact placement groups that are reduced and sealed: they are re-striping backlog.
   const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
     backfill !== null ||
     (isReduced && state === 'active') ||
@@ -183,7 +183,7 @@ function groupAtRisk(map: ClusterMap, group: PlacementGroup) {
  * The blobs that wait for repair, weakest first. Skips blobs whose group is no longer in the map:
  * the curator is moving them, so their state is unknown.
  */
-export function blobsBelowPromise(map: ClusterMap, { entries, objects }: RepairAnswers) {
+export function degradedBlobs(map: ClusterMap, { entries, objects }: RepairSample) {
   return entries
     .flatMap(({ blob, shardIndexes }) => {
       const group = map.groups.get(blob.pgId);
@@ -192,7 +192,7 @@ export function blobsBelowPromise(map: ClusterMap, { entries, objects }: RepairA
       const { survival, reasons } = groupDurability(map, { ...group, profile }, shardIndexes);
       return {
         blobId,
-        /** Null when nothing references the blob any more, or when that was not looked up. */
+        /** The blob's bucket and key; null if it is unreferenced or was not looked up. */
         object: objects.get(blobId) ?? null,
         pgId,
         profile: `${profile.k}+${profile.m}`,
@@ -210,10 +210,10 @@ export function blobsBelowPromise(map: ClusterMap, { entries, objects }: RepairA
  * alive. Each acknowledged entry is on the disks of a majority, so a minority of the voters may
  * also be lost permanently.
  */
-export function metadataDurability(answers: MetadataAnswers) {
-  const { statuses } = answers;
-  return raftGroupsOf(answers).map((name) => {
-    const metadataNodes = votersOf(answers, name);
+export function metadataDurability(responses: MetadataResponses) {
+  const { statuses } = responses;
+  return raftGroupsOf(responses).map((name) => {
+    const metadataNodes = votersOf(responses, name);
     const majority = Math.floor(metadataNodes.length / 2) + 1;
     const isLive = (nodeId: string): boolean =>
       statuses.some(

@@ -14,10 +14,10 @@ export interface Health {
   readonly level: 'healthy' | 'degraded' | 'unavailable';
   /** What the cluster survives now, or what fails. */
   readonly summary: string;
-  /** Why it does not survive more. */
+  /** The worst problem or, in a healthy cluster, what limits its fault tolerance. */
   readonly reason: string;
   readonly advice: string;
-  /** The worst first. The first one is `reason` and `advice`. */
+  /** The problems, worst first. `reason` and `advice` repeat the first. */
   readonly problems: readonly Problem[];
 }
 
@@ -37,7 +37,7 @@ export interface CheckedStatus extends ClusterStatus {
 
 const PROBLEMS_MAX = 10;
 const RECOVERY = 'see docs/operations/recovery.md';
-/** A server that refuses to start says why and what to do, but only to the one who starts it. */
+/** Advice suffix. A server that refuses to start explains why only in its own output. */
 const IF_REFUSED = 'and read what it prints if it refuses';
 
 export function healthOf(status: CheckedStatus): Health {
@@ -45,7 +45,7 @@ export function healthOf(status: CheckedStatus): Health {
   const stops = stopsOf(status);
   const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
   const causes = [...stops, ...lossesOf(status), ...outages];
-  // Missing shards are no news while their disks are out, and no wait brings lost ones back.
+  // Omit repair work during an outage or loss: it is only a symptom, and waiting will not help.
   const work = causes.length === 0 ? [...crowdedZoneOf(status), ...workOf(status)] : [];
   const problems = [...causes, ...faultsOf(status), ...work];
   const shown = problems.slice(0, PROBLEMS_MAX);
@@ -65,18 +65,19 @@ export function healthOf(status: CheckedStatus): Health {
 /** The problems that stop a Raft group. */
 function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatus): Problem[] {
   const voters = metadata.filter((node) => node.state !== 'joining' && !isIndexHost(node));
-  const answering = voters.filter(({ isReachable }) => isReachable).length;
+  const responding = voters.filter(({ isReachable }) => isReachable).length;
   const [only] = voters;
-  if (only !== undefined && voters.length === 1 && answering === 0) return [silenceOf(only)];
-  if (2 * answering <= voters.length) {
-    const reason = `no quorum: ${answering} of ${counted(voters.length, 'metadata node')} answer`;
+  if (only !== undefined && voters.length === 1 && responding === 0)
+    return [unresponsiveNode(only)];
+  if (2 * responding <= voters.length) {
+    const reason = `no quorum: ${responding} of ${counted(voters.length, 'metadata node')} respond`;
     const advice = `start each missing server, ${IF_REFUSED}; if they are gone for good, ${RECOVERY}`;
     return [{ reason, advice }];
   }
   const old = metadata.find(({ isOlderThanDisks }) => isOlderThanDisks);
   if (old !== undefined) {
     const advice =
-      'restore the newer metadata, or read "An old copy of a server" in ' +
+      'restore the newer metadata, or read "A rolled-back server" in ' +
       'docs/operations/server.md before you run `azimuth server declare-lost history`';
     return [{ reason: `the metadata of ${old.nodeId} is older than its disks`, advice }];
   }
@@ -89,11 +90,11 @@ function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatu
   const leaderless = clusterId === null ? 'root' : raftGroups.find(({ leader }) => !leader)?.group;
   if (halts.length > 0 || leaderless === undefined) return halts;
   const { voters: hosts = [] } = raftGroups.find(({ group }) => group === leaderless) ?? {};
-  const silent = hosts.filter((id) =>
+  const unresponsive = hosts.filter((id) =>
     metadata.some((node) => node.nodeId === id && !node.isReachable),
   );
-  if (2 * silent.length >= Math.max(1, hosts.length)) {
-    const reason = `${leaderless} has no quorum without ${silent.join(' and ')}`;
+  if (2 * unresponsive.length >= Math.max(1, hosts.length)) {
+    const reason = `${leaderless} has no quorum without ${unresponsive.join(' and ')}`;
     return [{ reason, advice: `start them, or ${RECOVERY}` }];
   }
   return [
@@ -113,7 +114,9 @@ function outagesOf(status: CheckedStatus): Problem[] {
   );
   return [
     ...outages.map(outageProblem),
-    ...metadata.filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone)).map(silenceOf),
+    ...metadata
+      .filter(({ isReachable, zone }) => !isReachable && !isZoneOut(zone))
+      .map(unresponsiveNode),
     ...damagedReplicas.map(({ nodeId, group }) => ({
       reason: `${nodeId} rebuilds its replica of ${group}`,
       advice: raftGroups.some((each) => each.group === group && each.leader)
@@ -152,10 +155,10 @@ function downDiskAdvice(nodeId: string, storage: CheckedStatus['storage']): stri
   );
 }
 
-function silenceOf({ nodeId, state }: CheckedStatus['metadata'][number]): Problem {
+function unresponsiveNode({ nodeId, state }: CheckedStatus['metadata'][number]): Problem {
   const giveUp = state === 'host' ? `run \`azimuth metadata remove ${nodeId}\`` : RECOVERY;
   return {
-    reason: `the metadata node ${nodeId} does not answer`,
+    reason: `the metadata node ${nodeId} does not respond`,
     advice: `start its server, ${IF_REFUSED}; if it is gone for good, ${giveUp}`,
   };
 }
@@ -216,7 +219,7 @@ function faultsOf(status: CheckedStatus): Problem[] {
   ];
 }
 
-/** A server resigns by itself. A metadata node with a static configuration does not. */
+/** Reports a zone with too many voters. Servers resign by themselves, but static nodes do not. */
 function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
   const spare = surplusVoter(metadata);
   if (spare === undefined) return [];
@@ -224,7 +227,7 @@ function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
   return [{ reason, advice: `run \`azimuth metadata remove ${spare.nodeId}\`` }];
 }
 
-/** What the cluster mends by itself. */
+/** The problems that the cluster heals by itself. */
 function workOf(status: CheckedStatus): Problem[] {
   const { shardsMissing, backlog, placementGroups, zones } = status;
   const [wait, missing] = ['wait for the repair', shardsMissing ?? 0];
@@ -232,7 +235,7 @@ function workOf(status: CheckedStatus): Problem[] {
   return [
     ...when(
       shardsMissing === null,
-      'a part of the cluster does not answer',
+      'a part of the cluster does not respond',
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
@@ -242,7 +245,7 @@ function workOf(status: CheckedStatus): Problem[] {
       `${blobs} to re-stripe after an outage`,
       `${wait}; if that lasts, add disks, because the profile does not fit`,
     ),
-    ...when(placementGroups.degraded > 0, 'some placement groups are not whole', wait),
+    ...when(placementGroups.degraded > 0, 'some placement groups are degraded', wait),
   ];
 }
 

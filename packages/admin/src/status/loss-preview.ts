@@ -3,34 +3,34 @@ import { sumOf } from '@azimuth/common';
 import { describeSurvival, survivalClasses } from '@azimuth/placement';
 import type { ClusterMap, IntentScope, PlacementGroup } from '@azimuth/placement';
 
-import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
+import { queryMetadataNodes, rootLeaderOf } from '../metadata-status';
 import type { Call } from '../operation';
 import { disksOfScope, resolveName } from '../topology/topology-change';
+import { collectRepairs } from './collect-repairs';
 import { countShardsOn } from './collect-status';
 import { durabilityStatement, isOfOneZoneClass } from './durability-statement';
-import type { DurabilityAnswers } from './durability-statement';
-import { collectRepairs } from './repair-answers';
+import type { DurabilityInputs } from './durability-statement';
 
-interface Place {
+interface FailureDomain {
   readonly scope: IntentScope;
   readonly name: string;
 }
 
-/** @throws StoreError NOT_FOUND, INVALID_ARGUMENT for a place that the cluster does not have */
-export async function previewLoss(call: Call, input: Place) {
+/** Previews losing a disk, node or zone. @throws StoreError NOT_FOUND, INVALID_ARGUMENT */
+export async function previewLoss(call: Call, input: FailureDomain) {
   const map = call.view.map();
-  const place = { scope: input.scope, name: resolveName(map, input) };
-  const [answers, repairs, empty] = await Promise.all([
-    askMetadataNodes(call),
+  const domain = { scope: input.scope, name: resolveName(map, input) };
+  const [responses, repairs, empty] = await Promise.all([
+    queryMetadataNodes(call),
     collectRepairs(call, indexGroupsOf(map)),
-    emptyGroups(call, map, place),
+    emptyGroups(call, map, domain),
   ]);
-  return afterLoss({ ...answers, map, repairs }, place, empty);
+  return afterLoss({ ...responses, map, repairs }, domain, empty);
 }
 
-/** The groups of the class ONEZONE_IA in a place whose disks all say that they have no shard. */
-async function emptyGroups({ storage }: Call, map: ClusterMap, place: Place) {
-  const lost = new Set(disksOfScope(map, place).map(({ diskId }) => diskId));
+/** The ONEZONE_IA placement groups in a failure domain whose disks all report no shards. */
+async function emptyGroups({ storage }: Call, map: ClusterMap, domain: FailureDomain) {
+  const lost = new Set(disksOfScope(map, domain).map(({ diskId }) => diskId));
   const groups = [...map.groups.values()].filter(
     (group) => isOfOneZoneClass(group) && group.slots.some((diskId) => lost.has(diskId)),
   );
@@ -41,18 +41,22 @@ async function emptyGroups({ storage }: Call, map: ClusterMap, place: Place) {
 }
 
 /**
- * What is left without a place. A node takes along the metadata node of its server. Pure.
+ * Computes durability after losing a disk, zone or node (with its server's metadata node). Pure.
  *
  * @param empty placement groups that have nothing to lose
  */
-export function afterLoss(now: DurabilityAnswers, place: Place, empty: ReadonlySet<number>) {
-  const lost = disksOfScope(now.map, place);
+export function afterLoss(
+  now: DurabilityInputs,
+  domain: FailureDomain,
+  empty: ReadonlySet<number>,
+) {
+  const lost = disksOfScope(now.map, domain);
   const disks = new Map(now.map.disks);
   for (const disk of lost) disks.set(disk.diskId, { ...disk, state: 'lost' });
   const map = { ...now.map, disks };
   const statuses = now.statuses.filter(({ nodeId, zone }) => {
-    if (place.scope === 'zone') return zone !== place.name;
-    return place.scope === 'disk' || !isOnServer(nodeId, place.name);
+    if (domain.scope === 'zone') return zone !== domain.name;
+    return domain.scope === 'disk' || !isOnServer(nodeId, domain.name);
   });
   const after = durabilityStatement({ ...now, map, statuses });
   const hasQuorum = statuses.length > 0 && after.metadata.every((each) => each.hasQuorum);
@@ -65,22 +69,22 @@ export function afterLoss(now: DurabilityAnswers, place: Place, empty: ReadonlyS
   const unreadable = survivalClasses(map, hit).filter(({ survival }) => survival.risk === 'lost');
   const reported = rootLeaderOf(now.statuses)?.storage.flatMap((node) => node.disks) ?? [];
   return {
-    ...place,
-    /** False when reads and writes would fail. */
+    ...domain,
+    /** False if a Raft group would lose its quorum, so that reads and writes fail. */
     hasQuorum,
     losses,
-    /** The predicate of a sentence about all data that is spread over the zones. */
+    /** The further losses that multi-zone data would survive, in words. */
     survival: describeSurvival(losses),
     disks: lost.length,
     metadataNodes: now.statuses.length - statuses.length,
     usedBytes: sumOf(reported.filter(({ diskId }) => isLost(diskId)).map((disk) => disk.usedBytes)),
     groupsHit: hit.length,
-    /** These include the groups of the class ONEZONE_IA, which `survival` leaves out. */
+    /** Placement groups left unreadable, including ONEZONE_IA ones, which `survival` omits. */
     groupsUnreadable: sumOf(unreadable.map(({ groups }) => groups.length)),
   };
 }
 
-/** `azimuth server` names its metadata node like itself, with a random suffix. */
+/** True if the metadata node runs on `server`: its id is that name plus a random suffix. */
 export function isOnServer(metadataId: string, server: string): boolean {
   return metadataId.replace(/-[0-9a-f]+$/, '') === server;
 }

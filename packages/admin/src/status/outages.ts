@@ -15,10 +15,10 @@ export interface OutageStatus {
   /** `zone` when all storage nodes of the zone are out for the same reason. */
   readonly scope: 'zone' | 'node';
   readonly name: string;
-  /** `hold-down`: the node answers, but the cluster keeps it out because it failed too often. */
+  /** `hold-down`: the node responds, but the cluster keeps it out because it failed too often. */
   readonly reason: 'down' | 'hold-down' | 'maintenance';
   /**
-   * For a hold-down: time until the node returns to service, if it keeps answering. Otherwise: time
+   * For a hold-down: time until the node returns to service, if it stays up. Otherwise: time
    * until the cluster starts to rebuild its shards on other disks; 0 when it has started. Null when
    * only the return of the node, or an operator, can end the outage.
    */
@@ -29,7 +29,7 @@ export interface OutageStatus {
   readonly bytes: number | null;
 }
 
-interface LeaderAnswer {
+interface LeaderResponse {
   readonly map: ClusterMap;
   /** The status of the root leader; undefined when there is none. */
   readonly leader: MetadataStatus | undefined;
@@ -37,8 +37,8 @@ interface LeaderAnswer {
 }
 
 /** Lists the storage nodes that are out, by zone. Pure. */
-export function outagesOf(answer: LeaderAnswer): OutageStatus[] {
-  const { map, leader } = answer;
+export function outagesOf(response: LeaderResponse): OutageStatus[] {
+  const { map, leader } = response;
   return map.settings.zones.flatMap((zone) => {
     const nodes = [...map.nodes.values()].filter((node) => node.zone === zone);
     const out = nodes.filter(({ state }) => state !== 'up');
@@ -46,14 +46,14 @@ export function outagesOf(answer: LeaderAnswer): OutageStatus[] {
     const held = out.filter(({ nodeId }) => sightingOf(leader, nodeId)?.holdDown !== undefined);
     const isWhole = out.length === nodes.length && [0, out.length].includes(held.length);
     return isWhole
-      ? [outageOf(answer, { scope: 'zone', name: zone }, out)]
-      : out.map((node) => outageOf(answer, { scope: 'node', name: node.nodeId }, [node]));
+      ? [outageOf(response, { scope: 'zone', name: zone }, out)]
+      : out.map((node) => outageOf(response, { scope: 'node', name: node.nodeId }, [node]));
   });
 }
 
 function outageOf(
-  { map, leader, nowMs }: LeaderAnswer,
-  place: Pick<OutageStatus, 'scope' | 'name'>,
+  { map, leader, nowMs }: LeaderResponse,
+  domain: Pick<OutageStatus, 'scope' | 'name'>,
   nodes: readonly StorageNodeEntry[],
 ): OutageStatus {
   const bytes = usedBytes(map, leader, nodes);
@@ -61,7 +61,7 @@ function outageOf(
   if (holds.length > 0) {
     const leftMs = Math.max(...holds.map((hold) => hold.leftMs));
     const downs = Math.max(...holds.map((hold) => hold.downs));
-    return { ...place, reason: 'hold-down', leftMs, downs, bytes };
+    return { ...domain, reason: 'hold-down', leftMs, downs, bytes };
   }
   const isMaintained = nodes.some(
     ({ zone }) => map.intents?.get(intentKey('zone', zone))?.kind === 'maintenance',
@@ -71,7 +71,7 @@ function outageOf(
   const graces = nodes.map((node) => graceLeftMs(map, node, { nowMs, nodeGraceMs }) ?? Infinity);
   const leftMs = isLeaving ? 0 : Math.min(...graces);
   return {
-    ...place,
+    ...domain,
     reason: isMaintained ? 'maintenance' : 'down',
     downs: null,
     bytes,

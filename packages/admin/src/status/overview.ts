@@ -10,31 +10,26 @@ import { replicationReports } from '../regions/replication-status';
 import { checkHealth } from './check-health';
 import { isOnServer } from './loss-preview';
 
-/** How long an answer serves all callers. The failure of a node ends that time at once. */
-const KEPT_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
-const ACTIVITY_KEPT_MS = 10_000;
-/** Tenants decide how many buckets have replication rules, and each costs some queries. */
-const LAG_KEPT_MS = { least: 20_000, ofBucket: 500 };
-/** A slow answer about the lag must not hold up the state of the cluster. */
+/** Cache TTL of the overview, by health level. A node failure invalidates the cache at once. */
+const CACHE_TTL_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
+const ACTIVITY_TTL_MS = 10_000;
+/** Cache TTL of the replication lag. It grows per replicated bucket, since each costs queries. */
+const LAG_TTL_MS = { least: 20_000, ofBucket: 500 };
+/** Timeout for reading the replication lag, so that it cannot delay the overview. */
 const LAG_WAIT_MS = 2_000;
 
-/** A result that all callers share until it is too old, or its stamp changes. */
-class Shared<Result> {
+/** A cached result that all callers share until it expires or its stamp changes. */
+class CachedResult<Result> {
   #known: { readonly result: Promise<Result>; readonly stamp: string; untilMs: number } | undefined;
 
-  get(
-    clock: Clock,
-    stamp: string,
-    read: () => Promise<Result>,
-    keptMs: (result: Result) => number,
-  ) {
+  get(clock: Clock, stamp: string, read: () => Promise<Result>, ttlMs: (result: Result) => number) {
     const { untilMs = 0 } = this.#known ?? {};
     const isCurrent = this.#known?.stamp === stamp && clock.monotonicMs() < untilMs;
     // One read at a time, however often the stamp changes.
     if (this.#known !== undefined && (isCurrent || untilMs === Infinity)) return this.#known.result;
     const known = { result: read(), stamp, untilMs: Infinity };
     known.result.then(
-      (result) => (known.untilMs = clock.monotonicMs() + keptMs(result)),
+      (result) => (known.untilMs = clock.monotonicMs() + ttlMs(result)),
       () => (known.untilMs = 0),
     );
     this.#known = known;
@@ -46,32 +41,32 @@ const partsOfView = new WeakMap<ClusterView, ReturnType<typeof sharedParts>>();
 
 function sharedParts() {
   return {
-    state: new Shared<Awaited<ReturnType<typeof readState>>>(),
-    activity: new Shared<Awaited<ReturnType<typeof readActivity>>>(),
-    lag: new Shared<Awaited<ReturnType<typeof readLag>>>(),
+    state: new CachedResult<Awaited<ReturnType<typeof readState>>>(),
+    activity: new CachedResult<Awaited<ReturnType<typeof readActivity>>>(),
+    lag: new CachedResult<Awaited<ReturnType<typeof readLag>>>(),
   };
 }
 
-/** Any number of open consoles cost the cluster as much as one. */
+/** Returns the console overview. Cached, so any number of open consoles cost as much as one. */
 export async function overviewOf(call: Call) {
   const { view, clock } = call;
   const parts = getOrAdd(partsOfView, view, sharedParts);
   const hasQuorum = view.ageMs() <= WATCH_AGE_MAX_MS;
   const lagMs = ({ buckets }: { readonly buckets: number }): number =>
-    LAG_KEPT_MS.least + buckets * LAG_KEPT_MS.ofBucket;
+    LAG_TTL_MS.least + buckets * LAG_TTL_MS.ofBucket;
   const stamp = hasQuorum ? stampOf(view) : '';
   const [state, activity, replication] = await Promise.all([
     parts.state.get(
       clock,
       stamp,
       () => readState(call),
-      ({ health }) => KEPT_MS[health.level],
+      ({ health }) => CACHE_TTL_MS[health.level],
     ),
     parts.activity.get(
       clock,
       '',
       () => readActivity(call),
-      () => ACTIVITY_KEPT_MS,
+      () => ACTIVITY_TTL_MS,
     ),
     hasQuorum
       ? withTimeout(
@@ -111,7 +106,7 @@ async function readState(call: Call) {
       bytesToDo,
       blobsToRestripe: backlog.restripeEntries,
       slotsMoving: status.slots.moving,
-      /** For the work that need not wait for disks. Null when nothing is being rebuilt. */
+      /** Estimated time for the repairs that are not waiting for disks; null when idle. */
       secondsLeft: doableBytes > 0 && bytesPerSecond >= 1 ? doableBytes / bytesPerSecond : null,
     },
     backup: backup && {

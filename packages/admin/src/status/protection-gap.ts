@@ -3,13 +3,13 @@ import { isChanging } from '@azimuth/records';
 
 import type { ClusterStatus } from './cluster-status';
 
-/** A replica that is further behind would stall commits when another one stops. */
+/** Maximum apply lag in entries. A replica further behind stalls commits if another stops. */
 const APPLY_LAG_MAX = 1_000;
 
 /** Returns what full protection waits for; null when any one zone may stop now. Pure. */
 export function protectionGap(status: ClusterStatus): string | null {
   const { shardsMissing, placementGroups, backlog, metadata, raftGroups, damagedReplicas } = status;
-  if (shardsMissing === null) return 'an answer of the cluster';
+  if (shardsMissing === null) return 'a response from the cluster';
   const absent =
     metadata.find((node) => !node.isReachable || isChanging(node)) ?? damagedReplicas[0];
   if (absent !== undefined) return `the metadata node ${absent.nodeId}`;
@@ -17,7 +17,7 @@ export function protectionGap(status: ClusterStatus): string | null {
     ({ leader, applyLag }) => leader === null || applyLag > APPLY_LAG_MAX,
   );
   if (behind !== undefined) return `the replicas of ${behind.group}`;
-  if (placementGroups.whole === 0 || placementGroups.degraded > 0) return 'whole placement groups';
+  if (placementGroups.whole === 0 || placementGroups.degraded > 0) return 'intact placement groups';
   if (shardsMissing > 0) return `the repair of ${counted(shardsMissing, 'shard')}`;
   return backlog.restripeEntries > 0
     ? `the re-striping of ${counted(backlog.restripeEntries, 'blob')}`

@@ -2,7 +2,7 @@ import { sumOf } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
 /** Scrub progress of one disk, as its storage node reports it. */
-export interface ScrubAnswer {
+export interface DiskScrubProgress {
   readonly diskId: string;
   /** Finished share of the scrub, from 0 to 1. `totalBytes` is the size of the whole scrub. */
   readonly share: number;
@@ -12,7 +12,7 @@ export interface ScrubAnswer {
   /** End of the last complete scrub; null before the first one. */
   readonly lastCompleteMs: number | null;
   readonly isLate: boolean;
-  /** Damaged shards that have not been repaired yet. */
+  /** Corrupt shards that have not been repaired yet. */
   readonly corruptShards: number;
 }
 
@@ -20,15 +20,15 @@ export type ScrubZoneStatus = ReturnType<typeof summarizeScrub>[number];
 export type ScrubDiskStatus = ScrubZoneStatus['byDisk'][number];
 
 /** Combines the scrub progress by zone. Pure. */
-export function summarizeScrub(map: ClusterMap, answers: readonly ScrubAnswer[]) {
-  const byDiskId = new Map(answers.map((answer) => [answer.diskId, answer]));
+export function summarizeScrub(map: ClusterMap, responses: readonly DiskScrubProgress[]) {
+  const byDiskId = new Map(responses.map((response) => [response.diskId, response]));
   return map.settings.zones.map((zone) => {
     const disks = [...map.disks.values()].filter(
       (disk) => disk.zone === zone && disk.state !== 'lost',
     );
     const byDisk = disks.flatMap(({ diskId, nodeId }) => {
-      const answer = byDiskId.get(diskId);
-      return answer === undefined ? [] : [{ ...answer, nodeId }];
+      const response = byDiskId.get(diskId);
+      return response === undefined ? [] : [{ ...response, nodeId }];
     });
     const totalBytes = sumOf(byDisk.map((disk) => disk.totalBytes));
     const doneBytes = sumOf(byDisk.map((disk) => disk.share * disk.totalBytes));

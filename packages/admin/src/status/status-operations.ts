@@ -3,31 +3,31 @@ import { isFutureDated } from '@azimuth/records';
 import type { RepairRecord } from '@azimuth/records';
 
 import { collectLifecycle } from '../buckets/lifecycle-status';
-import { ANSWER_TIMEOUT_MS } from '../cluster-access';
-import { askMetadataNodes, rootLeaderOf } from '../metadata-answers';
+import { RESPONSE_TIMEOUT_MS } from '../cluster-access';
+import { queryMetadataNodes, rootLeaderOf } from '../metadata-status';
 import { flag, reads, timeLimitSeconds, withoutQuorum, writes } from '../operation';
 import type { Call } from '../operation';
-import { PLACE } from '../topology/topology-operations';
+import { FAILURE_DOMAIN } from '../topology/topology-operations';
 import { checkHealth } from './check-health';
 import { slotWorkOf } from './cluster-status';
 import type { SlotWork } from './cluster-status';
+import { collectRepairs } from './collect-repairs';
 import { readRepair } from './collect-status';
 import { previewLoss } from './loss-preview';
 import { blobsBeyondRepair, outagesOf, waitingShare } from './outages';
 import type { OutageStatus } from './outages';
 import { overviewOf } from './overview';
-import { collectRepairs } from './repair-answers';
 
 const POLL_MS = 1_000;
 
 /** The repair work that must wait, and the reasons. */
 export interface RepairOutlook {
   readonly outages: readonly OutageStatus[];
-  /** See `waitingShare`. */
+  /** Fraction of the repair bytes that are blocked by unavailable disks; null if unknown. */
   readonly waitingShare: number | null;
   readonly blobsBeyondRepair?: number | null;
   readonly slots?: SlotWork;
-  /** Null when a part of the cluster does not answer. Absent when nobody has counted. */
+  /** Number of missing shards. Null if part of the cluster is unresponsive; absent if uncounted. */
   readonly shardsMissing?: number | null;
 }
 
@@ -45,10 +45,10 @@ export const STATUS_OPERATIONS = {
       return { ...status, lifecycle };
     }),
   ),
-  /** What the console shows first. Callers share it, so it may be some seconds old. */
+  /** The console's overview page. It is cached, so it may be some seconds old. */
   GetOverview: withoutQuorum(reads({}, overviewOf)),
   /** What would be left if a zone, a server or a disk were lost now. */
-  PreviewLoss: reads(PLACE, previewLoss),
+  PreviewLoss: reads(FAILURE_DOMAIN, previewLoss),
   GetRepairStatus: withoutQuorum(
     reads({}, async (call) => {
       const [repair, outlook] = await Promise.all([readRepair(call), readOutlook(call)]);
@@ -82,8 +82,8 @@ export const STATUS_OPERATIONS = {
 async function readOutlook(call: Call): Promise<RepairOutlook> {
   const nowMs = call.clock.wallMs();
   const [map, { statuses }] = await Promise.all([
-    call.map(ANSWER_TIMEOUT_MS),
-    askMetadataNodes(call),
+    call.map(RESPONSE_TIMEOUT_MS),
+    queryMetadataNodes(call),
   ]);
   if (map === null) return UNKNOWN_OUTLOOK;
   const repairs = await collectRepairs(call, indexGroupsOf(map));

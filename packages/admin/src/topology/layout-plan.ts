@@ -66,7 +66,7 @@ export interface PlanRequest {
   readonly conditions: OperatingConditions;
   /** Origin of `repairBytesPerSecond`. */
   readonly repairSpeedFrom: 'assumed' | 'given' | 'measured';
-  /** Empty selects the default profiles that fit. */
+  /** The profiles to compare. Empty selects the default profiles that fit. */
   readonly profiles: readonly Profile[];
 }
 
@@ -147,7 +147,7 @@ export function hardwareOf(
   };
 }
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Parses an erasure profile such as `4+2`. @throws StoreError INVALID_ARGUMENT */
 export function parseProfile(text: string): Profile {
   const [, k = 0, m = 0] = (/^(\d+)\+(\d+)$/.exec(text) ?? []).map(Number);
   if (k < 1 || m < 1 || k + m > SHARDS_PER_BLOB_MAX) {

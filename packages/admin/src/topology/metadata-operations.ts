@@ -1,4 +1,4 @@
-/** The metadata nodes. These operations must work while a Raft group has no leader. */
+/** Operations on metadata nodes. They must work while a Raft group has no leader. */
 import { hostSchema, invalidArgument, StoreError } from '@azimuth/common';
 import { INDEX_GROUPS_MAX } from '@azimuth/placement';
 import { isChanging } from '@azimuth/records';
@@ -6,21 +6,21 @@ import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
 import {
-  askMetadataNodes,
   groupsLedBy,
   haltedGroups,
+  queryMetadataNodes,
   raftGroupsOf,
   rootLeaderOf,
   votersOf,
-} from '../metadata-answers';
-import type { HaltedGroup } from '../metadata-answers';
+} from '../metadata-status';
+import type { HaltedGroup } from '../metadata-status';
 import { flag, reads, text, withoutQuorum, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 
 const POLL_MS = 500;
 const CHANGE_TIMEOUT_MS = 300_000;
 const HALT_TIMEOUT_MS = 2_000;
-/** Followers learn of a commit with the next heartbeat, and apply it at their next tick. */
+/** Time for followers to apply a commit: the next heartbeat, and then their next tick. */
 const SETTLE_MS = 500;
 
 const port = z.int().min(1).max(65_535);
@@ -32,7 +32,7 @@ const MEMBERS = {
   /** True to add nodes that hold only a share of the index groups, and do not vote in `root`. */
   indexHost: flag,
   dryRun: flag,
-  /** True to wait until every group has its new voters. */
+  /** True to wait until every Raft group has its new voters. */
   wait: flag,
 };
 const LEADERS = {
@@ -43,7 +43,7 @@ const LEADERS = {
   dryRun: flag,
 };
 const SPLIT = { to: z.int().min(1).max(INDEX_GROUPS_MAX), dryRun: flag, wait: flag };
-/** With `all`, the next entries that fail with the same error are skipped too. */
+/** The log entry to skip. With `all`, later entries with the same error are skipped too. */
 const ENTRY = { group: text, index: z.int().positive(), all: flag };
 
 export const METADATA_OPERATIONS = {
@@ -54,21 +54,24 @@ export const METADATA_OPERATIONS = {
   SkipLogEntry: withoutQuorum(writes(ENTRY, skipEntry)),
 };
 
-/** Lists the nodes that the root leader knows or, without one, the first node that answers. */
+/** Lists the nodes that the root leader knows or, without one, the first node that responds. */
 async function listNodes(call: Call) {
-  const answers = await askMetadataNodes(call);
-  const { statuses } = answers;
+  const responses = await queryMetadataNodes(call);
+  const { statuses } = responses;
   const source = rootLeaderOf(statuses) ?? statuses[0];
   if (source === undefined)
     throw new StoreError('UNAVAILABLE', {
-      reason: 'no metadata node answers',
+      reason: 'no metadata node responds',
       hint: 'check that the metadata nodes run',
     });
-  const groups = raftGroupsOf(answers).map((name) => ({ name, voters: votersOf(answers, name) }));
+  const groups = raftGroupsOf(responses).map((name) => ({
+    name,
+    voters: votersOf(responses, name),
+  }));
   return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
-    /** While a group moves, this differs from `groups`. */
+    /** The Raft groups in which the node votes now. Differs from `groups` during a move. */
     votesIn: groups
       .filter(({ voters }) => voters.some(({ nodeId }) => nodeId === node.nodeId))
       .map(({ name }) => name),
@@ -77,7 +80,7 @@ async function listNodes(call: Call) {
 }
 
 /**
- * Reports what the change does, in sentences.
+ * Adds and removes metadata nodes, and reports the effects as text.
  *
  * @throws StoreError TIMEOUT when the change takes too long. It continues in the background.
  */
@@ -108,7 +111,7 @@ async function changeNodes(
   });
 }
 
-/** Reports each step in sentences. The splits go on when the caller leaves. */
+/** Splits index groups and reports each step as text. Splits continue if the caller disconnects. */
 async function splitGroups(
   { metadata, view, clock, report, signal }: Call<string>,
   { to, dryRun, wait }: Fields<typeof SPLIT>,
@@ -135,15 +138,15 @@ function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {
       'pass exactly one of --out-of-zone, --out-of-node, --back-to-zone and --back-to-node';
     throw invalidArgument('one zone or node is needed', hint);
   }
-  const place = { nodeId: outOfNode ?? backToNode ?? null, zone: outOfZone ?? backToZone ?? null };
+  const domain = { nodeId: outOfNode ?? backToNode ?? null, zone: outOfZone ?? backToZone ?? null };
   const mayLead = (outOfZone ?? outOfNode) === undefined;
-  return metadata.intend({ kind: 'lead', ...place, mayLead }, input.dryRun, IN_TIME);
+  return metadata.intend({ kind: 'lead', ...domain, mayLead }, input.dryRun, IN_TIME);
 }
 
-/** Makes all replicas of a halted group skip an entry, and reports each entry that they skip. */
+/** Makes all replicas of a halted Raft group skip an entry, and reports each skipped entry. */
 async function skipEntry(call: Call<HaltedGroup>, { group, index, all }: Fields<typeof ENTRY>) {
   const findHalt = async (): Promise<HaltedGroup | undefined> => {
-    const { statuses } = await askMetadataNodes(call, HALT_TIMEOUT_MS);
+    const { statuses } = await queryMetadataNodes(call, HALT_TIMEOUT_MS);
     return haltedGroups(statuses).find((each) => each.group === group && each.isLeaderHalted);
   };
   const first = await findHalt();

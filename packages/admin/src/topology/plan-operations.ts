@@ -2,7 +2,7 @@ import { invalidArgument } from '@azimuth/common';
 import * as z from 'zod';
 
 import { IN_TIME } from '../cluster-access';
-import { rootLeaderOf } from '../metadata-answers';
+import { rootLeaderOf } from '../metadata-status';
 import { reads, text } from '../operation';
 import type { Call, Fields } from '../operation';
 import {
@@ -17,7 +17,7 @@ import { fetchMetrics, measureRepairSpeed } from './repair-speed';
 
 const count = z.int().positive().optional();
 
-/** What is absent comes from the cluster, or from the defaults. */
+/** Input of a layout plan. Absent fields come from the cluster, or from the defaults. */
 const PLAN = {
   zones: count,
   nodesPerZone: count,
@@ -25,7 +25,7 @@ const PLAN = {
   diskBytes: z.number().positive().optional(),
   fill: z.number().positive().max(1).optional(),
   voters: count,
-  /** Such as `4+2`. */
+  /** Erasure profiles to compare, such as `4+2`. */
   profiles: z.array(text).default([]),
   /** Operating conditions, as `name=value`. */
   conditions: z.array(text).default([]),
@@ -69,9 +69,9 @@ export const PLAN_OPERATIONS = {
 };
 
 /**
- * Describes the machines as `input` does, and otherwise as `hardware`. Pure.
+ * Builds a plan request from `input`, with `hardware` supplying absent fields. Pure.
  *
- * @throws StoreError INVALID_ARGUMENT for a wrong profile or condition
+ * @throws StoreError INVALID_ARGUMENT for an invalid profile or condition
  */
 export function planRequest(input: PlanInput, hardware = DEFAULT_HARDWARE): PlanRequest {
   const { repairBytesPerSecond: speed } = input;

@@ -1,4 +1,4 @@
-/** The erasure profile of the cluster. */
+/** Operations that show and change the cluster's erasure profile. */
 import { isDeepStrictEqual } from 'node:util';
 
 import { measureUsage } from '@azimuth/cluster-client';
@@ -16,15 +16,15 @@ const POLL_MS = 500;
 const profile = z.strictObject({ k: z.int().positive(), m: z.int().positive() });
 const CHANGE = { profile, wait: flag };
 
-/** The placement groups whose objects still have another profile. */
+/** Conversion progress: how many placement groups still have another erasure profile. */
 export interface ConversionStep {
   readonly groupsLeft: number;
-  /** Why the conversion waits for room. */
+  /** Why the conversion is waiting for free space, or null. */
   readonly obstacle: string | null;
 }
 
 export const PROFILE_OPERATIONS = {
-  /** The profile of large objects, and what is left of its last change. */
+  /** The erasure profile of large objects, and the conversion work left from its last change. */
   GetProfile: reads({}, async (call) => {
     const { groupsLeft, objectBytes, from } = await preview(
       call,
@@ -35,7 +35,7 @@ export const PROFILE_OPERATIONS = {
     return { profile: from, groupsLeft, objectBytes, isPaused: paused, obstacle };
   }),
   PreviewProfileChange: reads({ profile }, (call, input) => preview(call, input.profile)),
-  /** With `wait`, it reports the progress until all stored objects are converted. */
+  /** Changes the erasure profile. With `wait`, reports progress until all objects are converted. */
   ChangeProfile: writes(CHANGE, changeProfile),
 };
 
@@ -55,9 +55,9 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
   return forecast;
 }
 
-/** @throws StoreError INVALID_ARGUMENT when somebody changes the profile again */
+/** Reports conversion progress. @throws StoreError INVALID_ARGUMENT if the profile changes again */
 async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
-  /** Null until the view has the new profile. */
+  /** The last progress step. Null until the view has the new profile. */
   let last: ConversionStep | null = null;
   for (;;) {
     const map = call.view.map();

@@ -4,10 +4,7 @@ import type { Clock, NetworkContext } from '@azimuth/common';
 const SCRAPE_TIMEOUT_MS = 3_000;
 const REBUILT_BYTES = /^azimuth_curator_bytes_rebuilt_total(?:\{[^}]*\})? (\S+)$/m;
 
-/**
- * Reads the metrics page of a process; null when it does not answer. Tests inject their own
- * version.
- */
+/** Reads a process's metrics page; null if it does not respond. Injectable for tests. */
 export type ReadMetrics = (adminUrl: string) => Promise<string | null>;
 
 /**
@@ -54,6 +51,6 @@ export async function fetchMetrics(
   { network, clock }: NetworkContext,
 ): Promise<string | null> {
   const limits = { timeoutMs: SCRAPE_TIMEOUT_MS, network, clock };
-  const answer = await sendHttp(`${adminUrl}/metrics`, limits).catch(() => null);
-  return answer?.status === 200 ? answer.body.toString() : null;
+  const response = await sendHttp(`${adminUrl}/metrics`, limits).catch(() => null);
+  return response?.status === 200 ? response.body.toString() : null;
 }

@@ -5,10 +5,10 @@ import * as z from 'zod';
 
 import { reads, text, writes } from '../operation';
 
-/** The name of the disks that are in no pool. */
+/** The pool name shown for disks that are in no pool. */
 export const DEFAULT_POOL = 'default';
 
-/** A setting that is absent stays as it is. */
+/** Input of SetStorageClass. Absent settings stay unchanged. */
 const SETTINGS = {
   storageClass: z.enum([...STORAGE_CLASSES.keys()]),
   profile: z.strictObject({ k: z.int().positive(), m: z.int().positive() }).optional(),
@@ -17,7 +17,7 @@ const SETTINGS = {
 };
 
 export const STORAGE_CLASS_OPERATIONS = {
-  /** `daySeconds` is the length of a day for lifecycle rules and restores. */
+  /** Lists the storage classes. `daySeconds` is the day length for lifecycle rules and restores. */
   ListStorageClasses: reads({}, ({ view }) => {
     const classes = [...STORAGE_CLASSES].map(([name, { isArchive, spread }]) => {
       const { settings, pool, disks } = mapOfClass(view.map(), name);

@@ -18,22 +18,22 @@ import { serverNameOf } from '@azimuth/records';
 
 import { IN_TIME, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
-import { rootLeaderOf } from '../metadata-answers';
-import type { KnownMetadataNode } from '../metadata-answers';
+import { rootLeaderOf } from '../metadata-status';
+import type { KnownMetadataNode } from '../metadata-status';
 
 const POLL_MS = 500;
 /** Maximum attempts when other operators change the topology at the same time. */
 const ATTEMPTS_MAX = 5;
 
 export type TopologyProgress = ReturnType<typeof progressOf>;
-type Place = Pick<TopologyChange, 'scope' | 'name'>;
+type FailureDomain = Pick<TopologyChange, 'scope' | 'name'>;
 
 /**
  * Returns the full name. A disk may be given by the first characters of its id.
  *
  * @throws StoreError NOT_FOUND; INVALID_ARGUMENT when several disks match.
  */
-export function resolveName(map: ClusterMap, { scope, name }: Place): string {
+export function resolveName(map: ClusterMap, { scope, name }: FailureDomain): string {
   if (scope === 'zone') {
     if (map.settings.zones.includes(name)) return name;
   } else if (scope === 'node') {
@@ -53,7 +53,7 @@ export function resolveName(map: ClusterMap, { scope, name }: Place): string {
   });
 }
 
-/** A client must expect no `warnings`, because a server of 1.0.0 sends none. */
+/** A topology forecast with `warnings`, which are optional because a 1.0.0 server sends none. */
 type ChangeForecast = TopologyForecast & { readonly warnings?: readonly string[] };
 
 /** Forecasts the effects of the change, based on the current map and disk usage. */
@@ -98,8 +98,8 @@ export async function commitChange(
 }
 
 /**
- * A drain moves only shards. Names the metadata nodes that would go with the server or the zone,
- * because a group stops when two of its three are gone. Pure.
+ * Warns about the metadata nodes on a drained server or zone. A drain moves only shards, and a Raft
+ * group stops when two of its three voters are gone. Pure.
  */
 export function warningsOf(
   metadataNodes: readonly Pick<KnownMetadataNode, 'nodeId' | 'zone'>[],
@@ -116,7 +116,10 @@ export function warningsOf(
 }
 
 /** The disks in the map that belong to the disk, node or zone. */
-export function disksOfScope(map: ClusterMap, { scope, name }: Place): readonly DiskEntry[] {
+export function disksOfScope(
+  map: ClusterMap,
+  { scope, name }: FailureDomain,
+): readonly DiskEntry[] {
   const isMeant = ({ diskId, nodeId, zone }: DiskEntry): boolean =>
     ({ disk: diskId, node: nodeId, zone })[scope] === name;
   return [...map.disks.values()].filter(isMeant);
@@ -136,7 +139,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   const leaves = change.kind !== null && change.kind !== 'maintenance';
   const slotsLeft = leaves
     ? groups
-        // Skip groups that are lost with their zone: their shards cannot move anywhere.
+        // Skip placement groups that are lost with their zone: their shards cannot move.
         .filter((group) => !isLostInZone(map, group))
         .flatMap(({ slots }) => slots)
         .filter((diskId) => ids.has(diskId)).length
@@ -153,7 +156,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   };
 }
 
-/** True when a group of copies, which takes bodies of any size, has no slot on these disks. */
+/** True if an active replica placement group, which takes any body size, avoids these disks. */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));

@@ -1,4 +1,4 @@
-/** Which disks, nodes and zones store data. */
+/** Operations that change which disks, nodes and zones store data. */
 import { isDeepStrictEqual } from 'node:util';
 
 import { invalidArgument, NODE_CONFIG_SHAPE } from '@azimuth/common';
@@ -26,14 +26,17 @@ import type { ZoneUploads } from './zone-uploads';
 
 const PROTECTION_POLL_MS = 1_000;
 
-/** `name` may be the first characters of the id of a disk. */
-export const PLACE = { scope: z.enum(['disk', 'node', 'zone']), name: text };
-/** The `kind` null returns the place to service. */
-const CHANGE = { ...PLACE, kind: z.enum(['drain', 'replace', 'retire', 'maintenance']).nullable() };
+/** Input fields that name a disk, node or zone. A disk's `name` may be a prefix of its id. */
+export const FAILURE_DOMAIN = { scope: z.enum(['disk', 'node', 'zone']), name: text };
+/** Input of a topology change. A null `kind` returns the disk, node or zone to service. */
+const CHANGE = {
+  ...FAILURE_DOMAIN,
+  kind: z.enum(['drain', 'replace', 'retire', 'maintenance']).nullable(),
+};
 const FOLLOWED_CHANGE = { ...CHANGE, wait: flag };
-const REMOVAL = { ...PLACE, dryRun: flag };
+const REMOVAL = { ...FAILURE_DOMAIN, dryRun: flag };
 
-/** The steps of a change, in their order. */
+/** The progress steps of a topology change, in the order in which they are reported. */
 export type TopologyStep =
   | {
       readonly committed: TopologyChange;
@@ -66,14 +69,14 @@ export const TOPOLOGY_OPERATIONS = {
   ),
   /** Removes a disk, node or zone that is verified empty, or that is lost forever. */
   RemoveFromTopology: writes(REMOVAL, remove),
-  // The next three are the steps of a rolling upgrade.
+  // GetRolloutState, VacateZone and ResumeZone are the steps of a rolling upgrade.
   GetRolloutState: reads({}, rolloutState),
   VacateZone: writes({ zone: text }, async (call, { zone }) => {
     await commitChange(call, { scope: 'zone', name: zone, kind: 'maintenance' });
     await setZoneMayLead(call, zone, false);
   }),
   ResumeZone: writes({ zone: text }, async (call, { zone }) => {
-    // The maintenance ends last, so that a successor repeats both.
+    // End the maintenance last, so that a retry after a crash repeats both steps.
     await setZoneMayLead(call, zone, true);
     await commitChange(call, { scope: 'zone', name: zone, kind: null });
   }),

@@ -2,16 +2,16 @@ import { hasCode } from '@azimuth/common';
 
 import { IN_TIME } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
-import { askMetadataNodes, groupsLedBy } from '../metadata-answers';
+import { groupsLedBy, queryMetadataNodes } from '../metadata-status';
 
 const POLL_MS = 500;
 const LEAVE_TIMEOUT_MS = 60_000;
 
 export interface LeaderMove {
   readonly mayLead: boolean;
-  /** See `setZoneMayLead`. */
+  /** Why the cluster rejected the leadership change, or null. */
   readonly refusal: string | null;
-  /** Null when nobody has waited for the leaders to leave. */
+  /** Whether the zone has no Raft leaders left; null if the call did not wait for that. */
   readonly isFreeOfLeaders: boolean | null;
 }
 
@@ -46,15 +46,12 @@ export async function setZoneMayLead(
   }
 }
 
-/**
- * Waits until no node of the zone leads a Raft group. Returns false if one still does after a
- * minute.
- */
+/** Waits until no node in the zone leads a Raft group. Returns false after a minute. */
 async function waitForLeadersToLeave(cluster: ClusterAccess, zone: string): Promise<boolean> {
   const { clock } = cluster;
   const deadlineMs = clock.monotonicMs() + LEAVE_TIMEOUT_MS;
   for (;;) {
-    const { metadataNodes, statuses } = await askMetadataNodes(cluster);
+    const { metadataNodes, statuses } = await queryMetadataNodes(cluster);
     const isLeading = metadataNodes.some(
       (node) => node.zone === zone && groupsLedBy(node.nodeId, statuses).length > 0,
     );

@@ -4,15 +4,15 @@ import { PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
 const POLL_MS = 500;
-/** A client decides how long its upload takes. One that is cut moves to other zones. */
+/** Maximum wait for a zone's open uploads. An interrupted one moves to other zones. */
 const UPLOADS_WAIT_MS_MAX = 60_000;
 
 export interface ZoneUploads {
   /** The shards that the nodes of the zone are receiving. */
   readonly openUploads: number;
-  /** The nodes that are up, but have not said how many they are receiving. */
+  /** Number of nodes that are up, but did not report their open uploads. */
   readonly silentNodes: number;
-  /** True when the wait has ended without them. */
+  /** True if the wait timed out before all uploads were known to be finished. */
   readonly isGivenUp: boolean;
 }
 

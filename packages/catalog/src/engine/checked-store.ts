@@ -19,7 +19,7 @@ const READ_SIZE = 1_000;
 
 interface RecordFilter {
   passes(key: Buffer, content: Buffer): boolean;
-  /** For a record that does not pass: the next key that may, if that is worth a seek. */
+  /** Returns the next key that may pass the filter, or null if a seek is not worthwhile. */
   skipFrom(key: Buffer): Buffer | null;
 }
 
@@ -45,7 +45,7 @@ export class CheckedStore {
   #reads: Map<string, Buffer | null> | null = null;
   #digestHigh = 0;
   #digestLow = 0;
-  /** The ranges that are opened from now on return only the records that pass. */
+  /** Filters the records of every range reader that is opened after it is set. */
   filter: RecordFilter | null = null;
 
   constructor(store: KeyValueStore) {
@@ -66,7 +66,7 @@ export class CheckedStore {
     this.#reads = new Map();
   }
 
-  /** @throws StoreError STATE_CORRUPT */
+  /** Reads a verified record, including buffered changes. @throws StoreError STATE_CORRUPT */
   get(key: Buffer): Buffer | null {
     const name = key.toString('latin1');
     const change = this.#changes.get(name);
@@ -89,19 +89,17 @@ export class CheckedStore {
     this.put(key, encodeRecord(record));
   }
 
-  /** The content may come in pieces, so that large content is copied only once. */
+  /** Buffers a write. `content` may come in pieces, so that large values are copied only once. */
   put(key: Buffer, ...content: readonly Uint8Array[]): void {
-    const value = seal(key, content);
+    const value = withChecksum(key, content);
     this.#chain(value.readUInt32LE(value.length - CHECKSUM_BYTES));
     const name = key.toString('latin1');
     this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
-  /**
-   * Stores a record outside the digest, because its content depends on how entries were grouped.
-   */
+  /** Buffers a write that the digest ignores, for content that depends on entry batching. */
   putUnchained(key: Buffer, content: Uint8Array): void {
-    this.#changes.set(key.toString('latin1'), { key, value: seal(key, [content]) });
+    this.#changes.set(key.toString('latin1'), { key, value: withChecksum(key, [content]) });
   }
 
   delete(key: Buffer): void {
@@ -124,7 +122,7 @@ export class CheckedStore {
     this.#changes.clear();
   }
 
-  /** Reads the written records only, without the changes that are still in memory. */
+  /** Opens a range reader over written records. It does not see buffered changes. */
   range(range: KeyRange, filter = this.filter): CheckedRange {
     const reader = this.#store.range(range);
     return {
@@ -165,7 +163,7 @@ export class CheckedStore {
     }
   }
 
-  /** See `KeyValueStore`. @throws StoreError STATE_CORRUPT */
+  /** `KeyValueStore.nextOldBodies`, verified and filtered. @throws StoreError STATE_CORRUPT */
   nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
     const pairs = this.#store.nextOldBodies?.(query);
     const all = pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const);
@@ -192,7 +190,7 @@ export class CheckedStore {
   }
 }
 
-function seal(key: Buffer, pieces: readonly Uint8Array[]): Buffer {
+function withChecksum(key: Buffer, pieces: readonly Uint8Array[]): Buffer {
   let sizeBytes = 0;
   for (const piece of pieces) sizeBytes += piece.length;
   const value = Buffer.allocUnsafe(sizeBytes + CHECKSUM_BYTES);

@@ -19,15 +19,15 @@ import type {
   StoreFiles,
 } from './key-value-store';
 
-const DAMAGED_MARK_NAME = 'DAMAGED';
+const CORRUPT_MARKER_NAME = 'DAMAGED';
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
-/** With LevelDB's 2 MiB, a snapshot and a transfer would handle eight times as many files. */
+/** SSTable size. LevelDB's 2 MiB default would put eight times as many files in a snapshot. */
 const TABLE_BYTES = 16 * 1024 * 1024;
 const CACHE_BYTES = 64 * 1024 * 1024;
 
 /**
- * A database in a directory. It is synced only when it is closed: see {@link KeyValueStore}. A
- * store that cannot be opened, or that is marked as damaged, is removed and created again.
+ * A {@link KeyValueStore} on LevelDB. Writes are not synced; closing it syncs. A store that cannot
+ * be opened, or that is marked corrupt, is deleted and recreated empty.
  */
 export class DiskKeyValueStore implements KeyValueStore {
   readonly #files: FileSystem;
@@ -35,7 +35,7 @@ export class DiskKeyValueStore implements KeyValueStore {
   readonly #store: KvDirectory;
   #database: KvDatabase;
   #compaction: 'none' | 'running' | 'done' = 'none';
-  #isDamaged = false;
+  #isCorrupt = false;
 
   private constructor(files: FileSystem, store: KvDirectory, database: KvDatabase) {
     this.#files = files;
@@ -62,15 +62,15 @@ export class DiskKeyValueStore implements KeyValueStore {
       hasDurableLog: false,
     });
     files.mkdirSync(directory, { recursive: true });
-    if (files.existsSync(join(directory, DAMAGED_MARK_NAME))) {
-      onDiscard('marked as damaged');
+    if (files.existsSync(join(directory, CORRUPT_MARKER_NAME))) {
+      onDiscard('marked as corrupt');
       await removeStore(files, directory);
     }
     let database: KvDatabase;
     try {
       database = await openDatabase(files, store);
     } catch (error) {
-      // The store may be intact.
+      // These errors do not imply corruption, so keep the store.
       if (hasCode(error, 'DISK_FULL', 'UNAVAILABLE') || isResourceExhaustion(error)) throw error;
       onDiscard(String((error as Error).cause ?? error));
       await removeStore(files, directory);
@@ -137,7 +137,7 @@ export class DiskKeyValueStore implements KeyValueStore {
   async #replace(draft: string | null): Promise<void> {
     await this.#database.close();
     await removeStore(this.#files, this.#directory);
-    this.#isDamaged = false;
+    this.#isCorrupt = false;
     if (draft !== null) await this.#files.rename(draft, this.#store.path);
     this.#database = await openDatabase(this.#files, this.#store);
   }
@@ -159,19 +159,19 @@ export class DiskKeyValueStore implements KeyValueStore {
     return Promise.resolve(state === 'done');
   }
 
-  markDamaged(): void {
-    this.#isDamaged = true;
+  markCorrupt(): void {
+    this.#isCorrupt = true;
     try {
-      markStoreDamaged(this.#files, this.#directory);
+      markStoreCorrupt(this.#files, this.#directory);
     } catch (error) {
-      // `close` tries again. If that fails too, the store counts as not closed, and is rebuilt.
+      // `close` retries the marker. If that fails too, the unclean shutdown forces a rebuild.
       if (!isResourceExhaustion(error)) throw error;
     }
   }
 
   async close(): Promise<void> {
     try {
-      if (this.#isDamaged) markStoreDamaged(this.#files, this.#directory);
+      if (this.#isCorrupt) markStoreCorrupt(this.#files, this.#directory);
       else await this.#store.sync();
     } catch (error) {
       throw namedFailure(error);
@@ -181,16 +181,16 @@ export class DiskKeyValueStore implements KeyValueStore {
   }
 }
 
-/** Marks the content of `directory` as damaged, durably. The store may be open or closed. */
-export function markStoreDamaged(files: FileSystem, directory: string): void {
+/** Durably marks the store in `directory` as corrupt. The store may be open or closed. */
+export function markStoreCorrupt(files: FileSystem, directory: string): void {
   files.mkdirSync(directory, { recursive: true });
-  files.writeFileSync(join(directory, DAMAGED_MARK_NAME), '', { flush: true });
+  files.writeFileSync(join(directory, CORRUPT_MARKER_NAME), '', { flush: true });
   files.fsyncSync(directory);
 }
 
 /**
- * Translates errors of the engine. Corruption that it finds is handled like corruption that our own
- * checksums find. After ENOSPC it must be opened again, and then still has all earlier writes.
+ * Translates a LevelDB error to a StoreError. Corruption is treated like a failure of our own
+ * checksums. After ENOSPC, LevelDB must be reopened, and then still has all earlier writes.
  */
 function namedFailure(error: unknown): unknown {
   if (isCorruptionError(error)) return new StoreError('STATE_CORRUPT', { store: 'level' }, error);
@@ -210,7 +210,7 @@ async function openDatabase(files: FileSystem, store: KvDirectory): Promise<KvDa
   try {
     for (const path of ['.', '..', '../..']) files.fsyncSync(join(store.path, path));
   } catch (error) {
-    // Its lock would keep the next attempt out.
+    // Release the database lock, which would block the next attempt to open.
     await database.close();
     rethrow(error);
   }
@@ -219,7 +219,7 @@ async function openDatabase(files: FileSystem, store: KvDirectory): Promise<KvDa
 
 async function removeStore(files: FileSystem, directory: string): Promise<void> {
   await files.rm(join(directory, 'store'), { recursive: true, force: true });
-  // Removed last, so that after a crash in between the store still has the mark.
-  await files.rm(join(directory, DAMAGED_MARK_NAME), { force: true });
+  // Remove the corruption marker last, so that a crash cannot leave a partial store unmarked.
+  await files.rm(join(directory, CORRUPT_MARKER_NAME), { force: true });
   files.fsyncSync(directory);
 }

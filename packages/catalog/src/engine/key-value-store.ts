@@ -8,7 +8,7 @@ export interface KeyValueOperation extends KvOperation {
   readonly isReplacement?: boolean;
 }
 
-/** See the query `NextOldBodies`. */
+/** Arguments of `NextOldBodies`, which scans the value files for the oldest inline bodies. */
 export type OldBodiesQuery = IndexQueries['NextOldBodies']['args'];
 
 export type KeyValuePair = readonly [key: Buffer, value: Buffer];
@@ -28,12 +28,12 @@ export interface RangeReader {
   close(): Promise<void>;
 }
 
-/** The files of a store, of which snapshots are made. See `StateMachine`. */
+/** File-level access to a store, for taking and restoring snapshots. See `StateMachine`. */
 export interface StoreFiles {
-  /** No write may run. */
+  /** Lists the files of a consistent checkpoint. Must not run concurrently with a write. */
   list(): Promise<readonly StateFile[]>;
   restore(files: readonly KeptFile[]): Promise<void>;
-  /** Finds the damage that the checksums of the records cannot show. */
+  /** Checks the files for corruption that record checksums cannot detect. */
   verify(): Promise<void>;
   flush(): Promise<void>;
   isRewritten(name: string): boolean;
@@ -47,19 +47,19 @@ export interface StoreFiles {
  */
 export interface KeyValueStore {
   get(key: Buffer): Buffer | undefined;
-  /** Atomic. One write at a time. */
+  /** Applies all operations atomically. Only one write may be in flight. */
   write(operations: readonly KeyValueOperation[]): Promise<void>;
   range(range: KeyRange): RangeReader;
   /** Removes everything. Not atomic. */
   clear(): Promise<void>;
-  /** Marks the content as damaged: the next open begins with an empty store. */
-  markDamaged(): void;
-  /** When it resolves, all writes are durable. The store is closed even when it rejects. */
+  /** Marks the store as corrupt, so that it is empty when next opened. */
+  markCorrupt(): void;
+  /** Makes all writes durable and closes the store. It closes the store even if it rejects. */
   close(): Promise<void>;
-  /** See `StateMachine`. */
+  /** Runs one step of freeing deleted records' disk space. Resolves to true when finished. */
   reclaim?(): Promise<boolean>;
-  /** Returns the next records of old bodies, maybe none; null at the end. Only with value files. */
+  /** Returns the next batch (maybe empty) of the oldest bodies in value files; null at the end. */
   nextOldBodies?(query: OldBodiesQuery): readonly KeyValuePair[] | null;
-  /** A store that lives only in memory has none. */
+  /** File access for snapshots. Absent for an in-memory store. */
   readonly files?: StoreFiles;
 }

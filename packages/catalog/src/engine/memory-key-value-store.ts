@@ -10,9 +10,9 @@ export class MemoryKeyValueStore implements KeyValueStore {
   #values = new Map<string, Buffer>();
   /** All keys ascending. */
   #sortedKeys: string[] = [];
-  /** True while a reader may use the two collections. The next write then copies them first. */
+  /** Copy-on-write flag: true while a reader may hold `#values` and `#sortedKeys`. */
   #isShared = false;
-  #isDamaged = false;
+  #isCorrupt = false;
 
   get(key: Buffer): Buffer | undefined {
     return this.#values.get(key.toString('latin1'));
@@ -66,14 +66,14 @@ export class MemoryKeyValueStore implements KeyValueStore {
     return Promise.resolve();
   }
 
-  markDamaged(): void {
-    this.#isDamaged = true;
+  markCorrupt(): void {
+    this.#isCorrupt = true;
   }
 
-  /** Simulates a restart: a damaged store is empty afterwards. */
+  /** Simulates a restart, which empties a store that was marked corrupt. */
   async reopen(): Promise<void> {
-    if (this.#isDamaged) await this.clear();
-    this.#isDamaged = false;
+    if (this.#isCorrupt) await this.clear();
+    this.#isCorrupt = false;
   }
 
   close(): Promise<void> {

@@ -29,7 +29,7 @@ const VALUE_BYTES_MIN = 512;
 const COLLECT_BYTES_MAX = 256 * 1024;
 /** Number of garbage collection steps in one `reclaim` call. Log entries wait during the call. */
 const RECLAIM_STEPS = 32;
-/** One call of `nextOldBodies` reads this much. Log entries wait during the call. */
+/** Bytes that one `nextOldBodies` call reads. The call blocks the apply loop. */
 const OLD_BODIES_BYTES = 512 * 1024;
 
 const INLINE_TAG = 0;
@@ -37,7 +37,7 @@ const REFERENCE_TAG = 1;
 const INLINE = Buffer.from([INLINE_TAG]);
 const REFERENCE = Buffer.from([REFERENCE_TAG]);
 
-/** Sorts after all keys of a state machine: [FF][file u32] → [end offset u48, live u48]. */
+/** Value file statistics, after all other keys: [FF][file u32] → [end offset u48, live u48]. */
 const FILE_RECORDS: KeyRange = { from: Buffer.from([0xff]), to: Buffer.alloc(6, 0xff) };
 const FILE_RECORD_BYTES = 12;
 const FORMAT_KEY = Buffer.from([0xff, 0, 0, 0, 0]);
@@ -46,7 +46,7 @@ const READ_SIZE = 1_000;
 
 export interface SeparatedStoreOptions {
   readonly base: KeyValueStore;
-  /** Contains only value files. */
+  /** The directory for value files. It must contain nothing else. */
   readonly disk: LogDisk;
   readonly valueBytesMin?: number;
   readonly fileBytesMax?: number;
@@ -73,10 +73,10 @@ export class SeparatedStore implements KeyValueStore {
   /** The open readers, oldest first, each with the number of readers created before it. */
   readonly #readers = new Map<RangeReader, number>();
   #readersMade = 0;
-  /** The files that wait for older readers to end, oldest first. */
+  /** Unreferenced files, oldest first. Each is deleted once all older readers have closed. */
   #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
-  /** Where `nextOldBodies` goes on. */
+  /** The cursor of `nextOldBodies`: a value file number and an offset. */
   #walk = { number: 0, offset: 0 };
   #scan: { readonly file: ValueFile; offset: number } | null = null;
 
@@ -109,7 +109,7 @@ export class SeparatedStore implements KeyValueStore {
 
   async #restore(base: StoreFiles, files: readonly KeptFile[]): Promise<void> {
     await this.clear();
-    // F1: the values come first.
+    // F1: link the value files before restoring the store that refers to them.
     await this.#files.link(files.filter(({ name }) => isValueFile(name)));
     await base.restore(files.filter(({ name }) => !isValueFile(name)));
     if (!(await this.#load())) throw new StoreError('STATE_CORRUPT', { store: 'values' });
@@ -129,7 +129,7 @@ export class SeparatedStore implements KeyValueStore {
         batch.push(operation);
         continue;
       }
-      // Most bodies have a new sequence in their key, and save this read.
+      // Look up the old value only if one may exist. Most bodies have a new key.
       if (value === null || key[0] === PART_KIND || operation.isReplacement === true)
         this.#forget(key);
       if (value === null) batch.push({ key, value });
@@ -197,8 +197,8 @@ export class SeparatedStore implements KeyValueStore {
     return false;
   }
 
-  markDamaged(): void {
-    this.#base.markDamaged();
+  markCorrupt(): void {
+    this.#base.markCorrupt();
   }
 
   async close(): Promise<void> {
@@ -210,7 +210,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Returns false when the base is new or damaged. */
+  /** Loads the value file statistics. Returns false if the base store is new or corrupt. */
   async #load(): Promise<boolean> {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
@@ -242,8 +242,7 @@ export class SeparatedStore implements KeyValueStore {
     } finally {
       await reader.close();
     }
-    // The process was killed before the store referred to these files, so their records may be cut
-    // off.
+    // The process crashed before the store referred to these files, so their records may be torn.
     for (const file of unknown) file.endOffset = FILE_HEADER_BYTES;
   }
 
@@ -285,7 +284,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** F3 */
+  /** Writes `batch` to the base store, with the statistics of each touched value file (F3). */
   async #writeBase(batch: KeyValueOperation[]): Promise<void> {
     for (const file of this.#touched) {
       const value = Buffer.allocUnsafe(FILE_RECORD_BYTES);
@@ -313,9 +312,7 @@ export class SeparatedStore implements KeyValueStore {
     this.#scan = null;
   }
 
-  /**
-   * Reads the records of about `sizeBytes` from `offset` on. `end` is where the next one begins.
-   */
+  /** Returns the live values in about `sizeBytes` from `offset`, and the next record's offset. */
   #liveValues(
     file: ValueFile,
     offset: number,
@@ -340,14 +337,14 @@ export class SeparatedStore implements KeyValueStore {
   #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
-      // The curator is emptying this file. To copy the rest now would make old bodies young.
+      // The curator is draining this file. Copying its old bodies would make them look new.
       if (file.number === this.#walk.number && this.#walk.offset < file.endOffset) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };
     }
     return null;
   }
 
-  /** F2 */
+  /** Deletes the unreferenced value files that no open reader can still need (F2). */
   async #removeUnused(): Promise<void> {
     const [oldestReader = Infinity] = this.#readers.values();
     while ((this.#emptied[0]?.emptiedAt ?? NaN) <= oldestReader) {

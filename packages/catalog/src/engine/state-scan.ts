@@ -6,7 +6,7 @@ import type { CheckedRange, CheckedStore } from './checked-store';
 
 export const ALL_RECORDS = { from: Buffer.from([0x00]), to: Buffer.from([0xff]) };
 const RECORDS_PER_READ = 500;
-/** Number of results that are kept for comparison with peers. */
+/** Number of scan results retained for comparison with peers. */
 const RECENT_MAX = 4;
 
 interface StateScanOptions {
@@ -39,7 +39,7 @@ export class StateScan {
     this.#options = options;
   }
 
-  /** Oldest first. */
+  /** The index and hash of the latest completed scans, oldest first. */
   get recent(): readonly StateMark[] {
     return this.#recent;
   }
@@ -50,25 +50,25 @@ export class StateScan {
     return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);
   }
 
-  /** Freezes the view. Does nothing while an earlier view is still being read. */
+  /** Opens a snapshot view for the next scan. Does nothing while an earlier scan is pending. */
   begin(): void {
     if (this.#open !== null || this.#isReading) return;
     this.#open = this.#records.range(ALL_RECORDS, null);
   }
 
   /**
-   * Reads the view that {@link begin} froze, and awaits `pace` after each piece. Null when no view
-   * was frozen, or when the store was replaced in the meantime.
+   * Hashes the view that {@link begin} opened, awaiting `throttle` after each batch. Returns null
+   * if no view is open, or if the store was replaced meanwhile.
    *
    * @throws StoreError STATE_CORRUPT
    */
-  async read(pace: (bytes: number) => Promise<void>): Promise<StateMark | null> {
+  async read(throttle: (bytes: number) => Promise<void>): Promise<StateMark | null> {
     const range = this.#open;
     if (range === null || this.#isReading) return null;
     this.#isReading = true;
     this.#open = null;
     try {
-      const mark = await this.#sum(range, pace);
+      const mark = await this.#sum(range, throttle);
       if (mark !== null) this.#recent = [...this.#recent, mark].slice(-RECENT_MAX);
       return mark;
     } catch (error) {
@@ -90,7 +90,7 @@ export class StateScan {
 
   async #sum(
     range: CheckedRange,
-    pace: (bytes: number) => Promise<void>,
+    throttle: (bytes: number) => Promise<void>,
   ): Promise<StateMark | null> {
     let index: number | null = null;
     let low = 0;
@@ -111,7 +111,7 @@ export class StateScan {
         high = (high + Math.imul(word ^ (word >>> 15), 0x9e3779b1)) >>> 0;
         count += 1;
       }
-      await pace(sizeBytes);
+      await throttle(sizeBytes);
     }
     if (index === null) return null;
     const words = [count, high, low].map((word) => word.toString(16).padStart(8, '0'));

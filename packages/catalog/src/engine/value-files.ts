@@ -18,7 +18,7 @@ export interface ValueReference {
 
 export interface LargeValue {
   readonly key: Buffer;
-  /** Its last bytes are a checksum over key and content. */
+  /** The content, followed by a checksum over key and content. */
   readonly value: Buffer;
 }
 
@@ -36,9 +36,7 @@ export interface ValueFile {
   endOffset: number;
   /** Bytes of records that the store refers to. */
   liveBytes: number;
-  /**
-   * The number of readers created so far when the store was found to refer to nothing in the file.
-   */
+  /** How many readers had been created when the file became unreferenced; null until then. */
   emptiedAt: number | null;
 }
 
@@ -101,7 +99,7 @@ export class ValueFiles {
     });
   }
 
-  /** Adds the files of a snapshot. There must be no others. @throws StoreError STATE_CORRUPT */
+  /** Hard-links a snapshot's value files into this empty set. @throws StoreError STATE_CORRUPT */
   async link(files: readonly StateFile[]): Promise<void> {
     for (const { name, address } of files) {
       const number = required(parseName(name), 'number');
@@ -113,12 +111,12 @@ export class ValueFiles {
     }
   }
 
-  /** Ends the active file: the next value begins a new file. */
+  /** Closes the active file for writes. The next append starts a new file. */
   seal(): void {
     this.#active = null;
   }
 
-  /** Ends the active file if it has values and `isDue` returns true for it. */
+  /** Seals the active file if it has values and `isDue` returns true for it. */
   sealIf(isDue: (file: ValueFile) => boolean): void {
     const file = this.#active;
     if (file !== null && usedBytes(file) > 0 && isDue(file)) this.seal();
@@ -152,7 +150,7 @@ export class ValueFiles {
     return references;
   }
 
-  /** @throws StoreError STATE_CORRUPT when the file does not have this value at this position. */
+  /** Reads a value. @throws StoreError STATE_CORRUPT if its size or checksum does not match */
   read(reference: ValueReference): Buffer {
     const { file: number, offset, sizeBytes, checksum } = reference;
     const value = this.#files.get(number)?.file.read(offset, sizeBytes);
@@ -234,7 +232,7 @@ export function usedBytes(file: ValueFile): number {
 
 const REFERENCE_BYTES = 18;
 
-/** Little-endian: file u32 · offset u48 · size u32 · checksum u32. */
+/** Encodes a value reference, little-endian: file u32 · offset u48 · size u32 · checksum u32. */
 export function encodeReference(reference: ValueReference): Buffer {
   const bytes = Buffer.allocUnsafe(REFERENCE_BYTES);
   bytes.writeUInt32LE(reference.file, 0);
@@ -244,7 +242,7 @@ export function encodeReference(reference: ValueReference): Buffer {
   return bytes;
 }
 
-/** @throws StoreError STATE_CORRUPT */
+/** Inverse of {@link encodeReference}. @throws StoreError STATE_CORRUPT */
 export function decodeReference(bytes: Buffer): ValueReference {
   if (bytes.length !== REFERENCE_BYTES)
     throw new StoreError('STATE_CORRUPT', { reference: 'size' });

@@ -19,29 +19,29 @@ import type { Meter } from './meter';
 import { bucketBytes, plainKey, shareKey } from './record-keys';
 import type { OwnedSlots } from './splits/owned-slots';
 
-/** The state of a bucket in this group: its fence, and how many versions and uploads are here. */
+/** A bucket's state in one index group: its write fence and its usage counts. */
 export interface BucketUsage {
   /** The latest mark that fences the bucket (`FenceBucket`); 0 when the bucket is open. */
   readonly fenceMark: number;
-  /** Versions and delete markers (V-17). */
+  /** Number of versions, including delete markers (V-17). */
   readonly versions: number;
   readonly uploads: number;
   readonly recoveryPoints: RecoveryPoints;
-  /** The latest time in the order of a version that was deleted by its id (O2). */
+  /** The latest ordering timestamp among versions that were deleted by id (O2). */
   readonly deletedMs: number;
-  /** The counts are those of the slots that the group had after this split. */
+  /** The split number after which these counts match the index group's own slots. */
   readonly split: number;
-  /** A command starts it, so that all replicas begin to count at the same entry. */
+  /** Byte accounting. A command starts it, so all replicas begin counting at the same entry. */
   readonly meter?: Meter | undefined;
-  /** What the recovery window holds. */
+  /** Count and size of the removed versions that the recovery window retains. */
   readonly kept: Amount;
-  /** The most by which the time in the order of a version is ahead of its creation (O2). */
+  /** The largest lead of a version's ordering timestamp over its creation time (O2). */
   readonly leadMs: number;
-  /** The last removal of a version of which nothing is known any more. */
+  /** The latest removal time among versions of which no history remains. */
   readonly forgottenMs: number;
-  /** The last arrival of a replica or an imported version. No other can come below a removed one. */
+  /** When a replica or import last arrived. Only those can be inserted below a removed version. */
   readonly replicaMs: number;
-  /** Null until a command has carried a budget. Only then is metadata counted. */
+  /** Who is charged for metadata. Null, and nothing is counted, until a command has a budget. */
   readonly payer: Payer | null;
   readonly metadataBytes: number;
 }
@@ -95,7 +95,7 @@ interface UsageChange {
   readonly uploads?: number;
   readonly bytes?: number;
   readonly kept?: Amount;
-  /** These two only ever raise the stored value. */
+  /** Lower bounds: `leadMs` and `forgottenMs` only ever raise the stored values. */
   readonly leadMs?: number;
   readonly forgottenMs?: number;
   /** The origin of the version that is added. */
@@ -104,8 +104,8 @@ interface UsageChange {
 }
 
 /**
- * The counts of each bucket. Each slot also has its share of them. So they are exact right after a
- * split, although the split itself touches no bucket.
+ * Stores each bucket's usage counts, in total and per index slot. The per-slot shares keep the
+ * counts exact right after an index group split, which itself touches no bucket.
  */
 export class BucketUsageStore {
   readonly #records: CheckedStore;
@@ -130,7 +130,7 @@ export class BucketUsageStore {
     return usage;
   }
 
-  /** Returns this group's part of counts that are from before its last split. */
+  /** Recomputes counts that predate the last split from the index slots that this group owns. */
   #divided(bucketId: string, usage: BucketUsage): BucketUsage {
     const { split, isChild } = this.#slots;
     if (usage.split === split) return usage;
@@ -145,7 +145,7 @@ export class BucketUsageStore {
       .map((slot) => this.#share(shareKey('N', bucketId, slot)))
       .reduce(addShares, NO_SHARE);
     const meter = usage.meter && {
-      // The days and the reservations have no slot, so they stay with the parent.
+      // Daily usage and reservations belong to no index slot, so the parent group keeps them.
       ...(isChild ? newMeter(false) : usage.meter),
       bytes,
       revision: usage.meter.revision + 1,
@@ -154,12 +154,12 @@ export class BucketUsageStore {
     return { ...usage, versions, uploads, meter, split, kept, metadataBytes };
   }
 
-  /** Stores this group's part of the counts, so that later reads need not add up the shares. */
+  /** Persists a bucket's post-split counts, so that reads need not sum the per-slot shares. */
   settle(bucketId: string): void {
     this.#write(bucketId, this.read(bucketId));
   }
 
-  /** Deletes the share of a slot that another group has now. */
+  /** Deletes the usage share of an index slot that has moved to another index group. */
   dropShare(key: Buffer): void {
     const [versions, , , keptVersions] = this.#share(key);
     this.#counters.versions -= versions + keptVersions;
@@ -180,7 +180,7 @@ export class BucketUsageStore {
     this.#last = null;
   }
 
-  /** @throws StoreError BUCKET_FENCED */
+  /** Rejects writes to a fenced bucket. @throws StoreError BUCKET_FENCED */
   checkOpen(bucketId: string): void {
     if (this.read(bucketId).fenceMark > 0) throw new StoreError('BUCKET_FENCED');
   }
@@ -203,7 +203,7 @@ export class BucketUsageStore {
     return { versions: versions + uploads, kept, isCounting, ...readMeter(meterOf(usage), nowMs) };
   }
 
-  /** Starts the meter if the bucket has none. */
+  /** Applies `change` to the bucket's meter, which is created if absent. */
   changeMeter(bucketId: string, change: (meter: Meter) => Meter): Meter {
     const usage = this.read(bucketId);
     const meter = change(meterOf(usage));
@@ -217,7 +217,7 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Before the share changes, because the counts may come from the shares.
+    // Read the totals first: after a split they are derived from the share that changes below.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = addShares(this.#share(ofSlot), [
@@ -253,7 +253,7 @@ export class BucketUsageStore {
       this.#write(bucketId, { ...usage, payer: { account, scope } });
   }
 
-  /** Counts the metadata of `count` records that are added, replaced or removed. Null is no record. */
+  /** Charges the metadata change of `count` records. Null stands for an absent record. */
   charge(
     { bucketId, key, address }: { bucketId: string; key: string; address: Buffer },
     before: Partial<VersionAttributes> | null,
@@ -317,7 +317,7 @@ function addShares(a: Share, b: Share): Share {
   return metadataBytes === 0 ? sums : [...sums, metadataBytes];
 }
 
-/** Voids the recovery points after a step back: they would vouch for versions not yet written. */
+/** Resets the recovery points if the clock stepped back, or they would cover future versions. */
 function validRecoveryPoints(
   { recoveryPoints, replicaMs }: BucketUsage,
   nowMs: number,

@@ -23,7 +23,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, plainKey } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
-/** An event takes one unit, with details two, and with a long key up to seven. */
+/** Unit of event size. An event takes one unit, two with details, up to seven with a long key. */
 const UNIT_BYTES = 256;
 const DEFAULT_LIMITS: EventLogLimits = { perBucket: 1_000_000, perGroup: 10_000_000 };
 export const CONSUMERS_MAX = 32;
@@ -31,11 +31,11 @@ export const CONSUMERS_MAX = 32;
 const REMOVED_PER_ADVANCE_MAX = 1_000;
 const EMPTY_LOG = { first: 0, next: 0, units: 0, consumers: new Map<string, number>() };
 
-/** What an index group keeps. */
+/** Retention limits for the event logs of one index group. */
 export interface EventLogLimits {
-  /** Events. */
+  /** Maximum number of events in one bucket's log. */
   readonly perBucket: number;
-  /** Units of size. */
+  /** Maximum total size of all logs, in units of `UNIT_BYTES`. */
   readonly perGroup: number;
 }
 
@@ -59,7 +59,7 @@ interface BucketLog {
   readonly first: number;
   /** Position of the next event. */
   readonly next: number;
-  /** The size of the events, in units. A removed event is taken to have the mean size. */
+  /** Total event size in `UNIT_BYTES`. Removing an event subtracts the mean size. */
   readonly units: number;
   /** For each consumer, the position of the first event that it has not handled yet. */
   readonly consumers: ReadonlyMap<string, number>;
@@ -86,7 +86,7 @@ export class EventLog {
   readonly #logs = new Map<string, BucketLog>();
   /** The ids of `#logs` in order; null after a change. Consumers list the logs all the time. */
   #sortedIds: readonly string[] | null = null;
-  /** The units of all buckets. */
+  /** Divides the index group's event log capacity among accounts. */
   readonly #quota: FairShareQuota;
 
   constructor(records: CheckedStore, counters: Counters, limits = DEFAULT_LIMITS) {
@@ -96,12 +96,12 @@ export class EventLog {
     this.#quota = new FairShareQuota(limits.perGroup);
   }
 
-  /** What a consumer's position is ahead of the stored one (E4). */
+  /** The offset from stored to consumer-visible positions. It grows at each recovery (E4). */
   get #jump(): number {
     return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }
 
-  /** Reads the logs into memory, so that a commit does not have to ask the store for a log. */
+  /** Loads each log's header into memory, which saves commits a store read. */
   async load(): Promise<void> {
     this.#logs.clear();
     this.#sortedIds = null;

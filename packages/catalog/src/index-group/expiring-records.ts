@@ -6,24 +6,24 @@ import { chargeOf } from './metadata-charge';
 import type { Payer } from './metadata-charge';
 import { pastPrefix, plainKey } from './record-keys';
 
-/** Each record that is added may remove more than one, so that a share that has shrunk is met. */
+/** Evictions per added record. More than one, so that an account converges to a reduced share. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-/** The largest record has the charge of about so many of the smallest. */
+/** Evictions per `trim`: roughly the ratio of the largest record charge to the smallest. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
-/** Whose queue a record joins: that of an account, or that of a size quota. */
+/** The owner of an expiry queue: an account, or the payer of a size quota. */
 export type Holder = string | Payer;
 
 /** The positions of the records of one holder, without gaps, and when the first one expires. */
 type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
-/** The account and the size of the queue of a size quota. */
+/** For a queue under a size quota: the paying account and the bytes charged. */
 type Charge = readonly [account: string, bytes: number];
 
 interface ExpiryRules {
-  /** Tells the queues of this kind from others. See `record-keys.ts`. */
+  /** The key prefix of this kind of queue. See `record-keys.ts`. */
   readonly letter: 'c' | 'g' | 'r' | 'u';
-  /** For all accounts together. */
+  /** Maximum number of records, over all accounts. */
   readonly recordsMax: number;
   readonly lifeMs: number;
   /** Called before a record is deleted. A split or a command may have deleted it already. */
@@ -31,17 +31,17 @@ interface ExpiryRules {
 }
 
 /**
- * Bounds the records that outlive what tenants delete. A record is deleted after its life, when
- * later ones fill the share of its account, or by `trim`. It needs exact reads only.
+ * FIFO expiry for records that outlive deleted objects, using point reads only. A record is evicted
+ * after `lifeMs`, when newer ones fill its account's fair share, or by `trim`.
  */
 export class ExpiringRecords {
   readonly #records: CheckedStore;
   readonly #rules: ExpiryRules;
   readonly #quota: FairShareQuota;
-  /** By `nameOf` their holder. None is empty. */
+  /** The non-empty expiry queues, keyed by `nameOf(holder)`. */
   readonly #queues = new Map<string, Queue>();
   /** No record expires before this time. It only saves reading the queues. */
-  #quietUntilMs = 0;
+  #nextExpiryMs = 0;
 
   constructor(records: CheckedStore, rules: ExpiryRules) {
     this.#records = records;
@@ -52,7 +52,7 @@ export class ExpiringRecords {
   async load(): Promise<void> {
     this.#queues.clear();
     this.#quota.clear();
-    this.#quietUntilMs = 0;
+    this.#nextExpiryMs = 0;
     const from = this.#queueKey('');
     await this.#records.readAll({ from, to: pastPrefix(from) }, (key, content) => {
       const [name, queue] = [key.toString('utf8', 2), decodeRecord(content) as Queue];
@@ -61,7 +61,7 @@ export class ExpiringRecords {
     });
   }
 
-  /** Takes charge of the new record with this key. */
+  /** Schedules the expiry of a new record. Evicts older ones if the account's share is full. */
   add(key: Buffer, holder: Holder, nowMs: number): void {
     const name = nameOf(holder);
     const account = typeof holder === 'string' ? holder : holder.account;
@@ -69,7 +69,7 @@ export class ExpiringRecords {
       this.#forgetOldest(this.#queues.has(account) ? account : name);
     const expiresMs = nowMs + this.#rules.lifeMs;
     const [first, next, firstMs] = this.#queues.get(name) ?? [0, 0, expiresMs];
-    this.#records.putRecord(this.#placeKey(name, next), [expiresMs, key]);
+    this.#records.putRecord(this.#entryKey(name, next), [expiresMs, key]);
     const ends = [first, next + 1, firstMs] as const;
     if (typeof holder === 'string') this.#store(name, ends);
     else this.#store(name, [...ends, [account, this.sizeBytes(holder) + chargeOf(key)]]);
@@ -89,13 +89,13 @@ export class ExpiringRecords {
 
   /** Deletes a bounded number of expired records. All replicas choose the same. */
   evict(nowMs: number): void {
-    for (let count = 0; count < EXPIRED_PER_ENTRY_MAX && nowMs > this.#quietUntilMs; count += 1) {
+    for (let count = 0; count < EXPIRED_PER_ENTRY_MAX && nowMs > this.#nextExpiryMs; count += 1) {
       let [oldest, oldestMs] = ['', Infinity];
       for (const [name, [, , expiresMs]] of this.#queues) {
         if (expiresMs < oldestMs || (expiresMs === oldestMs && name < oldest))
           [oldest, oldestMs] = [name, expiresMs];
       }
-      this.#quietUntilMs = oldestMs;
+      this.#nextExpiryMs = oldestMs;
       if (oldestMs < nowMs) this.#forgetOldest(oldest);
     }
   }
@@ -103,13 +103,13 @@ export class ExpiringRecords {
   #forgetOldest(name: string): void {
     const [first, next, , charge] = this.#queues.get(name) ?? [0, 0, 0];
     if (first === next) return;
-    const key = Buffer.from(this.#placeAt(name, first)[1]);
+    const key = Buffer.from(this.#entryAt(name, first)[1]);
     this.#rules.onForget?.(key);
     this.#records.delete(key);
-    this.#records.delete(this.#placeKey(name, first));
+    this.#records.delete(this.#entryKey(name, first));
     this.#quota.add(charge?.[0] ?? name, -1);
     if (first + 1 < next) {
-      const ends = [first + 1, next, this.#placeAt(name, first + 1)[0]] as const;
+      const ends = [first + 1, next, this.#entryAt(name, first + 1)[0]] as const;
       this.#store(name, charge ? [...ends, [charge[0], charge[1] - chargeOf(key)]] : ends);
     } else {
       this.#queues.delete(name);
@@ -117,8 +117,8 @@ export class ExpiringRecords {
     }
   }
 
-  #placeAt(name: string, position: number): readonly [expiresMs: number, key: Uint8Array] {
-    const content = this.#records.get(this.#placeKey(name, position));
+  #entryAt(name: string, position: number): readonly [expiresMs: number, key: Uint8Array] {
+    const content = this.#records.get(this.#entryKey(name, position));
     if (content === null)
       throw new StoreError('STATE_CORRUPT', { queue: this.#rules.letter, position });
     return decodeRecord(content) as [number, Uint8Array];
@@ -127,14 +127,14 @@ export class ExpiringRecords {
   #store(name: string, queue: Queue): void {
     this.#queues.set(name, queue);
     this.#records.putRecord(this.#queueKey(name), queue);
-    this.#quietUntilMs = Math.min(this.#quietUntilMs, queue[2]);
+    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, queue[2]);
   }
 
   #queueKey(name: string): Buffer {
     return plainKey('x', Buffer.from(this.#rules.letter.toUpperCase() + name));
   }
 
-  #placeKey(name: string, position: number): Buffer {
+  #entryKey(name: string, position: number): Buffer {
     return plainKey('x', Buffer.from(`${this.#rules.letter}${name}/${position}`));
   }
 }

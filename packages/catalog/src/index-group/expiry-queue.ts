@@ -8,8 +8,8 @@ import { sequenceKey } from './record-keys';
 const EVICTIONS_PER_ENTRY_MAX = 4;
 
 /**
- * The keys of the tombstones of uploads, oldest first. All of them live equally long. The
- * queue positions have no gaps, so that expiry is part of apply and needs exact reads only.
+ * A FIFO queue that expires upload tombstones, which all have the same lifetime. Its positions are
+ * contiguous, so expiry needs only point reads and can run during apply.
  */
 export class ExpiryQueue {
   readonly #records: CheckedStore;

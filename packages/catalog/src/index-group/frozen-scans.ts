@@ -7,7 +7,7 @@ import { decodeUsage } from './bucket-usage';
 import { decodeListEntry, decodePartSummary } from './record-codec';
 import { bucketBytes } from './record-keys';
 
-/** An open scan keeps the files of its state on the volume, so scans are few and expire. */
+/** Maximum number of open scans. Each pins store files on disk, so idle ones also expire. */
 const SCANS_MAX = 32;
 const IDLE_MS_MAX = 10 * 60_000;
 /** The kinds of records that a recount reads, in their order in the store. */
@@ -16,13 +16,13 @@ const COUNT_PAGE_RECORDS = 1_000;
 
 interface Scan {
   readonly range: CheckedRange;
-  /** The end of the last read. A range has one position, so reads take turns. */
+  /** Settles when the last queued read ends. Reads are serialized: the range has one cursor. */
   tail: Promise<unknown>;
-  /** The time of the first entry after the last read. */
+  /** When the scan went idle: the log time of the first entry after its last read. */
   idleSinceMs: number | null;
 }
 
-/** Earlier states of the versions, which queries read page by page. They are not replicated. */
+/** Snapshot views of the index that queries read page by page. They are not replicated. */
 export class FrozenScans {
   readonly #records: CheckedStore;
   readonly #scans = new Map<string, Scan>();
@@ -31,7 +31,7 @@ export class FrozenScans {
     this.#records = records;
   }
 
-  /** Replaces the scan that was not read for the longest time when there are too many. */
+  /** Opens a scan of the current state. At `SCANS_MAX`, closes the least recently used one. */
   open(scanId: string): null {
     const [oldest = scanId] = this.#scans.keys();
     this.close(scanId);
@@ -41,7 +41,7 @@ export class FrozenScans {
     return null;
   }
 
-  /** @throws StoreError NOT_FOUND */
+  /** Runs `read` on an open scan, after its earlier reads. @throws StoreError NOT_FOUND */
   read<Result>(scanId: string, read: (range: CheckedRange) => Promise<Result>): Promise<Result> {
     const scan = this.#scans.get(scanId);
     if (scan === undefined) {
@@ -75,7 +75,7 @@ export class FrozenScans {
 
 type CountQuery = IndexQueries['CountScan'];
 
-/** CountScan. A page has records of one kind. */
+/** Recounts a bucket's versions and bytes over one page of a scan. A page has one record kind. */
 export async function countScan(
   range: CheckedRange,
   { bucketId, from }: CountQuery['args'],

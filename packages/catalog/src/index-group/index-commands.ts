@@ -19,19 +19,19 @@ import { updateVersion } from './commands/update-version';
 import { UPLOAD_COMMANDS } from './commands/upload-commands';
 import { VERSION_COMMANDS } from './commands/version-commands';
 import type { ExpiringRecords } from './expiring-records';
+import { HISTORY_COMMANDS } from './history/history-commands';
 import { IMPORT_COMMANDS } from './imports/import-commands';
 import { IndexState } from './index-state';
 import type { IndexHandlers, IndexOptions } from './index-state';
 import { LockRefusal } from './lock-trail';
 import { corrected, withReservation } from './meter';
-import { PAST_COMMANDS } from './past/past-commands';
 import { slotsOfRequest } from './splits/record-slots';
 import { SPLIT_COMMANDS } from './splits/split-commands';
 import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
-/** The part of a budget for each kind of history: tombstones, change counts and ended uploads. */
+/** Metadata budget fraction for each history kind: tombstones, change counts, ended uploads. */
 const HISTORY_SHARE = 1 / 8;
 
 const HANDLERS: IndexHandlers = {
@@ -39,7 +39,7 @@ const HANDLERS: IndexHandlers = {
   ...UPLOAD_COMMANDS,
   ...RESTORE_COMMANDS,
   ...SPLIT_COMMANDS,
-  ...PAST_COMMANDS,
+  ...HISTORY_COMMANDS,
   ...IMPORT_COMMANDS,
   UpdateVersion: updateVersion,
   ApplyLifecycle: applyLifecycle,
@@ -88,9 +88,9 @@ const HANDLERS: IndexHandlers = {
 
 /** The commands of an index group. */
 export class IndexCommandSet implements CommandSet {
-  readonly answersEarly = true;
+  readonly respondsEarly = true;
   readonly state: IndexState;
-  /** The expiring records that may go early. Without the others, deleted replicas could return. */
+  /** Records that a budget may evict early. Not replica tombstones: deletes could be undone. */
   readonly #history: readonly ExpiringRecords[];
   readonly #expiries: readonly ExpiringRecords[];
 

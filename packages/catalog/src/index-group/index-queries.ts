@@ -3,11 +3,11 @@ import type { IndexQueries, IndexQueryName, UploadRecord } from '@azimuth/record
 
 import { handlerOf } from '../command-context';
 import { countScan } from './frozen-scans';
+import { getVersionAt, listObjectsAt, planRewind } from './history/history-queries';
 import { keyStateOf } from './imports/import-commands';
 import { addressOf } from './index-state';
 import type { IndexState } from './index-state';
 import { idOfEntryKey, outboxRange } from './outbox';
-import { getVersionAt, listObjectsAt, planRewind } from './past/past-queries';
 import { listBodyHolders } from './queries/body-holders';
 import { copyBacklog } from './queries/copy-backlog';
 import { listObjects } from './queries/list-objects';
@@ -94,10 +94,9 @@ const HANDLERS: Handlers = {
 };
 
 /**
- * Answers a query from the applied state. Exact reads answer synchronously, which keeps HEAD cheap.
- * Lists read a range.
+ * Runs a query on the applied state. Point reads return synchronously, which keeps HEAD cheap.
  *
- * @param split the last split of this group that the caller knows
+ * @param split the last split of this index group that the caller knows
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT, WRONG_GROUP
  */
 export function queryIndex<Name extends IndexQueryName>(
@@ -109,7 +108,7 @@ export function queryIndex<Name extends IndexQueryName>(
   const check = (): void => state.slots.check(() => slotsOfRequest(name, args), split);
   check();
   const result = handlerOf(HANDLERS, 'query', name)(state, args);
-  // The group may split while it reads a range.
+  // Check slot ownership again: the index group may split during a range read.
   return result instanceof Promise ? result.finally(check) : result;
 }
 

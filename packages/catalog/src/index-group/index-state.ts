@@ -17,18 +17,18 @@ import type { CommandContext, CommandHandlers } from '../command-context';
 import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { withoutField } from '../without-field';
-import { BlobLedger } from './blob-ledger';
+import { BlobReferences } from './blob-references';
 import { BucketUsageStore } from './bucket-usage';
 import { EventLog } from './event-log';
 import type { EventLogLimits } from './event-log';
 import { FrozenScans } from './frozen-scans';
-import { GroupFences } from './group-fences';
+import { ChangeCounts } from './history/change-counts';
+import { RemovedVersions } from './history/removed-versions';
 import { ImportedKeys } from './imports/imported-keys';
-import { checkImportedPlace } from './imports/imported-place';
+import { checkImportedPosition } from './imports/imported-position';
 import { LockTrail } from './lock-trail';
 import { Outbox } from './outbox';
-import { ChangeCounts } from './past/change-counts';
-import { RemovedVersions } from './past/removed-versions';
+import { PlacementGroupFences } from './placement-group-fences';
 import type { StoredVersion } from './record-codec';
 import { encodeAddress } from './record-keys';
 import { RegionFence } from './region-fence';
@@ -41,7 +41,7 @@ import {
   createdMsOf,
   nextOrder,
   orderTimeOf,
-  placeOfReplica,
+  positionOfReplica,
   timeOfSequence,
 } from './versions/version-order';
 import { VersionStore } from './versions/version-store';
@@ -53,13 +53,13 @@ interface NewMarker extends Pick<IndexCommands['DeleteVersion']['args'], 'versio
   readonly marker?: (Origin & Pick<VersionHead, 'replication' | 'isByLifecycle'>) | undefined;
 }
 
-/** Both are absent for a version that is written here. */
+/** The source of a copied version: another region or an import. Empty for a local write. */
 type Origin = Pick<VersionAttributes, 'replica' | 'imported'>;
 
 export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
 export interface IndexOptions {
-  /** The name of the group. It counts only after a split. Default: `index-0`. */
+  /** The index group's name, which decides its slots after a split. Default: `index-0`. */
   readonly group?: string;
   readonly eventLimits?: EventLogLimits | undefined;
 }
@@ -75,11 +75,11 @@ export class IndexState {
   readonly changes: ChangeCounts;
   readonly uploads: UploadStore;
   readonly deletedReplicas: DeletedReplicas;
-  readonly blobs: BlobLedger;
+  readonly blobs: BlobReferences;
   readonly usage: BucketUsageStore;
   readonly outbox: Outbox;
   readonly events: EventLog;
-  readonly fences: GroupFences;
+  readonly fences: PlacementGroupFences;
   readonly region: RegionFence;
   readonly locks: LockTrail;
   readonly scans: FrozenScans;
@@ -101,15 +101,15 @@ export class IndexState {
     this.changes = new ChangeCounts(records, group, this.usage);
     this.outbox = new Outbox(records, counters);
     this.events = new EventLog(records, counters, eventLimits);
-    this.fences = new GroupFences(records);
+    this.fences = new PlacementGroupFences(records);
     this.region = new RegionFence(records);
     this.locks = new LockTrail(records, counters);
-    this.blobs = new BlobLedger(records, this.outbox);
+    this.blobs = new BlobReferences(records, this.outbox);
   }
 
   /**
-   * Stores a version by the rules V-2, V-4 and V-5. The caller has done all checks, except that a
-   * replica may have no place. It gives the blobs to `owner` afterwards.
+   * Stores a new version (V-2, V-4, V-5). The caller has validated the command, except for a
+   * replica's position in the version order, and afterwards assigns the blobs to `owner`.
    *
    * @throws StoreError PRECONDITION_FAILED, OBJECT_LOCKED, INVALID_ARGUMENT, before any change
    */
@@ -128,7 +128,7 @@ export class IndexState {
     const { draft, partsCount, uploadId, body } = version;
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
-    const { identity, origin } = this.#makePlace(at, versioning, draft, context);
+    const { identity, origin } = this.#assignPosition(at, versioning, draft, context);
     // A replica can come again after it was removed, while its first body is still held.
     const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
@@ -167,7 +167,7 @@ export class IndexState {
     const isDelete = this.#hasTrackedObject(at, context);
     const hidesNothing =
       context.budget !== undefined && this.#hidesNothing(at, this.versions.current(at)?.head);
-    const { identity, origin } = this.#makePlace(at, versioning, attributes, context);
+    const { identity, origin } = this.#assignPosition(at, versioning, attributes, context);
     const marker: VersionHead = {
       key: at.key,
       ...identity,
@@ -197,7 +197,7 @@ export class IndexState {
     return tracking !== undefined && this.versions.current(at)?.head.isDeleteMarker === false;
   }
 
-  /** Stores a head at the place that was made for it, and counts it. */
+  /** Inserts a head into its key's version list and updates the bucket usage. */
   #insertVersion(
     at: KeyAddress,
     head: VersionHead,
@@ -212,16 +212,16 @@ export class IndexState {
     this.usage.add(at, { versions: 1, bytes, replica, isImported, leadMs }, nowMs);
   }
 
-  /** Makes a place for a new version. If its id is `null`, removes the version that has this id. */
-  #makePlace(
+  /** Assigns a new version's id and sequence. Removes any `null` version that it replaces. */
+  #assignPosition(
     at: KeyAddress,
     versioning: VersioningState,
     { replica, imported }: Origin,
     context: CommandContext,
   ) {
-    if (replica !== undefined) return this.#placeOfReplica(at, versioning, replica, context);
+    if (replica !== undefined) return this.#positionOfReplica(at, versioning, replica, context);
     if (imported !== undefined) {
-      checkImportedPlace(this, at, imported, { versioning, nowMs: context.nowMs });
+      checkImportedPosition(this, at, imported, { versioning, nowMs: context.nowMs });
       this.removeVersion(at, imported.versionId, context);
       const origin = { isImported: true } as const;
       return { identity: withoutField(imported, 'replaces'), origin };
@@ -236,7 +236,7 @@ export class IndexState {
     return { identity, origin: {} };
   }
 
-  #placeOfReplica(
+  #positionOfReplica(
     at: KeyAddress,
     versioning: VersioningState,
     replica: ReplicaOrigin,
@@ -244,12 +244,12 @@ export class IndexState {
   ) {
     this.deletedReplicas.requireBudget(context.budget);
     const { versionId, lastModifiedMs } = replica;
-    const place = placeOfReplica(replica, Math.max(context.nowMs, replica.horizonMs ?? 0));
-    if (versioning !== 'enabled' || place === null) {
-      const condition = place === null ? 'replica: its version id' : 'replica: versioning';
+    const position = positionOfReplica(replica, Math.max(context.nowMs, replica.horizonMs ?? 0));
+    if (versioning !== 'enabled' || position === null) {
+      const condition = position === null ? 'replica: its version id' : 'replica: versioning';
       throw new StoreError('PRECONDITION_FAILED', { condition });
     }
-    const sequence = this.versions.freeSequence(at, place, versionId);
+    const sequence = this.versions.freeSequence(at, position, versionId);
     if (sequence === null) {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: its place is taken' });
     }
@@ -281,7 +281,7 @@ export class IndexState {
     };
     this.deletedReplicas.add(at, deletion, context.nowMs, context.budget);
     if (removed === null) return null;
-    // O2: other regions can still have the version.
+    // O2: order later writes after this version, which other regions may still have.
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
     this.changes.add(at.bucketId, 'versionDeletes', context);
     this.events.append('deleted', at, removed, context);
@@ -329,16 +329,16 @@ export class IndexState {
   #retire(at: KeyAddress, version: StoredVersion, context: CommandContext): void {
     const [{ head }, { tracking, nowMs }] = [version, context];
     const isKept = tracking?.hasWindow === true;
-    // No rewind needs such a marker, so its owner can free its charge at once.
+    // No rewind needs a delete marker that hides nothing, so drop it and free its quota now.
     if (isKept && this.#hidesNothing(at, head)) return;
     if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
-    // A body that outlives its version keeps the sequence, so no later version may get that.
+    // A body that outlives its version is keyed by its sequence, which must not be reused.
     if (isKept || head.bodyId !== undefined)
       this.usage.noteDeletion(at.bucketId, timeOfSequence(head.sequence));
   }
 
-  /** Ends the hold of a version on its body. Returns the number of blobs that are garbage now. */
+  /** Drops a version's reference to its body. Returns how many blobs became garbage. */
   releaseBody(at: KeyAddress, head: VersionHead, nowMs: number): number {
     const blobs = head.isDeleteMarker ? [] : (this.bodies.release(at, head)?.blobs ?? []);
     this.blobs.release(blobs, nowMs);
@@ -363,7 +363,7 @@ export function isCopy({ replica, imported }: Origin): boolean {
   return (replica ?? imported) !== undefined;
 }
 
-/** A foreign ETag is stored only when it differs from ours. */
+/** Returns the attributes to store for a draft. Keeps a foreign ETag only if it is not ours. */
 function storedAttributes(draft: VersionDraft): VersionAttributes & Partial<VersionHead> {
   const { etag, foreignEtag = etag } = draft;
   if (!isCopy(draft) && draft.foreignEtag === undefined) return attributesOf(draft);

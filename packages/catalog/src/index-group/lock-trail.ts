@@ -22,7 +22,7 @@ const OPERATOR: Actor = { name: 'operator', bypassesGovernance: false };
 
 type Usage = readonly [day: number, entries: number];
 
-/** The refusal of a command by a lock. The trail gets its decision after the refusal. */
+/** An OBJECT_LOCKED error. It carries the decision, which is then added to the audit trail. */
 export class LockRefusal extends StoreError {
   readonly decision: LockDecision;
 
@@ -56,7 +56,7 @@ export class LockTrail {
     this.#counters = counters;
   }
 
-  /** Call it before a command locks a version (T5). @throws StoreError INVALID_ARGUMENT */
+  /** Checks the account's daily limit of lock changes (T5). @throws StoreError INVALID_ARGUMENT */
   requireAllowance({ actor, nowMs }: CommandContext): void {
     if (actor?.allowance === undefined) return;
     const { account, entriesPerDay } = actor.allowance;
@@ -93,7 +93,7 @@ export class LockTrail {
     this.#append(decision, context);
   }
 
-  /** Counts the refusal of a command, and records it as T4 says. */
+  /** Counts a refusal, and logs it if the count is ≤ `REFUSALS_IN_FULL` or a power of two (T4). */
   noteRefusal(decision: LockDecision, context: CommandContext): void {
     const key = refusalsKey(decision);
     const refusals = ((this.#records.getRecord(key) ?? 0) as number) + 1;
@@ -148,7 +148,7 @@ export class LockTrail {
   }
 }
 
-/** A replica can bring 32 counters with long names, which would make each entry 30 times larger. */
+/** Trims a lock to one legal hold counter. A replica's 32 would make an entry 30 times larger. */
 function recorded({ retention, legalHold }: VersionLock): VersionLock {
   const counters = Object.entries(legalHold ?? {}).sort(([, a], [, b]) => (b % 2) - (a % 2));
   return { retention, legalHold: legalHold && Object.fromEntries(counters.slice(0, 1)) };

@@ -1,8 +1,8 @@
-/** What index records count against a size quota. Pure. See decision 47. */
+/** Computes how many bytes an index record counts against a size quota. Pure. See decision 47. */
 import { sumOf } from '@azimuth/common';
 import type { MetadataBudget, VersionAttributes } from '@azimuth/records';
 
-/** The fixed fields of a record, and its entries in secondary indexes. */
+/** Flat charge per record, for its fixed fields and its secondary index entries. */
 const OVERHEAD_BYTES = 200;
 
 /** The account or bucket whose size quota covers the records of a bucket. */
@@ -18,7 +18,7 @@ export function chargeOf(key: Buffer, attributes: Partial<VersionAttributes> = {
   return OVERHEAD_BYTES + 2 * key.length + sumOf(chosen.map(textBytesOf));
 }
 
-/** Absent and null fields count alike, so a value has the same size after it was stored. */
+/** Sums a value's string bytes. Null counts as absent, so storing does not change the size. */
 function textBytesOf(value: unknown): number {
   if (typeof value === 'string') return Buffer.byteLength(value);
   if (typeof value !== 'object' || value === null) return 0;

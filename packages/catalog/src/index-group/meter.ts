@@ -1,4 +1,4 @@
-/** The bytes of a bucket in one index group. All functions are pure. */
+/** Byte accounting for a bucket in one index group. All functions are pure. */
 import { StoreError, sumOf } from '@azimuth/common';
 import { RESERVATION_MS, sumAmounts } from '@azimuth/records';
 import type { Amount, IndexCommands, MeteredUsage } from '@azimuth/records';
@@ -9,9 +9,9 @@ const RESERVATIONS_MAX = 1_024;
 
 export interface Meter {
   readonly bytes: number;
-  /** Counts the corrections. 0 while the bytes from before the meter are missing. */
+  /** Number of corrections. 0 while `bytes` omits data written before the meter started. */
   readonly revision: number;
-  /** The change of the bytes on each of the last days that had one. */
+  /** Net bytes added on each day of the last week that had a change. */
   readonly days: readonly (readonly [day: number, bytes: number])[];
   readonly reservations: readonly (Amount & { readonly id: string; readonly untilMs: number })[];
 }
@@ -33,7 +33,7 @@ export function withBytes(meter: Meter, bytes: number, nowMs: number): Meter {
   };
 }
 
-/** @throws StoreError PRECONDITION_FAILED */
+/** Adds a recount's correction. @throws StoreError PRECONDITION_FAILED for a stale revision */
 export function corrected(
   meter: Meter,
   { revision, bytes }: IndexCommands['CorrectMeter']['args'],
@@ -43,13 +43,13 @@ export function corrected(
   return { ...meter, bytes: meter.bytes + bytes, revision: revision + 1 };
 }
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Sets or removes a quota reservation. @throws StoreError INVALID_ARGUMENT for too many */
 export function withReservation(
   meter: Meter,
   { id, amount }: IndexCommands['ReserveRoom']['args'],
   nowMs: number,
 ): Meter {
-  // A reservation beyond its longest life is from a clock that was ahead.
+  // Also drop reservations that expire too far ahead: they come from a fast clock.
   const reservations = meter.reservations.filter(
     (each) => each.id !== id && each.untilMs > nowMs && each.untilMs <= nowMs + RESERVATION_MS,
   );

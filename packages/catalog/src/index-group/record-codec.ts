@@ -19,12 +19,12 @@ import type {
 } from '@azimuth/records';
 
 /**
- * The values of the index records that are numerous. They are MessagePack arrays, because field
- * names would take half of the space. A head consists of two arrays, first the fields that lists
- * need: [length of the first array, u16][first array][second array].
+ * Compact encodings for the numerous index records: MessagePack arrays, because field names would
+ * take half the space. A head is two arrays, of which the first has the fields that listings need:
+ * [length of the first array, u16][first array][second array].
  *
- * Optional fields have no place in the arrays of heads and blobs. They follow as one map. So a new
- * field needs no change here, and a node keeps fields that it does not know.
+ * Optional fields of heads and blobs follow as one map. So a new field needs no change here, and a
+ * node preserves fields that it does not know.
  */
 
 /** MessagePack of the fields that follow the inline bytes in most bodies: no blobs and no parts. */
@@ -54,7 +54,7 @@ export interface StoredVersion {
 
 type LaterFields = Readonly<Record<string, unknown>>;
 
-/** Adds the fields of a record that have no place in its array, if there are any. */
+/** Appends, as one map, any fields of `record` that have no fixed position in its array. */
 function withLaterFields(
   fields: readonly unknown[],
   record: object,
@@ -140,12 +140,12 @@ export function listFieldsOf(content: Buffer): Buffer {
   return content.subarray(2, 2 + content.readUInt16BE(0));
 }
 
-/** Both encoded arrays of a version. */
+/** Returns both MessagePack arrays of a stored version, without the length prefix. */
 export function allFieldsOf(content: Buffer): Buffer {
   return content.subarray(2);
 }
 
-/** Reads whether `olderSequence` is not 0. It follows the version id and the sequence. */
+/** Tests `olderSequence` without decoding the version. It follows the id and the sequence. */
 export function hasOlderVersion(content: Buffer): boolean {
   let at = 2 + content.readUInt16BE(0) + 1;
   at += content[at] === TEXT_8 ? 2 + content.readUInt8(at + 1) : 1 + (content.readUInt8(at) & 0x1f);
@@ -153,7 +153,7 @@ export function hasOlderVersion(content: Buffer): boolean {
   return content[at] !== 0;
 }
 
-/** Reads the first field of an encoded version, which follows the first byte of the array. */
+/** Tests the delete marker flag without decoding the version. It is the first array element. */
 export function isDeleteMarker(content: Buffer): boolean {
   return content[3] === TRUE;
 }
@@ -230,7 +230,7 @@ function streamsOfFields(fields: StreamFields[] | undefined): Pick<VersionBody, 
   };
 }
 
-/** The start of an array whose first element has this many bytes, as `encodeRecord` writes it. */
+/** Returns the MessagePack headers of an array and of its first element, a binary string. */
 function headOfInline(arrayByte: number, lengthBytes: number): Buffer {
   if (lengthBytes < 0x100) return Buffer.from([arrayByte, 0xc4, lengthBytes]);
   if (lengthBytes < 0x10000) {
@@ -286,9 +286,7 @@ export function decodeOutboxRecord(content: Buffer): OutboxRecord {
   return { blob: blobOfFields(blob), shardIndexes, createdMs };
 }
 
-/**
- * Two arrays as in a head: first the fields that ListParts shows, then the position of the bytes.
- */
+/** Encodes a part as two arrays: the fields that ListParts shows, then the data location. */
 export function encodePart(part: PartRecord): Buffer {
   const { partNumber, etag, sizeBytes, lastModifiedMs, checksum } = part;
   const first = [partNumber, etag, sizeBytes, lastModifiedMs, checksum];

@@ -11,7 +11,7 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *   R bucket key ~seq ~serial   a removed version, and whether a recovery window keeps its body
  *   J bucket time (R key)  the kept versions, oldest first
  *   H bucket minute group author   overwrites and deletes
- *   l bucket key level ~seq   skip list over the versions, to find the place of a late replica
+ *   l bucket key level ~seq   skip list over the versions, to position a late replica
  *   u bucket key id        an upload          w bucket key time id   the order of ListUploads
  *   p bucket key id n      a part             y bucket key id        set of its part numbers
  *   t bucket key id        an upload that ended less than 24 h ago
@@ -33,7 +33,7 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  *   a r bucket key id      how often a lock has refused commands for a version
  *   x r account/seq        `r` records, oldest first   x R account   the ends of that queue
  *   x g, x G               the same for `R` records without a body;  x c, x C  for `H` records
- *   x u, x U               the same for `t` records. Under a size quota, `account` is `*` and a scope
+ *   x u, x U               the same for `t` records. Under a size quota, `account` is `*<scope>`
  *   i bucket               has tiered data    j time bucket key ~seq next step of a restore
  *   z arn ~time bucket key ~seq   a version under this KMS key, and the end of its lock
  *   m                      applied index, time, counters
@@ -41,7 +41,7 @@ import { INDEX_GROUPS_MAX } from '@azimuth/placement';
  * `bucket` has 16 bytes. `key` is UTF-8. In it, 00 is escaped as 00 FF, and 00 01 ends it, so that
  * no key is a prefix of another. A prefix followed by FF sorts after all keys with this prefix.
  * `~seq` is an inverted sequence of 8 bytes. A record that concerns one key or blob must have its
- * place in `splits/record-slots.ts`, or a split leaves it in both groups.
+ * case in `splits/record-slots.ts`, or a split leaves it in both groups.
  */
 const TERMINATOR = Buffer.from([0x00, 0x01]);
 const PAST_TERMINATOR = Buffer.from([0x00, 0x02]);
@@ -73,10 +73,7 @@ export function encodeAddress(bucketId: string, key: string): Buffer {
   return Buffer.concat([bucketBytes(bucketId), escapeKey(Buffer.from(key)), TERMINATOR]);
 }
 
-/**
- * Encodes `bucket` and the start of a key. Every address with this key prefix begins with the
- * result.
- */
+/** Encodes a bucket id and an object key prefix, as the prefix of all matching addresses. */
 export function encodeAddressPrefix(bucketId: string, prefix: Uint8Array): Buffer {
   return Buffer.concat([bucketBytes(bucketId), escapeKey(prefix)]);
 }
@@ -184,8 +181,8 @@ export function plainKey(
 }
 
 /**
- * Counts that a split must divide are kept for each slot. Slots that no split can part share the
- * count of the first of them.
+ * Returns the record key of a bucket's counts for one index slot, which let a split divide the
+ * totals. Index slots that no split can separate share one record.
  */
 export function shareKey(kind: 'h' | 'N', bucketId: string, slot: number): Buffer {
   return plainKey(kind, Buffer.concat([bucketBytes(bucketId), Buffer.of(slot % INDEX_GROUPS_MAX)]));

@@ -26,7 +26,7 @@ export class RegionFence {
     this.#fence = null;
   }
 
-  /** A repeated old command cannot undo a later fence. */
+  /** Sets the region mode, unless its epoch is stale: a replay must not undo a later fence. */
   set({ mode, epoch }: Fence): void {
     if (epoch <= this.#read().epoch) return;
     this.#fence = { mode, epoch };
@@ -34,7 +34,7 @@ export class RegionFence {
   }
 
   /**
-   * @param replica where the version comes from; undefined for the write of a client
+   * Rejects a client write, which has no `replica` origin, while the region is passive.
    * @throws StoreError REGION_PASSIVE
    */
   check(replica: ReplicaOrigin | undefined): void {

@@ -10,14 +10,14 @@ import { decodePart, encodePart } from './record-codec';
 import { partSuffix, recordKey, uploadOrderSuffix, uploadSuffix } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
-/** How long a completed upload gives the same answer to a retry (M-6). */
+/** How long a completed upload gives the same response to a retry (M-6). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
-/** For all buckets under a size quota. */
+/** Maximum number of upload tombstones, over all buckets under a size quota. */
 const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
 
-/** A key has this record only while uploads are open. A count also shows a change that was undone. */
+/** Counts a key's changes while it has open uploads. A counter also reveals undone changes. */
 type KeyActivity = readonly [openUploads: number, changes: number];
 
 /** An upload that has ended. `result` is null for an aborted upload. */
@@ -26,16 +26,13 @@ export interface UploadTombstone {
   readonly result: CompleteResult | null;
 }
 
-/**
- * Uploads and their parts. A bitmap stores the set of part numbers, so that no range read is
- * needed.
- */
+/** Stores multipart uploads and their parts. A bitmap of part numbers avoids range reads. */
 export class UploadStore {
   readonly #records: CheckedStore;
   readonly #usage: BucketUsageStore;
-  /** Removes the tombstones. */
+  /** Expires the tombstones of completed and aborted uploads. */
   readonly expiry: ExpiryQueue;
-  /** Takes the place of `expiry` for buckets under a size quota. */
+  /** Expires upload tombstones in buckets under a size quota, instead of `expiry`. */
   readonly budgetedExpiry: ExpiringRecords;
 
   constructor(records: CheckedStore, counters: Counters, usage: BucketUsageStore) {
@@ -53,7 +50,7 @@ export class UploadStore {
     return this.#records.getRecord(uploadKey('u', at, uploadId)) as UploadRecord | null;
   }
 
-  /** @throws StoreError UPLOAD_NOT_FOUND */
+  /** Returns an open upload. @throws StoreError UPLOAD_NOT_FOUND */
   require(at: KeyAddress, uploadId: string): UploadRecord {
     const upload = this.find(at, uploadId);
     if (upload === null) throw new StoreError('UPLOAD_NOT_FOUND', { uploadId });
@@ -68,7 +65,7 @@ export class UploadStore {
     this.#records.put(orderKey(at, upload), Buffer.from(String(changes)));
   }
 
-  /** Call it when the current version of the key comes or goes. */
+  /** Records that the key's current version changed, if the key has open uploads. */
   noteKeyChange(at: KeyAddress): void {
     const [open, changes] = this.#activity(at);
     if (open > 0) this.#setActivity(at, [open, changes + 1]);
@@ -98,7 +95,7 @@ export class UploadStore {
     this.#records.put(uploadKey('y', at, uploadId), grown);
   }
 
-  /** Ascending. */
+  /** Returns the numbers of an upload's stored parts, ascending. */
   partNumbers(at: KeyAddress, uploadId: string): readonly number[] {
     const bitmap = this.#bitmap(at, uploadId);
     const numbers: number[] = [];

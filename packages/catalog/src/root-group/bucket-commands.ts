@@ -11,7 +11,7 @@ import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
 const LATER_NAMES_APPLY_VERSION = 28;
-/** Each former name adds to the cost of authorizing a request. */
+/** Former names retained for an undeleted bucket. Each adds to the cost of authorization. */
 const LATER_NAMES_MAX = 8;
 
 /** The commands for buckets. */
@@ -132,7 +132,7 @@ export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowD
   return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });
 }
 
-/** A tenant must not get rid of a window by deleting its bucket and making it again. */
+/** Inherits a deleted namesake's recovery window, so that recreating a bucket cannot shed it. */
 function inheritedWindow(
   state: RootState,
   { name, owner }: Pick<BucketRecord, 'name' | 'owner'>,

@@ -2,11 +2,11 @@ import { StoreError, sumOf } from '@azimuth/common';
 import type { Claim } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
-/** Limit for one bucket. Four kinds of configuration can each occur a thousand times. */
+/** Maximum configurations per bucket. Four kinds can each occur a thousand times. */
 const CONFIGURATIONS_MAX = 4_000;
 const CONFIGURATIONS_BYTES_MAX = 4 * 1024 * 1024;
 const DOCUMENT_BYTES_MAX = 256 * 1024;
-/** Only an operator can set these. */
+/** The bucket configurations that only an operator can set. */
 const OPERATOR_CONFIGURATIONS = [
   'quota',
   'rate-limit',
@@ -18,7 +18,7 @@ const OPERATOR_CONFIGURATIONS = [
 
 type Configurations = BucketRecord['configurations'];
 
-/** The title under which a configuration takes room. An owner cannot crowd out the others. */
+/** Returns a configuration's quota class, so that the owner's cannot crowd out the system's. */
 export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =

@@ -3,8 +3,8 @@ import { ORPHAN_AGE_MIN_MS } from '@azimuth/records';
 import type { RootKind, RootRecords, RootState } from './root-state';
 
 /**
- * Moves the timestamps that a step back has left in the future to the present. Otherwise leases,
- * grace periods and schedules would wait for as long as the clock was wrong.
+ * Clamps future timestamps to `nowMs` after the clock stepped back. Otherwise leases, grace periods
+ * and schedules would stall for as long as the clock was ahead.
  */
 export function clampTimestamps(state: RootState, nowMs: number): void {
   const isAhead = (value: unknown): boolean => typeof value === 'number' && value > nowMs;
@@ -26,7 +26,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
   clamp('scan', 'finishedMs');
   for (const [name, scan] of state.entries('scan')) {
-    // A rewind recognizes its own versions by its start.
+    // Keep a rewind's start time: it identifies the versions that the rewind wrote.
     if (isAhead(scan.startedMs) && scan.purpose !== 'rewind')
       state.put('scan', name, { ...scan, startedMs: nowMs });
   }

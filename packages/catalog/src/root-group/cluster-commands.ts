@@ -136,7 +136,7 @@ export const CLUSTER_COMMANDS = {
     state.put('document', name, record);
   },
 
-  /** Changes all or nothing, and only if the nodes are still as the caller saw them. */
+  /** Atomically adds and removes metadata nodes, if the current list equals `expected`. */
   ChangeMetadataNodes(state, { expected, put, remove }) {
     const nodes = state.metadataNodes();
     if (!isDeepStrictEqual(nodes, expected)) {
@@ -147,9 +147,8 @@ export const CLUSTER_COMMANDS = {
   },
 
   /**
-   * A node reports its address and the incarnation of its log. A node with another log has lost the
-   * log with which it voted and acknowledged entries, so it is refused unless it rejoins
-   * (pitfall 17).
+   * Records a metadata node's address and log incarnation. A new incarnation means that the node
+   * lost its votes and acknowledged entries, so it is refused unless it rejoins (pitfall 17).
    */
   RegisterMetadataNode(state, args) {
     const { nodeId, zone, host, port, incarnation, isRejoining } = args;
@@ -178,7 +177,7 @@ export const CLUSTER_COMMANDS = {
     return { requestedMs: nowMs };
   },
 
-  /** The clock reading of its entry has the effect. */
+  /** A no-op: the clock reading that its log entry carries does the work. */
   AcceptClock: () => undefined,
 
   MarkHistory(state, _args, { index }) {
@@ -186,7 +185,7 @@ export const CLUSTER_COMMANDS = {
   },
 } satisfies Partial<RootHandlers>;
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Validates the settings of a new cluster. @throws StoreError INVALID_ARGUMENT */
 function checkSettings(settings: ClusterSettings): void {
   const { zones, indexGroups, erasureProfile, replicaProfile } = settings;
   const isPromiseKept = [erasureProfile, replicaProfile].every(

@@ -46,8 +46,8 @@ export function commitIdentities(state: RootState, args: Args, { index }: Comman
   return { revision: index };
 }
 
-/** The sizes stay, so no account needs room for it. */
-export function reseal(
+/** Replaces secrets with their re-encrypted form. Sizes are unchanged, so no quota applies. */
+export function reencryptSecrets(
   state: RootState,
   { secrets }: RootCommands['Reseal']['args'],
   { index }: CommandContext,
@@ -69,7 +69,7 @@ export function reseal(
   }
 }
 
-/** An account record also concerns the system, because its email is unique in the cluster. */
+/** Returns the accounts that an identity affects. Account emails are cluster-wide: add SYSTEM. */
 function accountsOf({ kind, record }: IdentityEntry): readonly string[] {
   if (!('accountId' in record)) return [SYSTEM];
   return kind === 'account' ? [record.accountId, SYSTEM] : [record.accountId];

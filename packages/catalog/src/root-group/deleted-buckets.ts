@@ -72,7 +72,7 @@ function candidates(state: RootState, owner: string): readonly Deleted[] {
     );
 }
 
-/** D1: a new bucket with the same name inherits `windowDays` from this record. */
+/** True if a deleted bucket is empty and has no recovery window for a namesake to inherit (D1). */
 function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
   return isEmpty === true && windowDays === undefined;
 }
@@ -85,7 +85,7 @@ function stripped(bucket: Deleted): Deleted {
   return { ...bucket, configurations: Object.fromEntries(entries), isStripped: true };
 }
 
-/** D2: the policy may have had Denies. The root of the account can always replace this one (P-4). */
+/** A deny-all stand-in for a dropped policy (D2). The account root can always replace it (P-4). */
 function denyAll(name: string): string {
   const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];

@@ -3,7 +3,7 @@ import type { Command, Epoch } from '@azimuth/records';
 
 const ID_LENGTH = 16;
 
-/** Returns the epochs after an entry of `root`; the same array when they do not change. Pure. */
+/** Updates the root group's term history for an entry. Returns the same array if unchanged. */
 export function epochsAfter(
   epochs: readonly Epoch[],
   { term, index }: Pick<Epoch, 'term' | 'index'>,

@@ -1,7 +1,6 @@
 /**
- * What the curator must check in each placement group, and how far it is. The commands that take a
- * disk out or bring it back call for the checks themselves, so no outage goes unseen, also when no
- * curator runs.
+ * Tracks the curator's pending checks of each placement group. The commands that take a disk down
+ * or bring it back schedule the checks, so no outage is missed even while no curator runs.
  */
 
 import { StoreError } from '@azimuth/common';
@@ -14,7 +13,7 @@ import type { RootHandlers, RootState } from './root-state';
 
 /** A verification begins this long before an outage was noticed, to cover the running writes. */
 const OUTAGE_MARGIN_MS = 60_000;
-/** Its multiples spread evenly over [0, 1), however many there are. */
+/** Staggers periodic checks: the multiples of this number spread evenly over [0, 1). */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 type Handler<Args, Result> = (state: RootState, args: Args, context: CommandContext) => Result;
@@ -43,7 +42,7 @@ export function listDueChecks(
   return { checks, verificationRequestedMs };
 }
 
-/** A new group has nothing to check. */
+/** Creates a new placement group's check records, marked as done. */
 export function beginChecks(state: RootState, pgId: number, nowMs: number): void {
   for (const kind of CHECK_KINDS) put(state, { ...checkOf(state, pgId, kind), doneMs: nowMs });
 }
@@ -52,18 +51,18 @@ export function removeChecks(state: RootState, pgId: number): void {
   for (const kind of CHECK_KINDS) state.delete('check', nameOf(pgId, kind));
 }
 
-/** Calls for a verification of every shard. */
+/** Schedules a verification of every shard in every placement group. */
 export function verifyAll(state: RootState): void {
   for (const { pgId } of state.all('group')) verifyGroup(state, pgId);
 }
 
 function verifyGroup(state: RootState, pgId: number): void {
-  callFor(state, checkOf(state, pgId, 'verify'), 0);
+  scheduleCheck(state, checkOf(state, pgId, 'verify'), 0);
 }
 
 /**
- * Makes a command call for checks of the groups whose disks it takes out or brings back. A disk may
- * return as an old copy of itself, so all its blobs are compared. Only the recent ones are read.
+ * Wraps a handler to schedule checks of the placement groups whose disks it takes down or brings
+ * back. A returning disk may be rolled back, so all blobs are compared; only recent ones are read.
  */
 export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handler<Args, Result> {
   return (state, args, context) => {
@@ -75,7 +74,11 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
       const disks = backfill === null ? slots : [...slots, backfill.targetDiskId];
       const changed = disks.filter((diskId) => before.get(diskId) !== after.get(diskId));
       const call = (kind: CheckKind, fromMs: number): void =>
-        callFor(state, { ...checkOf(state, pgId, kind), mapVersion: state.entryIndex }, fromMs);
+        scheduleCheck(
+          state,
+          { ...checkOf(state, pgId, kind), mapVersion: state.entryIndex },
+          fromMs,
+        );
       if (changed.length > 0) call('verify', sinceMs);
       if (changed.some((diskId) => after.has(diskId))) call('reconcile', 0);
     }
@@ -84,7 +87,7 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
   };
 }
 
-/** A disk that returns takes new blobs, which the acceptance of its earlier loss does not cover. */
+/** Revokes an accepted loss when one of its disks returns: it must not cover new blobs. */
 function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => boolean): void {
   for (const group of [...state.all('group')]) {
     if (group.acceptedLoss?.some(isReadable) !== true) continue;
@@ -94,7 +97,7 @@ function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => bo
   }
 }
 
-/** The incarnation of the node of each readable disk. */
+/** Maps each readable disk to its node's incarnation. */
 function incarnations(state: RootState): ReadonlyMap<string, string> {
   const readable = new Map<string, string>();
   for (const disk of state.all('disk')) {
@@ -105,8 +108,8 @@ function incarnations(state: RootState): ReadonlyMap<string, string> {
   return readable;
 }
 
-/** What an unfinished pass had left to do stays to be done. */
-function callFor(state: RootState, check: GroupCheck, fromMs: number): void {
+/** Schedules a check of the blobs from `fromMs` on, plus whatever an unfinished pass has left. */
+function scheduleCheck(state: RootState, check: GroupCheck, fromMs: number): void {
   put(state, {
     ...check,
     fromMs: check.doneMs === null ? Math.min(check.fromMs, fromMs) : fromMs,
@@ -115,7 +118,7 @@ function callFor(state: RootState, check: GroupCheck, fromMs: number): void {
   });
 }
 
-/** Each group has its records from `beginChecks` on. */
+/** Returns a placement group's check record, or a pending one if none is stored yet. */
 function checkOf(state: RootState, pgId: number, kind: CheckKind): GroupCheck {
   const known = state.get('check', nameOf(pgId, kind));
   return known ?? { pgId, kind, fromMs: 0, doneMs: null, revision: 0, mapVersion: 0 };

@@ -108,7 +108,7 @@ export const GROUP_COMMANDS = {
   },
 } satisfies Partial<RootHandlers>;
 
-/** True when the backfill may go to another disk, because its target cannot take the slot. */
+/** True if the shard slot's backfill may switch disks, because its current target is unfit. */
 function isRetarget(
   state: RootState,
   { backfill, storageClass }: PlacementGroup,
@@ -118,9 +118,9 @@ function isRetarget(
   return backfill?.slot === slot && isUnfitTarget(map, backfill.targetDiskId);
 }
 
-/** In an outage, a leaving disk can get a slot too. It is then no longer drained. */
+/** Stores a placement group. Its disks stop being drained: an outage can reuse a leaving disk. */
 function putGroup(state: RootState, group: PlacementGroup): void {
-  // A group that takes blobs again may have to be converted again.
+  // A reopened placement group takes new blobs, so it may need converting again.
   const record = group.state === 'active' ? withoutField(group, 'isConverted') : group;
   state.put('group', String(group.pgId), record);
   const { slots, backfill } = group;

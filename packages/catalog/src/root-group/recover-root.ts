@@ -6,10 +6,10 @@ import { SYSTEM } from './root-quotas';
 import type { RootState } from './root-state';
 import { restartScans } from './scan-commands';
 
-/** More placement groups, holders of a lease or changes of the region than a lost history has. */
+/** How far a recovery advances placement group ids and lease and region epochs, to avoid reuse. */
 const COUNTS_PER_RECOVERY = 1e6;
 
-/** Makes `root` go on with one metadata node, beyond all ids that the lost history may have used. */
+/** Resets `root` to one metadata node, and skips all ids that the lost history may have used. */
 export function recoverRoot(
   state: RootState,
   { recovery, node }: RecoverArgs,
@@ -25,12 +25,12 @@ export function recoverRoot(
 
   for (const { nodeId } of state.metadataNodes()) state.delete('metadata', nodeId);
   state.put('metadata', node.nodeId, node);
-  // A storage node is used again only when it has turned to this history.
+  // Storage nodes stay down until they register in the new recovery epoch.
   for (const each of [...state.all('node')]) {
     const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
     state.put('node', each.nodeId, { ...each, ...down });
   }
-  // Watchers then get the whole map. No delta leads here from the map of a lost history.
+  // Touch the settings to send watchers the full map: no delta applies to a lost history's map.
   state.put('settings', '', state.map().settings);
 
   restartScans(state);
@@ -40,7 +40,7 @@ export function recoverRoot(
   state.put('document', DELETION_HOLD, [DELETION_HOLD, 'true', SYSTEM]);
 }
 
-/** The report must still cover the loss of an earlier recovery that no operator has finished. */
+/** Merges into a recovery report the loss of an earlier recovery that was never finished. */
 function withUnfinished(state: RootState, recovery: Recovery): Recovery {
   const text = state.get('document', LAST_RECOVERY)?.[1];
   if (text === undefined || state.get('document', DELETION_HOLD) === null) return recovery;

@@ -11,7 +11,7 @@ import type { CommandSet } from '../group-state-machine';
 import { BUCKET_COMMANDS } from './bucket-commands';
 import { clampTimestamps } from './clamp-timestamps';
 import { CLUSTER_COMMANDS } from './cluster-commands';
-import { commitIdentities, reseal } from './commit-identities';
+import { commitIdentities, reencryptSecrets } from './commit-identities';
 import { epochsAfter } from './epochs';
 import { saveGroupCheck, withChecks } from './group-checks';
 import { GROUP_COMMANDS } from './group-commands';
@@ -35,7 +35,7 @@ const HANDLERS: RootHandlers = {
   SetDiskState: withChecks(TOPOLOGY.SetDiskState),
   SaveGroupCheck: saveGroupCheck,
   CommitIdentities: commitIdentities,
-  Reseal: reseal,
+  Reseal: reencryptSecrets,
   BeginBucketScan: beginScan,
   BeginRewind: beginRewind,
   SaveBucketScan: saveScan,
@@ -45,7 +45,7 @@ const HANDLERS: RootHandlers = {
 export class RootCommandSet implements CommandSet {
   readonly state: RootState;
   readonly watchLog = new WatchLog();
-  /** Changes in one step. Old epochs beside the index of a new snapshot would look like a fork. */
+  /** Term history and applied index, replaced together: a mismatch would look like a fork. */
   history: History = { epochs: [], index: 0 };
   #nowMs: number | undefined;
 

@@ -51,7 +51,7 @@ const HANDLERS: Handlers = {
   ListBucketScans: listRunningScans,
 };
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Runs a query on the root group's applied state. @throws StoreError INVALID_ARGUMENT */
 export function queryRoot<Name extends RootQueryName>(
   state: RootState,
   name: Name,
@@ -100,7 +100,7 @@ function listDeletedBuckets(
     );
 }
 
-/** One read covers both kinds of buckets, so that none is missed while it is deleted or comes back. */
+/** Returns each bucket's window in ms, null during a rewind. Covers live and deleted atomically. */
 function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,
@@ -147,7 +147,7 @@ export function watchResult(
   return { kind: 'delta', version, map: delta(state, changed, withIdentities) };
 }
 
-/** @throws StoreError INVALID_ARGUMENT before InitializeCluster */
+/** Builds the full cluster map. @throws StoreError INVALID_ARGUMENT before InitializeCluster */
 function fullDocument(state: RootState, withIdentities: boolean): ClusterMapDocument {
   const map = state.map();
   return {

@@ -7,8 +7,8 @@ import { sizeBytesOf } from './bucket-configurations';
 
 const MIB = 1024 * 1024;
 /**
- * The limits of the cluster, under the names that refusals show. Every watcher holds all these
- * records, and its first answer is one message of at most 64 MiB. A bucket takes 300 bytes of it.
+ * Cluster-wide limits, keyed by the name that errors show. Every watcher receives all these records
+ * in one message of at most 64 MiB, of which a bucket takes 300 bytes.
  */
 const CAPACITIES = {
   buckets: 40_000,
@@ -67,8 +67,8 @@ export function documentCharge([name, text, account]: DocumentRecord): Charge {
 }
 
 /**
- * What each account holds of the root state. It follows from the records alone, so a replica that
- * has loaded them decides as one that has applied them.
+ * Each account's quota usage in the root state. It is derived from the records alone, so a
+ * restarted replica decides like one that applied the entries.
  */
 export class RootQuotas {
   readonly #quotas = new Map<Limit, FairShareQuota>();
@@ -81,7 +81,7 @@ export class RootQuotas {
   require(before: readonly Charge[], after: readonly Charge[], claim: Claim): void {
     for (const account of new Set(after.map((charge) => charge.account))) {
       for (const limit of Object.keys(CAPACITIES) as Limit[]) {
-        // A record that passes to the account is no growth, so `before` counts whoever has it.
+        // A record that changes owner is not growth, so credit `before` regardless of account.
         const growth = sumOf(after, limit) - sumOf(before, limit);
         if (!this.#quota(limit).fits(account, growth, claim))
           throw new StoreError('INVALID_ARGUMENT', { limit, isShared: true });

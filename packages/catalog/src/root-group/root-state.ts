@@ -42,24 +42,24 @@ export interface RootRecords {
   /** A deleted bucket in its recovery window, named by its id. See `deleted-buckets.ts`. */
   readonly deleted: BucketRecord & DeletedBucket & { readonly isEmpty?: true };
   readonly lease: LeaseRecord;
-  /** One record without a name. */
+  /** The latest repair report and verification request. A singleton, keyed by ''. */
   readonly repair: RepairRecord;
-  /** Named `pgId/kind`. */
+  /** The progress of a placement group check, keyed by `pgId/kind`. */
   readonly check: GroupCheck;
   readonly metadata: MetadataNodeEntry;
-  /** Named by `intentKey`. */
+  /** An operator's request to take hardware out of service, keyed by `intentKey`. */
   readonly intent: Intent;
-  /** Named `kind/name`. */
+  /** An IAM record, keyed by `kind/name`. */
   readonly identity: IdentityEntry;
   /** By account: the log index of the last change to its identities. */
   readonly revision: number;
   readonly scan: BucketScan;
   readonly document: DocumentRecord;
-  /** One record without a name. */
+  /** Whether the region is active or passive. A singleton, keyed by ''. */
   readonly region: RegionState;
-  /** One record without a name. */
+  /** The root group's recent Raft terms. A singleton, keyed by ''. */
   readonly epochs: readonly Epoch[];
-  /** One record without a name. */
+  /** The latest storage usage report. A singleton, keyed by ''. */
   readonly usage: UsageReport;
 }
 
@@ -88,14 +88,14 @@ const LETTERS: Readonly<Record<RootKind, string>> = {
   usage: 'U',
 };
 const KINDS = Object.keys(LETTERS) as RootKind[];
-/** The kinds of records that tenants can add. */
+/** Computes the quota charge for each kind of record that tenants can add. */
 const CHARGES: { readonly [Kind in RootKind]?: (record: RootRecords[Kind]) => Charge } = {
   bucket: bucketCharge,
   deleted: bucketCharge,
   identity: identityCharge,
   document: documentCharge,
 };
-/** Only its holder uses a lease, and those who need the others have queries. */
+/** Record kinds that are not pushed to cluster map watchers. Their few users query them. */
 const UNWATCHED: readonly RootKind[] = [
   'check',
   'deleted',
@@ -107,9 +107,8 @@ const UNWATCHED: readonly RootKind[] = [
 ];
 
 /**
- * The root state. It is small, so all of it is also in memory, and every change goes to both
- * places. Records in memory are never changed in place, so a record that a caller holds never
- * changes.
+ * The root group's state. It is small, so it is fully mirrored in memory, write-through. Records
+ * are immutable, so callers may hold on to them.
  */
 export class RootState {
   readonly counters: Counters;
@@ -126,7 +125,7 @@ export class RootState {
   readonly #runningScans = new Set<BucketScan>();
   readonly #openChecks = new Set<GroupCheck>();
   #map: ClusterMap | null = null;
-  /** The parts of the map that have not changed, by kind. Their identity tells planners so. */
+  /** Cached parts of the cluster map, by kind. Planners detect changes by object identity. */
   readonly #parts = new Map<RootKind, unknown>();
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
@@ -179,12 +178,12 @@ export class RootState {
     return [...this.#runningScans].sort((a, b) => a.revision - b.revision);
   }
 
-  /** The checks that were called for and have not finished, in no order. */
+  /** Returns the scheduled placement group checks that have not finished, unordered. */
   openChecks(): Iterable<GroupCheck> {
     return this.#openChecks;
   }
 
-  /** Sorted by name. */
+  /** Returns the metadata nodes, sorted by node id. */
   metadataNodes(): MetadataNodeEntry[] {
     return [...this.#mirror.metadata.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   }
@@ -226,7 +225,7 @@ export class RootState {
     };
   }
 
-  /** The map without its groups, for commands that come by the hundred and each change a group. */
+  /** The cluster map without placement groups: cheap for bursts of commands that change them. */
   hardware(): ClusterMap {
     return this.#mapWith(new Map());
   }
@@ -238,7 +237,7 @@ export class RootState {
   async load(): Promise<void> {
     const loaded = [];
     for (const kind of KINDS) loaded.push([kind, await this.#readKind(kind)] as const);
-    // In one step, so that nobody sees a part of the records.
+    // Swap in all kinds at once, so that no reader sees a partial load.
     Object.assign(this.#mirror, Object.fromEntries(loaded));
     this.quotas.clear();
     this.#runningScans.clear();
@@ -249,7 +248,7 @@ export class RootState {
     }
     this.#map = null;
     this.#parts.clear();
-    // Last, because woken watchers read at once. Earlier they would read records of another index.
+    // Wake the watchers last: they read at once, and must see the fully loaded state.
     this.#watchLog.restart(this.counters.mapVersion);
   }
 
@@ -263,7 +262,7 @@ export class RootState {
     return mirror;
   }
 
-  /** Sorts the records by name: a loaded mirror has another order than one that grew. */
+  /** Returns a kind's records sorted by name, since insertion order differs between replicas. */
   #ordered<Kind extends RootKind>(kind: Kind): ReadonlyMap<string, RootRecords[Kind]> {
     if (this.#unordered.delete(kind)) {
       const entries = [...this.#mirror[kind]].sort(([a], [b]) => (a < b ? -1 : 1));

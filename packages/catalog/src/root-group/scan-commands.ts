@@ -25,7 +25,7 @@ export function beginScan(
   const running = state.get('scan', name);
   if (running?.finishedMs === null) {
     if (!REPLICATION_SCANS.some((each) => each === purpose)) return running;
-    // With the old revision, so that the curator can still store its progress.
+    // Keep the revision, so that the curator can still save its progress.
     const repeated = { ...running, isRepeated: true };
     state.put('scan', name, repeated);
     return repeated;
@@ -57,7 +57,7 @@ export function beginRewind(
       hint: 'wait for it, or cancel it',
     });
   }
-  // Nobody watches scans. The change of its bucket wakes the curator at once.
+  // Scans are not watched, so touch the bucket record to wake the curator.
   state.put('bucket', names.bucket, required(state.get('bucket', names.bucket), 'bucket'));
   return scan;
 }
@@ -87,8 +87,8 @@ export function removeScans(state: RootState, bucketId: string): void {
 }
 
 /**
- * After a recovery, the index groups may be older than `root`, and lack what a running scan has
- * done. So each begins again at the first key. A rewind keeps its start, and so knows its own work.
+ * Restarts all running scans after a recovery, since the index groups may be older than `root` and
+ * lack their effects. A rewind keeps its start time, by which it recognizes its own changes.
  */
 export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {

@@ -20,7 +20,7 @@ const ZONES_MAX = 64;
 
 /** The commands for storage nodes, disks and zones. */
 export const TOPOLOGY_COMMANDS = {
-  /** A storage node has started and reports the disks that it has now. */
+  /** Registers a storage node at its startup, with the disks that it has now. */
   RegisterNode(state, args, { nowMs }) {
     const { node, disks } = args;
     const { nodeId, zone } = node;
@@ -89,7 +89,7 @@ export const TOPOLOGY_COMMANDS = {
     }
   },
 
-  /** The curator has checked every shard of the disk. */
+  /** Marks a leaving disk as drained, after the curator has checked all of its shards. */
   ConfirmDrained(state, { diskId }, { nowMs }) {
     const disk = state.get('disk', diskId);
     if (disk === null) throw new StoreError('NOT_FOUND', { disk: diskId });
@@ -154,7 +154,7 @@ function isKnown(state: RootState, scope: IntentScope, name: string): boolean {
   return state.get(scope, name) !== null;
 }
 
-/** Disks that are back in service get slots again, so they are no longer drained. */
+/** Clears the drained mark of disks that are back in service and can get shards again. */
 function forgetDrained(state: RootState): void {
   for (const disk of [...state.all('disk')]) {
     if (disk.drainedMs === undefined || leavingIntent(state.map(), disk.diskId) !== null) continue;
@@ -181,7 +181,7 @@ function registerDisks(
   }
 }
 
-/** A disk that stays down keeps its time, so that restarts of its node do not delay its repair. */
+/** Sets a disk's state. Keeps `downSinceMs`, so that node restarts do not delay the repair. */
 function inState(disk: DiskEntry, state: DiskEntry['state'], nowMs: number): DiskEntry {
   if (state !== 'down') return { ...withoutField(disk, 'downSinceMs'), state };
   return { ...disk, state, downSinceMs: disk.downSinceMs ?? nowMs };
@@ -210,7 +210,7 @@ function requireRemovable(state: RootState, disk: DiskEntry): void {
 function requireNoSlot(state: RootState, { diskId }: DiskEntry): void {
   for (const group of state.all('group')) {
     const { pgId, slots, backfill } = group;
-    // Nothing can be moved out of a group whose only zone is lost.
+    // Nothing can be moved out of a placement group whose only zone is lost.
     if (isLostInZone(state.map(), group)) continue;
     if (group.acceptedLoss?.includes(diskId) === true && isVacant(state.map(), group)) continue;
     if (slots.includes(diskId) || backfill?.targetDiskId === diskId) {

@@ -49,13 +49,13 @@ function bucketOf(state: RootState, bucketId: string) {
   return state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
 }
 
-/** The length of a window. Null when its bucket no longer exists. */
+/** Returns a scope's current recovery window; null if its bucket no longer exists. */
 function currentMs(state: RootState, scope: string): number | null {
   const bucket = scope === DEFAULT_WINDOW ? {} : bucketOf(state, scope);
   return bucket && windowMsIn(state, bucket);
 }
 
-/** Sets a window, and drops its pending request. */
+/** Sets a recovery window, and drops its pending change request. */
 function setWindow(state: RootState, scope: string, days: number | null): void {
   state.delete('document', pendingName(scope));
   const bucket = bucketOf(state, scope);

@@ -7,7 +7,7 @@ import type { ListVersionsResult, VersionPosition } from '@azimuth/records';
 import { systemHost } from '@azimuth/runtime';
 
 import { RamDisk } from '../../../raft/test/log/ram-disk';
-import { DiskKeyValueStore, markStoreDamaged } from '../../src/engine/disk-key-value-store';
+import { DiskKeyValueStore, markStoreCorrupt } from '../../src/engine/disk-key-value-store';
 import type { KeyValueStore } from '../../src/engine/key-value-store';
 import { MemoryKeyValueStore } from '../../src/engine/memory-key-value-store';
 import { SeparatedStore } from '../../src/engine/separated-store';
@@ -64,7 +64,7 @@ describe('key-value stores', () => {
     const store = await openLevel();
     await store.write([{ key: a, value: Buffer.from('1') }]);
     await store.close();
-    // All that LevelDB does not sync is its log.
+    // LevelDB syncs every file except its log.
     for (const name of readdirSync(join(directory, 'store'))) {
       if (name.endsWith('.log')) writeFileSync(join(directory, 'store', name), '');
     }
@@ -74,19 +74,19 @@ describe('key-value stores', () => {
     await again.close();
   });
 
-  it('begins anew with a store that was marked as damaged before it was opened', async () => {
+  it('begins anew with a store that was marked as corrupt before it was opened', async () => {
     const a = Buffer.from('a');
     const store = await openLevel();
     await store.write([{ key: a, value: Buffer.from('1') }]);
     await store.close();
-    markStoreDamaged(systemFiles, directory);
+    markStoreCorrupt(systemFiles, directory);
     const again = await openLevel();
     expect(again.get(a)).toBeUndefined();
-    expect(discarded).toEqual(['marked as damaged']);
+    expect(discarded).toEqual(['marked as corrupt']);
     await again.close();
   });
 
-  it.each(stores)('%s: V-14: lists versions of two places in turn', async (_, open) => {
+  it.each(stores)('%s: V-14: lists versions of two key ranges alternately', async (_, open) => {
     const driver = await IndexDriver.open(await open());
     const keys = Array.from({ length: 40 }, (__, at) => `k${String(at).padStart(2, '0')}`);
     for (const round of [1, 2, 3]) {
@@ -148,12 +148,12 @@ describe('key-value stores', () => {
     await store.close();
 
     const rebuilt = await openIndex(await openLevel());
-    expect(discarded).toEqual(['marked as damaged']);
+    expect(discarded).toEqual(['marked as corrupt']);
     expect(rebuilt.lastApplied()).toBe(0);
     await rebuilt.close();
   });
 
-  it('P4: damage that a check of all records meets marks the store, so that the next start rebuilds it', async () => {
+  it('P4: corruption that a check of all records meets marks the store, so that the next startup rebuilds it', async () => {
     const store = await openLevel();
     const driver = await IndexDriver.open(store);
     await driver.run('CommitVersion', put('a', 'text'));
@@ -164,10 +164,10 @@ describe('key-value stores', () => {
     await expect(driver.machine.verify()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
     await store.close();
     await (await openIndex(await openLevel())).close();
-    expect(discarded).toEqual(['marked as damaged']);
+    expect(discarded).toEqual(['marked as corrupt']);
   });
 
-  async function damagedTable(fill: (bytes: Buffer) => void): Promise<void> {
+  async function corruptTable(fill: (bytes: Buffer) => void): Promise<void> {
     const driver = await IndexDriver.open(await openLevel());
     for (let count = 0; count < 500; count += 1) {
       await driver.run('CommitVersion', put(`key-${count}`, 'text'));
@@ -181,19 +181,19 @@ describe('key-value stores', () => {
     writeFileSync(path, bytes);
   }
 
-  it('P4: damage that LevelDB finds by itself marks the store as damaged too', async () => {
-    // Heads of objects, of which a start reads none.
-    await damagedTable((bytes) => bytes.fill(0xff, bytes.length >> 2, (3 * bytes.length) >> 3));
+  it('P4: corruption that LevelDB finds by itself marks the store as corrupt too', async () => {
+    // Corrupt the object heads, which startup does not read.
+    await corruptTable((bytes) => bytes.fill(0xff, bytes.length >> 2, (3 * bytes.length) >> 3));
     const driver = await IndexDriver.open(await openLevel());
     expect(driver.machine.lastApplied()).toBe(500);
     await expect(driver.machine.verify()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
     await driver.machine.close();
     await (await openIndex(await openLevel())).close();
-    expect(discarded).toEqual(['marked as damaged']);
+    expect(discarded).toEqual(['marked as corrupt']);
   });
 
   it('P4: a store whose first record cannot be read starts empty instead of not at all', async () => {
-    await damagedTable((bytes) => bytes.fill(0xff, 0, bytes.length - 100));
+    await corruptTable((bytes) => bytes.fill(0xff, 0, bytes.length - 100));
     const machine = await openIndex(await openLevel());
     expect(machine.lastApplied()).toBe(0);
     expect(machine.nowMs).toBe(0);

@@ -63,7 +63,7 @@ async function recordsOf(store: SeparatedStore): Promise<Map<string, string>> {
 }
 
 describe('values beside the store', () => {
-  it('answers as a store without files does, whatever is put, deleted and reopened', async () => {
+  it('responds as a store without files does, whatever is put, deleted and reopened', async () => {
     const change = fc.record({
       kind: fc.constantFrom('d', 'p', 'k'),
       key: fc.integer({ min: 0, max: 12 }),
@@ -77,7 +77,7 @@ describe('values beside the store', () => {
       const model = new Map<string, string>();
       let batch = new Map<string, KeyValueOperation>();
       for (const [at, { kind, key, sizeBytes, isLast, isReopened }] of changes.entries()) {
-        // As bodies are: a key of its own for each, deleted at most.
+        // Like real bodies, each value gets a unique key that is never overwritten.
         const name = kind === 'd' && sizeBytes !== null ? `d${at}` : `${kind}${key}`;
         const value = sizeBytes === null ? null : Buffer.alloc(sizeBytes, at);
         batch.set(name, { key: Buffer.from(name), value });
@@ -157,7 +157,7 @@ describe('values beside the store', () => {
     const snapshot = await snapshotOf(driver.machine);
     const digest = await driver.machine.stateHash();
 
-    // As after a power cut: nothing that was not synced is believed.
+    // Simulate a power failure: discard everything that was not synced.
     await files.base.clear();
     const names = await files.names();
     const again = new IndexDriver(await openIndex(await files.open()));
@@ -171,7 +171,7 @@ describe('values beside the store', () => {
     const last = snapshot.at(-1)!.address;
     const bytes = files.disk.contents(last);
     expect(bytes.length).toBeGreaterThan(0);
-    // New bodies go to new files, and the store that was loaded goes on as any other.
+    // The restored store stays writable, and puts new bodies into new files.
     for (let count = 0; count < 50; count += 1) {
       await again.run('CommitVersion', put(`key-${count}`, `again${LARGE}`));
     }

@@ -7,7 +7,7 @@ import { StateScan } from '../../src/engine/state-scan';
 
 const META_KEY = Buffer.from('m');
 const PERIOD_MS = 1_000;
-const noPace = (): Promise<void> => Promise.resolve();
+const noThrottle = (): Promise<void> => Promise.resolve();
 
 class Replica {
   readonly store = new MemoryKeyValueStore();
@@ -28,7 +28,7 @@ class Replica {
 
   async mark(): Promise<StateMark | null> {
     this.stateScan.begin();
-    return this.stateScan.read(noPace);
+    return this.stateScan.read(noThrottle);
   }
 }
 
@@ -52,7 +52,7 @@ describe('the scan of a state', () => {
       .range({ from: Buffer.from('b'), to: Buffer.from('c') })
       .next(1);
     for (const replica of [whole, lost, older]) await replica.put(2, { b: 'new' });
-    // Behind the back of the checksums, as LevelDB does.
+    // Lose a record without failing a checksum, as LevelDB can.
     await lost.store.write([{ key: Buffer.from('c'), value: null }]);
     await older.store.write([{ key: Buffer.from('b'), value: before[0]?.[1] ?? null }]);
     const marks = [await whole.mark(), await lost.mark(), await older.mark()];
@@ -66,7 +66,7 @@ describe('the scan of a state', () => {
     const expected = await replica.mark();
     replica.stateScan.begin();
     await replica.put(2, { a: '2' });
-    expect(await replica.stateScan.read(noPace)).toEqual(expected);
+    expect(await replica.stateScan.read(noThrottle)).toEqual(expected);
   });
 
   it('throws what does not match its checksum', async () => {
@@ -74,7 +74,9 @@ describe('the scan of a state', () => {
     await replica.put(1, { a: '1' });
     await replica.store.write([{ key: Buffer.from('a'), value: Buffer.from('rotten') }]);
     replica.stateScan.begin();
-    await expect(replica.stateScan.read(noPace)).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
+    await expect(replica.stateScan.read(noThrottle)).rejects.toMatchObject({
+      code: 'STATE_CORRUPT',
+    });
   });
 
   it('is due between entries of two periods alone', () => {

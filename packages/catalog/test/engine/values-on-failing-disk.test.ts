@@ -16,7 +16,7 @@ const CUT_STEP_MS = 3;
 
 const textAt = (command: number): string => `${command}`.padEnd(700, '.');
 
-/** A machine on which the nth operation that can have this failure has it. */
+/** A simulated machine that injects `failure` into the nth eligible operation. */
 function failingMachine(failure: 'EIO' | 'ENOSPC' | 'short read', nth: number) {
   const disk = new LogMachine(null, seededRandom(nth));
   let count = 0;
@@ -40,7 +40,7 @@ function failingMachine(failure: 'EIO' | 'ENOSPC' | 'short read', nth: number) {
 const snapshotsOn = (disk: LogMachine): Promise<SnapshotStore> =>
   SnapshotStore.open(disk.open('/snapshots'), seededRandom(1));
 
-/** One replica whose files lie on `disk`; what it acknowledges is noted as it goes. */
+/** A workload on one replica, which records the state hash after each acknowledged write. */
 class Story {
   readonly base: MemoryKeyValueStore;
   /** State hashes by applied index. */
@@ -81,10 +81,7 @@ class Story {
   }
 }
 
-/**
- * Every body is the one that the state is about: a scan reads and compares each. A command whose
- * end was not seen may be in the state.
- */
+/** Verifies every stored body. The state may include a command that was not acknowledged. */
 async function expectSound(machine: IndexMachine, hashes: Map<number, string>): Promise<void> {
   const index = machine.lastApplied();
   if (hashes.has(index)) expect(await machine.stateHash()).toBe(hashes.get(index));
@@ -95,7 +92,7 @@ async function expectSound(machine: IndexMachine, hashes: Map<number, string>): 
   expect(mark?.index).toBe(machine.lastApplied());
 }
 
-/** As after a power cut: nothing but the snapshot and what it refers to is believed. */
+/** Checks that the snapshot alone restores the state, as after a power failure. */
 async function expectRestorable(story: Story, disk: LogMachine): Promise<void> {
   const snapshots = await snapshotsOn(disk);
   const { newest } = snapshots;
@@ -109,7 +106,7 @@ async function expectRestorable(story: Story, disk: LogMachine): Promise<void> {
   await expectSound(machine, story.hashes);
 }
 
-/** A story that is cut short, a little later for each `cut`. */
+/** Runs the workload and crashes it. A larger `cut` crashes later. */
 async function crashedStory(cut: number, how: 'power' | 'process') {
   const clock = new VirtualClock();
   const disk = new LogMachine(clock, seededRandom(cut));
@@ -153,7 +150,7 @@ describe('value files and snapshots on a disk that fails', () => {
           () => null,
           (reason: unknown) => reason,
         );
-        // Nothing is swallowed: what failed ends the process.
+        // Every injected failure must surface as an error.
         expect(error !== null).toBe(hasFailed());
         isOver = !hasFailed();
         heal();
@@ -164,7 +161,7 @@ describe('value files and snapshots on a disk that fails', () => {
     },
   );
 
-  it('a read that is cut short is damage, never another value', async () => {
+  it('a read that is cut short is corruption, never another value', async () => {
     const ram = new LogMachine(null, seededRandom(1));
     const story = new Story();
     await story.run(ram);

@@ -46,7 +46,7 @@ function events(position = 0): Promise<readonly VersionEvent[]> {
   return driver.query('ReadEvents', { bucketId: BUCKET_ID, position, limit: 1_000 });
 }
 
-/** The versions of a bucket by what its events say: version → sequence. */
+/** Rebuilds a bucket's versions from its event log, as a map from version to sequence. */
 function replayed(log: readonly VersionEvent[]): ReadonlyMap<string, number> {
   const versions = new Map<string, number>();
   for (const { event, key, versionId, sequence } of log) {

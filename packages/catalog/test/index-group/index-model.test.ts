@@ -84,7 +84,7 @@ async function contentOf(store: MemoryKeyValueStore): Promise<string[]> {
 describe('index state machine against its model', () => {
   const steps = fc.array(step, { minLength: 1, maxLength: 60, size: 'max' });
 
-  it('answers every command as the model does: V-1 to V-8, C-5, C-6, C-10, M-3, M-6, M-7, V-23', async () => {
+  it('responds to every command as the model does: V-1 to V-8, C-5, C-6, C-10, M-3, M-6, M-7, V-23', async () => {
     await fc.assert(
       fc.asyncProperty(steps, async (all) => {
         const { driver, model } = await runBoth(all);
@@ -186,7 +186,7 @@ describe('index state machine against its model', () => {
     );
   });
 
-  it('answers a retry with the same bytes wherever it comes in the log (pitfall 26)', async () => {
+  it('responds to a retry with the same bytes wherever it comes in the log (pitfall 26)', async () => {
     const driver = await IndexDriver.open();
     const data = inlineData('text');
     const args = { bucketId: BUCKET_ID, key: 'a', versioning: 'enabled', data, precondition: null };

@@ -6,7 +6,7 @@ import { draftOf, BUCKET_ID, IndexDriver, inlineData } from '../index-fixture';
 import type { ModelListItem } from '../index-model';
 import { key, runBoth, step, versioning } from '../index-workload';
 
-/** Mostly versions and markers; the other steps now and then. */
+/** Generates a write step. Versions and delete markers dominate the workload. */
 const write = fc.record({
   kind: fc.constant('put' as const),
   key,
@@ -132,7 +132,8 @@ describe('lists of versions', () => {
 
         await erase(driver, marker.key, marker.version.versionId);
         const gone = itemsOf(await page(driver, ALL, positionOf(marker)));
-        // Where `null` was is not known any more: its key begins again, and nothing is left out.
+        // A deleted `null` marker has no position, so its key is listed again and nothing is
+        // skipped.
         const isNull = marker.version.versionId === 'null';
         const namesOf = (list: ModelListItem[]) =>
           list.map((item) => `${item.key} ${item.version?.versionId ?? ''}`);
@@ -159,7 +160,7 @@ describe('lists of versions', () => {
     );
   });
 
-  it('V-15: a key whose versions are all gone marks its place', async () => {
+  it('V-15: a key whose versions are all gone marks its position', async () => {
     const driver = await IndexDriver.open();
     const response = (await put(driver, 'b', 'enabled')) as { result: { versionId: string } };
     for (const at of ['a', 'c']) await put(driver, at, 'enabled');

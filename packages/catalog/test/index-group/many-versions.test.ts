@@ -54,7 +54,7 @@ describe('K2: a key with thousands of versions', () => {
   it.each([
     ['newest first, as a list has them', numbers],
     ['in any order', mixed],
-    // A multiplicative hash of the time made none of these a landmark.
+    // With a multiplicative hash of the time, none of these would enter the skip list.
     ['with times that a tenant has chosen', numbers.map((number) => number * 832_040)],
   ])('is copied %s, with few reads for each version', async (_, order) => {
     const store = new CountingStore();

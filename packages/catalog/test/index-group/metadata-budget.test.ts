@@ -39,7 +39,7 @@ async function churnMarker(n: number, args = {}): Promise<void> {
   expect(await remove(keyOf(n), result.versionId, args)).toMatchObject({ ok: true });
 }
 
-/** Reads the store itself. The deduplication table (`m`, `xp`) lasts only five minutes. */
+/** Sums the stored bytes, except the deduplication table (`m`, `xp`), which lasts five minutes. */
 async function storedBytes(): Promise<number> {
   let bytes = 0;
   await index.machine.commands.state.records.readAll(ALL_RECORDS, (key, content) => {

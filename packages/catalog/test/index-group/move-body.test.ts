@@ -31,7 +31,7 @@ async function open() {
   const move = async ({ inline, ...version }: Body, sizeBytes = SIZE_BYTES) => {
     const blob = blobOf(version.key, (blobs += 1), { sizeBytes });
     const args = { ...version, digest: inlineDigest(inline), data: blobData(blob) };
-    return { blob, answer: await driver.run('MoveBody', args) };
+    return { blob, response: await driver.run('MoveBody', args) };
   };
   const get = (key: string) =>
     driver.query('GetVersion', { bucketId: BUCKET_ID, key, versionId: null, withBody: true });
@@ -50,7 +50,7 @@ it('moves the oldest bodies until the kept bytes are left, and the value files s
   const moved: string[] = [];
   for (let page = await next(8_000); !page.isAtEnd; page = await next(8_000)) {
     for (const body of page.bodies) {
-      expect((await move(body)).answer).toMatchObject(OK);
+      expect((await move(body)).response).toMatchObject(OK);
       moved.push(body.key);
     }
   }
@@ -104,8 +104,8 @@ it.each([
   if (story.includes('already')) await move(body);
   if (story.includes('others')) body = { ...body, inline: Buffer.alloc(SIZE_BYTES) };
   const before = await get('a');
-  const { answer } = await move(body, SIZE_BYTES + Number(story.includes('size')));
-  expect(answer).toMatchObject({ code });
+  const { response } = await move(body, SIZE_BYTES + Number(story.includes('size')));
+  expect(response).toMatchObject({ code });
   expect(await get('a')).toEqual(before);
   expect(await driver.query('CountOutbox', {})).toMatchObject({ garbageEntries: 1 });
 });

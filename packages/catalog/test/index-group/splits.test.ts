@@ -65,7 +65,7 @@ function put(key: string, number = 1): Command {
 
 /** What clients and jobs see of all the groups together. */
 async function contentOf(groups: readonly Group[]) {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     groups.map(async ({ state }) => {
       const ask: typeof queryIndex = (_state, name, args) =>
         queryIndex(state, name, args, state.slots.split);
@@ -86,13 +86,13 @@ async function contentOf(groups: readonly Group[]) {
     }),
   );
   return {
-    items: answers.flatMap(({ items }) => items).sort(),
-    versions: sumOf(answers.map(({ versions }) => versions)),
-    bytes: sumOf(answers.map(({ bytes }) => bytes)),
+    items: responses.flatMap(({ items }) => items).sort(),
+    versions: sumOf(responses.map(({ versions }) => versions)),
+    bytes: sumOf(responses.map(({ bytes }) => bytes)),
   };
 }
 
-it('answers with two groups as with one, before and after the sweep', async () => {
+it('responds with two groups as with one, before and after the sweep', async () => {
   const steps = fc.array(step, { minLength: 20, maxLength: 60 });
   const property = fc.asyncProperty(steps, fc.nat(60), async (chosen, splitAt) => {
     const { log } = await runBoth(chosen);
@@ -109,11 +109,11 @@ it('answers with two groups as with one, before and after the sweep', async () =
       }
       for (const group of [whole, ...groups]) group.nowMs = nowMs;
       const expected = await whole.send(command);
-      // Both get each command, so that their log indexes stay those of `whole`.
-      const answers = [];
+      // Send each command to both halves, so that their log indexes match the unsplit group's.
+      const responses = [];
       for (const group of groups)
-        answers.push(await group.send({ ...command, split: group.state.slots.split }));
-      const taken = answers.filter((answer) => answer.ok || answer.code !== 'WRONG_GROUP');
+        responses.push(await group.send({ ...command, split: group.state.slots.split }));
+      const taken = responses.filter((response) => response.ok || response.code !== 'WRONG_GROUP');
       // Each group says whether it has versions of the bucket itself.
       if (command.name !== 'FenceBucket') expect(taken).toContainEqual(expected);
     }

@@ -171,7 +171,7 @@ describe('versions of a key', () => {
     await story.update({ tags: {}, acl: null }, one);
     expect(await story.head(one)).toEqual({ ...older, tags: {}, acl: null });
     expect(await story.versions()).toEqual(['2', '1']);
-    // The links to the other versions are whole.
+    // The links to the other versions are intact.
     await story.delete(two);
     expect(await story.head()).toMatchObject({ versionId: one });
   });

@@ -5,7 +5,7 @@ describe('the index that reads see', () => {
     const { machine, ...driver } = await open();
     const before = machine.visibleIndex;
     const written = driver.commit('a');
-    // The records of the batch answer reads already.
+    // Reads already see the records of the unwritten batch.
     expect(machine.visibleIndex).toBe(before + 1);
     expect(machine.lastApplied()).toBe(before);
     await written;

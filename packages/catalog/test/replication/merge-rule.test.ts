@@ -6,10 +6,7 @@ import { OUTAGE_MS_MAX } from '../../src/index-group/versions/deleted-replicas';
 import { draftOf } from '../index-fixture';
 import { ReplicatingRegion } from '../replicating-region';
 
-/**
- * Each of these stories was found by thinking or by the random histories of `two-way.test.ts`, and
- * went wrong once.
- */
+/** Regression cases for the merge rule, some from the random histories of `two-way.test.ts`. */
 const KEY = 'a';
 const random = seededRandom(1);
 
@@ -131,7 +128,7 @@ describe('tags and ACL', () => {
 });
 
 describe('changes of the same moment', () => {
-  it('R-12: the answer about one of them says nothing about the copy of the other', async () => {
+  it('R-12: the response about one of them says nothing about the copy of the other', async () => {
     await one.put(KEY, 'text');
     await copy(await current(one), one, two);
     await one.change(await current(one), { tags: { colour: 'red' } });

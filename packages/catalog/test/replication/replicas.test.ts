@@ -186,7 +186,7 @@ describe('replicas of versions', () => {
     }
   });
 
-  it('R-12: an answer about a copy counts once, and only for the state that was copied', async () => {
+  it('R-12: a response about a copy counts once, and only for the state that was copied', async () => {
     const region = await Region.open('one');
     const pending = { copy: { rule: 'r', status: 'PENDING' as const } };
     await region.put('text', undefined, pending);
@@ -198,19 +198,19 @@ describe('replicas of versions', () => {
       const [head] = await region.heads();
       return head!.replication!['copy']!.status;
     };
-    const answer = (status: 'COMPLETED' | 'FAILED', changedMs: number) =>
+    const response = (status: 'COMPLETED' | 'FAILED', changedMs: number) =>
       update({ replication: { states: { copy: { rule: 'r', status } }, changedMs } });
     expect(await update({ tags: { a: '1' }, change: 'one' })).toBe('PENDING');
     const { timeMs } = (await region.heads())[0]!.changed!;
-    expect(await answer('COMPLETED', 0)).toBe('PENDING');
-    expect(await answer('COMPLETED', timeMs)).toBe('COMPLETED');
-    expect(await answer('FAILED', timeMs)).toBe('COMPLETED');
+    expect(await response('COMPLETED', 0)).toBe('PENDING');
+    expect(await response('COMPLETED', timeMs)).toBe('COMPLETED');
+    expect(await response('FAILED', timeMs)).toBe('COMPLETED');
     expect(await update({ tags: { a: '2' }, change: 'one' })).toBe('PENDING');
     expect(await update({ tags: {}, change: { timeMs, region: 'late' } })).toBe('PENDING');
     expect((await region.heads())[0]!.tags).toEqual({ a: '2' });
   });
 
-  it('R-24: the last ids of copies outlast changes and requests, also of late answers', async () => {
+  it('R-24: the last ids of copies outlast changes and requests, also of late responses', async () => {
     const region = await Region.open('one');
     await region.put('text', undefined, { copy: { rule: 'r', status: 'PENDING' } });
     const at = { bucketId: BUCKET_ID, key: KEY, versionId: null };

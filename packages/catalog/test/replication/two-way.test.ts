@@ -1,6 +1,6 @@
 import { RegionSimulation } from '../region-simulation';
 
-/** More histories: `SEEDS=1000`. One again: `SEED=7`. */
+/** Run more histories with `SEEDS=1000`, or replay one with `SEED=7`. */
 const { SEED, SEEDS = '3' } = process.env;
 const seeds = SEED === undefined ? range(1, 1 + Number(SEEDS)) : [Number(SEED)];
 

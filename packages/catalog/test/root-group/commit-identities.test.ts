@@ -200,7 +200,7 @@ describe('identities', () => {
       revision = await revisionAfter(driver, revision, [sized(`p${number}`, 2)]);
     }
     expect(await commit(driver, revision, [sized('more', 2)])).toMatchObject(refused);
-    // One that shrinks, and one in the place of another.
+    // Shrinking a record, or replacing one, is still allowed.
     revision = await revisionAfter(driver, revision, [sized('p0', 1)]);
     await revisionAfter(driver, revision, [change('policy', 'p1', null), sized('more', 2)]);
   });

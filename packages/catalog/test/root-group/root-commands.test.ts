@@ -178,7 +178,7 @@ describe('root state machine', () => {
     expect(await driver.run('FinishBackfill', move)).toMatchObject({ ok: true });
     const group = driver.machine.commands.state.map().groups.get(1);
     expect(group).toMatchObject({ state: 'sealed', backfill: null });
-    // The next outage says so.
+    // The next outage reopens the placement group.
     expect(await driver.run('SealGroup', { pgId: 1, isSealed: false })).toMatchObject({ ok: true });
   });
 

@@ -35,7 +35,7 @@ it.each([
   ['documents', addDocument],
   ['configurations', addBucket],
   ['identities', addKey],
-])('an account that is full of %s leaves room, also after a restart', async (_kind, add) => {
+])('an account that is full of %s leaves space, also after a restart', async (_kind, add) => {
   const store = new MemoryKeyValueStore();
   await fill(await open(store), add);
   const driver = await RootDriver.open(store);
@@ -68,7 +68,7 @@ it('Reseal keeps what an account has changed meanwhile, and overtakes its older 
   });
 });
 
-it('an account may have 10,000 buckets, and a removed one makes room', async () => {
+it('an account may have 10,000 buckets, and a removed one frees space', async () => {
   const driver = await open();
   for (let n = 0; n < 10_000; n += 1) await addBucket(driver, HOSTILE, `n${n}`, 0);
   expect(await addBucket(driver, HOSTILE, 'one-more', 0)).toMatchObject(FULL);

@@ -44,7 +44,7 @@ describe('topology commands', () => {
 
   it('a replica that read its state changes and refuses as one whose state grew', async () => {
     const grown = await openCluster();
-    // Neither comes in the order of its name, in which a store is read.
+    // Register in an order other than by name, which is how a store is loaded.
     await grown.register('a0', ['z-2', 'd-0', 'z-1']);
     const read = await RootDriver.open();
     await read.machine.restore(await snapshotOf(grown.machine));
@@ -52,8 +52,8 @@ describe('topology commands', () => {
       entryOf(grown.machine.lastApplied() + 1, grown.nowMs, commandOf(name, args, grown.nowMs));
     const run = async (name: string, args: unknown) => {
       const entry = nextOf(name, args);
-      const [answer] = await grown.machine.apply([entry]);
-      expect(await read.machine.apply([entry])).toEqual([answer]);
+      const [response] = await grown.machine.apply([entry]);
+      expect(await read.machine.apply([entry])).toEqual([response]);
       expect(await read.machine.stateHash()).toBe(await grown.machine.stateHash());
     };
     await run('SetIntent', intent('node', 'a0', 'drain'));
@@ -133,7 +133,7 @@ describe('topology commands', () => {
     expect(await driver.run('RemoveDisk', { diskId })).toMatchObject(REFUSED);
     expect(state.get('disk', diskId)?.drainedMs).toBe(driver.nowMs);
 
-    // Back in service it is proven of no more.
+    // Back in service, the disk no longer counts as drained.
     await driver.run('SetIntent', intent('disk', diskId, null));
     expect(state.get('disk', diskId)).not.toHaveProperty('drainedMs');
     await driver.run('SetIntent', intent('disk', diskId, 'drain'));

@@ -3,13 +3,13 @@ import { hash } from 'node:crypto';
 import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { elementsOf, encodeValue, textOf } from '@azimuth/s3-protocol';
-import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-protocol';
+import type { S3ClientResponse, S3Call, S3Session } from '@azimuth/s3-protocol';
 
-/** Bodies are windows on random bytes, so that no store gains by compression or by repetition. */
+/** Number of offsets at which bodies are cut from random bytes, to defeat deduplication. */
 const BODY_OFFSETS = 1024 * 1024;
 const PAGE_KEYS = 1_000;
 
-/** The requests of a benchmark. All keys are below a prefix that only this run has. */
+/** Sends a benchmark's S3 requests. All keys share a prefix that is unique to the run. */
 export class BenchBucket {
   readonly #session: S3Session;
   readonly #random: Random;
@@ -35,11 +35,11 @@ export class BenchBucket {
   /** Creates the bucket, unless the user has named one. */
   async open(region: string): Promise<void> {
     if (this.#name !== this.#prefix) return;
-    const place = `<CreateBucketConfiguration><LocationConstraint>${region}</LocationConstraint></CreateBucketConfiguration>`;
+    const configuration = `<CreateBucketConfiguration><LocationConstraint>${region}</LocationConstraint></CreateBucketConfiguration>`;
     await this.#send({
       method: 'PUT',
       path: this.#path(),
-      body: Buffer.from(region === 'us-east-1' ? '' : place),
+      body: Buffer.from(region === 'us-east-1' ? '' : configuration),
     });
   }
 
@@ -53,13 +53,13 @@ export class BenchBucket {
 
   async get(key: string): Promise<number> {
     let bytes = 0;
-    const answerSink = (chunk: Uint8Array): undefined => void (bytes += chunk.length);
-    await this.#send({ method: 'GET', path: this.#path(key), answerSink });
+    const responseSink = (chunk: Uint8Array): undefined => void (bytes += chunk.length);
+    await this.#send({ method: 'GET', path: this.#path(key), responseSink });
     if (bytes !== this.#sizeBytes) throw new Error(`got ${bytes} of ${this.#sizeBytes} bytes`);
     return bytes;
   }
 
-  async ask(method: 'HEAD' | 'DELETE', key: string): Promise<number> {
+  async request(method: 'HEAD' | 'DELETE', key: string): Promise<number> {
     await this.#send({ method, path: this.#path(key) });
     return 0;
   }
@@ -105,15 +105,15 @@ export class BenchBucket {
     return `/${encodeValue(this.#name)}${key === undefined ? '' : `/${this.#prefix}/${key}`}`;
   }
 
-  /** @throws StoreError for every answer that is no success */
-  async #send(call: S3Call): Promise<S3Answer> {
-    const answer = await this.#session.send(call);
-    if (answer.status < 300) return answer;
+  /** Sends one S3 request. @throws StoreError for a status of 300 or above */
+  async #send(call: S3Call): Promise<S3ClientResponse> {
+    const response = await this.#session.send(call);
+    if (response.status < 300) return response;
     const [code, message] = ['Code', 'Message'].map((name) =>
-      textOf(answer.body.toString(), name).slice(0, 300),
+      textOf(response.body.toString(), name).slice(0, 300),
     );
-    const reason = `${call.method} got ${answer.status} ${code ?? ''} ${message ?? ''}`.trim();
-    throw new StoreError(answer.status >= 500 ? 'UNAVAILABLE' : 'INVALID_ARGUMENT', { reason });
+    const reason = `${call.method} got ${response.status} ${code ?? ''} ${message ?? ''}`.trim();
+    throw new StoreError(response.status >= 500 ? 'UNAVAILABLE' : 'INVALID_ARGUMENT', { reason });
   }
 }
 

@@ -19,7 +19,7 @@ export class Measurement {
     return (this.#clock.monotonicMs() - this.#startMs) / 1_000;
   }
 
-  /** @param request resolves with the bytes of the object that it has moved. Returns its success. */
+  /** Times a request, which resolves with the bytes transferred. Returns whether it succeeded. */
   async time(name: string, request: () => Promise<number>): Promise<boolean> {
     const operation = getOrAdd(this.#operations, name, noRequests);
     const startMs = this.#clock.monotonicMs();

@@ -9,23 +9,23 @@ export const WORKLOADS = ['put', 'get', 'list', 'mixed'] as const;
 type Workload = (typeof WORKLOADS)[number];
 
 const PROGRESS_MS = 200;
-/** A store that refuses at once must not turn the run into a loop of errors. */
+/** Pause after a failed request, so that a store that fails fast causes no busy loop. */
 const FAILURE_PAUSE_MS = 20;
 
 export interface BenchOptions {
   readonly workloads: readonly Workload[];
-  /** Default: a new one. */
+  /** An existing bucket to use. Default: create a new one. */
   readonly bucket?: string | undefined;
   readonly region: string;
   readonly sizeBytes: number;
-  /** Each sends its next request when it has the answer. */
+  /** Number of concurrent clients, each with one request in flight. */
   readonly clients: number;
   readonly seconds: number;
-  /** So many objects are written first, to be read and listed. */
+  /** Number of objects written beforehand for the read and list workloads. */
   readonly objects: number;
   readonly clock: Clock;
   readonly random: Random;
-  /** Ends the measurement. The objects are removed all the same. */
+  /** Stops the measurement early. The benchmark's objects are still removed. */
   readonly signal: AbortSignal;
   readonly onProgress: (share: number, label: string) => void;
   readonly onResult: (result: WorkloadResult) => void;
@@ -71,7 +71,7 @@ async function prepare(bucket: BenchBucket, count: number, options: BenchOptions
       await bucket.put(`read/${next++}`);
     }
   };
-  // No write may still be under way when the objects are removed.
+  // Await every writer, even after a failure: no PUT may be in flight during cleanup.
   const outcomes = await Promise.allSettled(Array.from({ length: options.clients }, write));
   for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason as Error;
 }
@@ -107,15 +107,15 @@ function requestsOf(
   const get: Request = ['GET', () => bucket.get(anyKey())];
   const remove: Request = [
     'DELETE',
-    () => bucket.ask('DELETE', `${workload}/${client}-${deleted++}`),
+    () => bucket.request('DELETE', `${workload}/${client}-${deleted++}`),
   ];
   return (): Request => {
     if (workload === 'list') return ['LIST', () => bucket.list('read/')];
     if (workload !== 'mixed') return workload === 'put' ? put : get;
-    // The shares are the defaults of MinIO's benchmark, warp.
+    // The request mix is the default of MinIO's benchmark, warp.
     const percent = random.below(100);
     if (percent < 45) return get;
-    if (percent < 75) return ['HEAD', () => bucket.ask('HEAD', anyKey())];
+    if (percent < 75) return ['HEAD', () => bucket.request('HEAD', anyKey())];
     return percent < 90 || deleted === written ? put : remove;
   };
 }

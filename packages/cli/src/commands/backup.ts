@@ -2,7 +2,7 @@ import { invalidArgument } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import {
   listBackupsIn,
-  openPlace,
+  openBackupLocation,
   planRestore,
   serveBackups,
   verifyBackupIn,
@@ -26,20 +26,23 @@ import { renderColumns, renderTime } from '../output/table';
 import { runServiceProcess } from '../service-process';
 
 export const FROM = [
-  '--from <places...>',
+  '--from <locations...>',
   'storage disks, directories, s3://BUCKET/PREFIX, or azimuth://HOST[:PORT] of `backup serve`',
 ] as const;
 export const ID = ['--id <backup>', 'the backup (default: the newest)'] as const;
-const whole = numberWhere((value) => Number.isSafeInteger(value) && value >= 0, 'write 0 or more');
+const nonNegative = numberWhere(
+  (value) => Number.isSafeInteger(value) && value >= 0,
+  'write 0 or more',
+);
 export const ABOVE_EPOCH = [
   '--above-epoch <epoch>',
   'the epoch of an earlier recovery or restore that this server has missed',
-  whole,
+  nonNegative,
 ] as const;
 
 const REPLICA_WARNING =
   'WARNING: this server still has a replica, which is probably newer than the backup; ' +
-  'unless it is damaged, a start or `azimuth metadata recover` loses less';
+  'unless it is corrupt, a restart or `azimuth metadata recover` loses less';
 
 export interface Choice {
   readonly from?: readonly string[];
@@ -80,8 +83,8 @@ export function backupCommand(context: CliContext): CliCommand {
   command
     .command('configure')
     .summary('show or change the schedule, and the bound for deleted shards')
-    .option('--every <minutes>', 'time between two backups; 0 for none', whole)
-    .option('--keep <minutes>', 'age at which a backup is removed', whole)
+    .option('--every <minutes>', 'time between two backups; 0 for none', nonNegative)
+    .option('--keep <minutes>', 'age at which a backup is removed', nonNegative)
     .option(
       '--deleted-max <percent>',
       'share of the capacity for deleted shards',
@@ -98,11 +101,11 @@ function addCreate(command: CliCommand): void {
   const { env } = command.context;
   command
     .summary('take a backup now, and verify it')
-    .option('--to <place>', 'a directory or s3://BUCKET/PREFIX (default: the storage disks)')
+    .option('--to <location>', 'a directory or s3://BUCKET/PREFIX (default: the storage disks)')
     .option(
       '--keep <minutes>',
       'with --to: keep its deleted shards this long (default: 1500)',
-      whole,
+      nonNegative,
     )
     .option('--retain <count>', 'with --to: then remove all but this many backups there', positive)
     .option('--thorough', 'also read back what it shares with the last backup', false)
@@ -110,7 +113,7 @@ function addCreate(command: CliCommand): void {
     .json()
     .runs(async (admin, { to, keep, retain, thorough, timeLimit }: CreateFlags) => {
       if (to !== undefined) {
-        const callerStore = openPlace(to, { env }, command.context);
+        const callerStore = openBackupLocation(to, { env }, command.context);
         const input = { place: callerStore.name, keepMinutes: keep, retain, thorough };
         const backup = await admin.api.call('ExportBackup', input, { callerStore });
         return admin.show([{ backup }], () => renderCreated(backup));
@@ -133,7 +136,7 @@ function addCreate(command: CliCommand): void {
 
 function addList(command: CliCommand): void {
   command
-    .summary('show the backups that the cluster knows, or those in some places')
+    .summary('show the backups that the cluster knows, or those in some locations')
     .option(...FROM)
     .json()
     .runs(async (admin, { from }: Choice) => {
@@ -157,7 +160,7 @@ function addList(command: CliCommand): void {
           BACKUP: ({ id }) => id,
           CLUSTER: ({ clusterId }) => clusterId,
           'ROOT KEY': ({ fingerprint }) => fingerprint,
-          PLACE: ({ places }) => places.join(' '),
+          LOCATION: ({ places }) => places.join(' '),
         }),
       );
     });
@@ -189,7 +192,7 @@ function addRestore(command: CliCommand): void {
     .description(
       'Reads and verifies a backup, and makes this server the only metadata node, with the ' +
         'content of the backup. Use it when no replica is left. Give it the settings of the ' +
-        'server. It reads the disks of this server, unless --from names other places. It deletes ' +
+        'server. It reads the disks of this server, unless --from names other locations. It deletes ' +
         'nothing, and without --yes it changes nothing and exits with 2.',
     )
     .option('--zone <zone>', 'zone of this server (default: from its data directory or disks)')
@@ -202,7 +205,7 @@ function addRestore(command: CliCommand): void {
     .json()
     .action(async ({ from, id, aboveEpoch, yes }: RestoreFlags) => {
       const plan = await planRestore(serverOf(command), command.context, { from, id, aboveEpoch });
-      // The plan comes first, because the restore may take long.
+      // Print the plan first, because the restore may take long.
       await command.show([], () => renderRestorePlan(plan));
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       await command.show([{ plan, isDone: yes, lines }], () => lines);
@@ -216,18 +219,18 @@ function renderRestorePlan(plan: Awaited<ReturnType<typeof planRestore>>): strin
     `the backup ${plan.id} of the cluster ${plan.clusterId} is intact`,
     `changes after ${renderTime(plan.asOfMs)} may be lost`,
     `this is the server ${name} in zone ${zone}, with ${disks.join(', ') || 'NO STORAGE DISK'}`,
-    `no metadata node answers at ${asked.join(', ')}`,
+    `no metadata node responds at ${asked.join(', ')}`,
     'a server of this cluster that this one reaches later gives up its newer metadata',
     ...(plan.newerBackup === null
       ? []
       : [
-          `WARNING: the backup ${plan.newerBackup} is newer; it is in the same places, or on these disks`,
+          `WARNING: the backup ${plan.newerBackup} is newer; it is in the same locations, or on these disks`,
         ]),
     ...(hasReplica ? [REPLICA_WARNING] : []),
   ];
 }
 
-/** Where the root key is without a cluster: in the environment, or in `--data`. */
+/** The config sources that hold the root key offline: the environment, `--data` and `--config`. */
 export function keysOf(command: CliCommand): ConfigSources {
   const { data, config } = command.opts<{ data: string; config?: string }>();
   return { flags: { data }, file: config, env: command.context.env };

@@ -55,7 +55,7 @@ async function bench(command: CliCommand, chosen: BenchOptions['workloads'], fla
   const { clock, random, print, terminal } = command.context;
   const { ca, ...found } = await readAwsSettings(command.remote() ?? {}, command.context);
   const endpoint = { ...found, region: flags.signingRegion ?? found.region };
-  const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: flags.clients, ca };
+  const limits = { idleTimeoutMs: SILENT_MS_MAX, socketsMax: flags.clients, ca };
   const [bar, stop] = [new ProgressBar(terminal), new AbortController()];
   process.once('SIGINT', () => stop.abort()).once('SIGTERM', () => stop.abort());
   const onResult = (result: WorkloadResult): void => {

@@ -4,8 +4,8 @@ import { Argument, Command } from 'commander';
 import { expandAliases } from '../aliases';
 import type { CliContext } from '../cli-context';
 
-const ASK = 'azimuth completion words --';
-/** Each shell asks the program, so a script never gets old. Without an answer it offers files. */
+const COMPLETE_COMMAND = 'azimuth completion words --';
+/** Completion script by shell. Each queries the binary for candidates, and falls back to files. */
 const SCRIPTS = {
   bash: `_azimuth() {
   COMPREPLY=($(compgen -W "$("\${COMP_WORDS[0]}" completion words -- "\${COMP_WORDS[@]:1:COMP_CWORD-1}")" -- "\${COMP_WORDS[COMP_CWORD]}"))
@@ -15,7 +15,7 @@ complete -o default -F _azimuth azimuth`,
   compadd -- $(\${words[1]} completion words -- \${words[2,CURRENT-1]}) || _files
 }
 compdef _azimuth azimuth`,
-  fish: `complete -c azimuth -a '(${ASK} (commandline -opc)[2..-1])'`,
+  fish: `complete -c azimuth -a '(${COMPLETE_COMMAND} (commandline -opc)[2..-1])'`,
 };
 
 export function completionCommand(program: Command, { print }: CliContext): Command {

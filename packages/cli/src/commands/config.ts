@@ -14,7 +14,7 @@ export function configCommand(context: CliContext): CliCommand {
     .summary('print each setting with its value and origin')
     .description(
       'Prints the settings that `azimuth server` would use with these flags and this ' +
-        'environment. Secrets are redacted. It does not ask a running server.',
+        'environment. Secrets are redacted. It does not query a running server.',
     )
     .json();
   for (const option of serverCommand(context).options) show.addOption(option);

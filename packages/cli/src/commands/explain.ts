@@ -31,7 +31,7 @@ export function explainCommand(context: CliContext): CliCommand {
     });
 }
 
-/** The key is null when the URL names only a bucket. @throws StoreError INVALID_ARGUMENT */
+/** Parses s3://bucket[/key]; an absent key is null. @throws StoreError INVALID_ARGUMENT */
 export function parseS3Url(url: string): { readonly bucket: string; readonly key: string | null } {
   const [, bucket, key = ''] = /^s3:\/\/([^/]+)(?:\/(.*))?$/s.exec(url) ?? [];
   if (bucket !== undefined) return { bucket, key: key === '' ? null : key };

@@ -37,7 +37,7 @@ export function gameDayCommand(context: CliContext): CliCommand {
     .summary('inject faults into a test cluster and check its guarantees')
     .description(
       'Injects faults into a development cluster while clients write, read, delete and list ' +
-        'objects. Then it checks that the answers are linearizable, that every body matches its ' +
+        'objects. Then it checks that the responses are linearizable, that every body matches its ' +
         'ETag, that no shard is missing, and that requests failed no longer than a zone loss ' +
         'allows. Exits with 1 when a check fails. ' +
         `Scenarios: ${scenarioNames().join(', ')}.`,
@@ -92,8 +92,8 @@ function releaseOf(context: CliContext): DeployedCluster {
 }
 
 /**
- * Runs `work` with the tools of a game day. It kills, freezes and isolates every server in turn, so
- * it cannot observe through one of them, and runs the admin session itself.
+ * Runs `work` with a game day context. A game day kills, freezes and isolates every server, so the
+ * admin session runs in this process instead of on a server.
  */
 export async function withGameDayContext<Result>(
   { data, json }: { readonly data: string; readonly json: boolean },

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** These options override the file and the environment. */
+/** Adds the gateway flags, which override the settings file and the environment. */
 export function addGatewayOptions(command: Command): Command {
   return command
     .option('--https-port <port>', 'also serve HTTPS on this port')
@@ -12,7 +12,7 @@ export function addGatewayOptions(command: Command): Command {
       '--trusted-proxies <ranges>',
       'proxies whose X-Forwarded-For is trusted: 10.0.0.0/8,192.0.2.7',
     )
-    .option('--buckets <names>', 'create these buckets at the start, unless they exist: a,b')
+    .option('--buckets <names>', 'create these buckets at startup, unless they exist: a,b')
     .option('--minio-compatibility', 'accept requests that MinIO accepts and AWS rejects')
     .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
     .option('--allow-signature-v2', 'accept Signature Version 2 in headers')

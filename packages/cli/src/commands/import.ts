@@ -140,7 +140,7 @@ async function addKeys(admin: AdminSession, path: string): Promise<void> {
   await admin.show([], () => `looking for ${counted(known, 'key')} of ${path}${others}`);
 }
 
-/** The name of a bucket has no comma. */
+/** Parses a repeatable, comma-separated option. Bucket names cannot contain a comma. */
 function withNames(text: string, before: readonly string[] = []): string[] {
   return [...before, ...(text.match(/[^,]+/g) ?? [text])];
 }

@@ -22,8 +22,8 @@ export function jobsCommand(context: CliContext): CliCommand {
           ]),
         ),
         ...scans.map(({ purpose, bucket, startedMs, afterKey }) => {
-          const place = afterKey === null ? 'its start' : `the key ${JSON.stringify(afterKey)}`;
-          return `scan ${purpose} of ${bucket}, since ${renderTime(startedMs)}, is at ${place}`;
+          const position = afterKey === null ? 'its start' : `the key ${JSON.stringify(afterKey)}`;
+          return `scan ${purpose} of ${bucket}, since ${renderTime(startedMs)}, is at ${position}`;
         }),
       ],
     });

@@ -60,7 +60,7 @@ function addRootKeyCommands(kms: CliCommand): void {
   kms
     .command('reseal')
     .description(
-      'seal all secrets with the first root key of the settings, so that the others can go',
+      're-encrypt all secrets with the first root key of the settings, so that the others can go',
     )
     .runs((admin) =>
       admin.call(
@@ -68,7 +68,7 @@ function addRootKeyCommands(kms: CliCommand): void {
         { fingerprint: [...admin.rootKeys().keys()][0] },
         {
           text: ({ count, fingerprint }) => [
-            `sealed ${counted(count, 'secret')} with the root key ${fingerprint}`,
+            `re-encrypted ${counted(count, 'secret')} with the root key ${fingerprint}`,
             'Sessions that began before end when the servers no longer have the other keys.',
           ],
         },
@@ -103,7 +103,7 @@ function addRootKeyCommands(kms: CliCommand): void {
 
 export function encryptCommand(context: CliContext): CliCommand {
   return new CliCommand('encrypt', context)
-    .summary('encrypt the versions of a bucket that are stored in clear')
+    .summary('encrypt the versions of a bucket that are stored in plaintext')
     .description(
       'The curator rewrites them with SSE-S3 while clients go on. Ids, times, ETags and locks ' +
         'stay. The work continues when you stop the command; run it again to see the progress.',

@@ -16,7 +16,7 @@ import { positive } from '../option-parsers';
 import { runServiceProcess } from '../service-process';
 
 const POLL_MS = 1_000;
-/** The driver is a client of S3 and IAM, so it needs no secret of the cluster. */
+/** The COSI driver's settings. It is an S3 and IAM client, so it needs no cluster secret. */
 const cosiSchema = z.object({
   accessKey: z.string().min(1),
   secretKey: z.string().min(1),
@@ -99,7 +99,7 @@ function startController(context: CliContext): Service {
   };
 }
 
-/** Opens the cluster as soon as this pod has joined it. */
+/** Implements `StoreControl` with the admin API, which is available once this pod has joined. */
 function storeControl(context: CliContext): StoreControl {
   const open = () => new AdminSession(context, [{ data: context.env['AZIMUTH_DATA'] }]);
   let admin = open();
@@ -107,10 +107,10 @@ function storeControl(context: CliContext): StoreControl {
     state: () =>
       admin.call('GetRolloutState', {}).catch(async (error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        // After a restore, all metadata nodes are new. The server of this pod finds them.
+        // Reconnect: a restore replaces all metadata nodes, and this pod's server rediscovers them.
         await admin.close();
         admin = open();
-        const gap = 'an answer of the cluster';
+        const gap = 'a response from the cluster';
         return { gap, maintainedZone: null, isVacated: false, hurtZones: [] };
       }),
     vacate: (zone) => admin.call('VacateZone', { zone }),

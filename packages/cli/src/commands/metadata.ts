@@ -22,7 +22,7 @@ const CHANGE: Output<'ChangeMetadataNodes'> = {
   text: ({ isDone }) => (isDone ? 'done' : []),
 };
 
-/** Adds `azimuth metadata list|add|remove|replace|transfer|split|skip` to the command of the role. */
+/** Adds `azimuth metadata list|add|remove|replace|transfer|split|skip`. */
 export function addMetadataCommands(role: CliCommand): void {
   role
     .command('list')
@@ -111,14 +111,14 @@ function renderNodes(nodes: ResultOf<'ListMetadataNodes'>): string[] {
     ZONE: ({ zone }) => zone,
     ADDRESS: formatAddress,
     STATE: ({ state }) => state,
-    ANSWERS: ({ isReachable }) => (isReachable ? 'yes' : 'no'),
+    REACHABLE: ({ isReachable }) => (isReachable ? 'yes' : 'no'),
     'MAY LEAD': ({ mayLead }) => (mayLead ? 'yes' : 'no'),
     LEADS: ({ leads }) => leads.join(' ') || '-',
     ...(nodes.some(({ groups }) => groups !== undefined) && { HOLDS: renderGroups }),
   });
 }
 
-/** A group that arrives has a plus, and one that leaves a minus. */
+/** Lists a node's Raft groups. `+` marks a replica being added, and `-` one being removed. */
 function renderGroups({ groups = [], votesIn }: ResultOf<'ListMetadataNodes'>[number]): string {
   const held = votesIn.map((group) =>
     group === 'root' || groups.includes(group) ? group : `-${group}`,

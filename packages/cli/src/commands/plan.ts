@@ -71,12 +71,12 @@ export function planCommand(context: CliContext): CliCommand {
       const sizes = { diskBytes: diskSize, repairBytesPerSecond: repairSpeed };
       const input = { ...rest, ...sizes, profiles: erasureProfile, conditions: set };
       const { data, config } = command.opts<ClusterLocation>();
-      // A variable must not replace the machines that somebody describes.
-      const isAsked = ['endpoint', 'profile'].some(
+      // Query a cluster only for an explicit flag, never because of an environment variable.
+      const isRemote = ['endpoint', 'profile'].some(
         (name) => command.getOptionValueSourceWithGlobals(name) === 'cli',
       );
       const plan =
-        (data ?? config) === undefined && !isAsked
+        (data ?? config) === undefined && !isRemote
           ? planLayouts(planRequest(input))
           : planLayouts(
               await admin.call('GetPlanRequest', { ...input, ...curatorsIn(data, context) }),
@@ -85,7 +85,7 @@ export function planCommand(context: CliContext): CliCommand {
     });
 }
 
-/** Only a development cluster lists the admin ports of its curators. */
+/** The admin URLs of a development cluster's curators. Other clusters do not list them. */
 function curatorsIn(data: string | undefined, context: CliContext): Pick<PlanInput, 'curatorUrls'> {
   if (data === undefined) return {};
   const nodes = devRegionsIn(data, context).flatMap(liveNodes);

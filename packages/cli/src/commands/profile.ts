@@ -15,7 +15,7 @@ export function profileCommand(context: CliContext): CliCommand {
     .calls('GetProfile', { text: renderProgress });
   command
     .command('preview')
-    .summary('show what a change of the profile would rewrite, and the room that it needs')
+    .summary('show what a change of the profile would rewrite, and the free space that it needs')
     .argument('<profile>', 'data shards and parity shards, such as 4+2', parseProfile)
     .calls('PreviewProfileChange', { text: renderPreview });
   command

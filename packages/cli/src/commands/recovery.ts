@@ -15,7 +15,7 @@ interface RecoverFlags {
   readonly yes: boolean;
 }
 
-/** Adds `azimuth metadata recover` to the command of the role. */
+/** Adds `azimuth metadata recover`. */
 export function addRecoverCommand(role: CliCommand): void {
   const { context } = role;
   const command = role
@@ -24,10 +24,10 @@ export function addRecoverCommand(role: CliCommand): void {
     .description(
       'Makes the replica of this stopped server the only voter. Changes that only the lost nodes ' +
         'had are lost. Without --yes, it shows the plan and exits with 2. It refuses while a ' +
-        'metadata node answers. See docs/operations/recovery.md.',
+        'metadata node responds. See docs/operations/recovery.md.',
     )
     .option('--data <dir>', 'data directory of the server')
-    .option('--join <servers>', 'more servers to ask, as HOST[:PORT],…')
+    .option('--join <servers>', 'more servers to probe, as HOST[:PORT],…')
     .option(
       '--from <dirs...>',
       'metadata directories of other stopped servers, for the index groups that this one lacks',

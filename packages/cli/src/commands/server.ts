@@ -80,7 +80,7 @@ function addSubcommands(command: CliCommand, sources: () => ConfigSources): void
     )
     .json()
     .action((_, self: CliCommand) =>
-      // The key comes from the local settings. No operation returns it, so no API can.
+      // The root key comes from the local settings. No admin operation ever returns it.
       new AdminSession(self.context, [{ server: sources() }]).use(async (admin) => {
         const needed = await admin.call('ListRootKeys', {});
         const rootKey = formatRootKey(selectRootKeys(admin.rootKeys(), needed));

@@ -11,7 +11,7 @@ export function statusCommand(context: CliContext): CliCommand {
       'The first line says whether the cluster is healthy, which failures it survives now, and ' +
         'what to do. The last line is "<N> shards missing". It counts shards to rebuild, corrupt ' +
         'shards that are still referenced, and shards on disks that cannot be read now. Exits ' +
-        'with 2 when the cluster cannot serve all data, or when a part of it does not answer.',
+        'with 2 when the cluster cannot serve all data, or when a part of it does not respond.',
     )
     .option('--verbose', 'also show zones, nodes, disks, Raft leaders and the data at risk', false)
     .runs((admin, { verbose }: { verbose: boolean }) =>

@@ -87,7 +87,7 @@ function changeTo(kind: IntentKind | null): Work {
   };
 }
 
-/** The first step that counts the slots to move sets the end of the bar. */
+/** Returns a function that maps a step to the fraction of shard slots moved so far. */
 function shareOfMove(): (step: TopologyStep) => number | undefined {
   let slots = 0;
   return (step) => {

@@ -32,7 +32,7 @@ export function traceCommand(context: CliContext): CliCommand {
 function describeStep(step: TraceStep): string {
   const { gateway } = step;
   if ('isAnswering' in step)
-    return `${gateway} ${step.isAnswering ? 'is traced' : 'does not answer'}`;
+    return `${gateway} ${step.isAnswering ? 'is traced' : 'does not respond'}`;
   if ('skipped' in step)
     return `${gateway}: ${counted(step.skipped, 'request')} not shown; add a filter`;
   const { bucket, key, status, errorCode, durationMs, receivedBytes, sentBytes } = step;

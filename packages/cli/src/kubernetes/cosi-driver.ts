@@ -10,7 +10,7 @@ import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { handleUnaryCall, ServiceDefinition } from '@grpc/grpc-js';
 import * as z from 'zod';
 
-/** The driver changes no other users. */
+/** Name prefix of the IAM users that the COSI driver manages. It touches no others. */
 const USER_PREFIX = 'cosi-';
 const READ_ACTIONS = [
   's3:GetObject*',
@@ -19,7 +19,7 @@ const READ_ACTIONS = [
   's3:GetBucketLocation',
   's3:GetBucketVersioning',
 ];
-/** Without policies and ACLs: an application must not grant access that outlives its own. */
+/** Actions of a writable grant. Policies and ACLs are excluded: they could outlive the grant. */
 const WRITE_ACTIONS = [
   's3:PutObject',
   's3:PutObject*Tagging',
@@ -122,7 +122,7 @@ function method<Request>(
       return;
     }
     run(request.data).then(
-      (answer) => done(null, answer ?? {}),
+      (response) => done(null, response ?? {}),
       (error: unknown) => {
         const code = hasCode(error, 'INVALID_ARGUMENT')
           ? status.FAILED_PRECONDITION

@@ -17,12 +17,12 @@ const API_GROUPS: Readonly<Record<keyof Resources, string>> = {
   poddisruptionbudgets: 'apis/policy/v1',
 };
 
-/** The objects of one Helm release. Each method throws StoreError UNAVAILABLE with the reason. */
+/** Client for one Helm release's Kubernetes objects. Methods throw StoreError UNAVAILABLE. */
 export interface KubernetesApi {
   /** The labels of all objects of the release. */
   readonly labels: Readonly<Record<string, string>>;
   list<Name extends keyof Resources>(resource: Name): Promise<readonly Resources[Name][]>;
-  /** `path` is empty, `/NAME` or `/NAME/SUBRESOURCE`. A PATCH is a strategic merge. */
+  /** Sends a write. `path` is empty, `/NAME` or `/NAME/SUBRESOURCE`. PATCH is a strategic merge. */
   send(
     method: 'POST' | 'PUT' | 'PATCH' | 'DELETE',
     resource: keyof Resources,
@@ -50,7 +50,7 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
     });
   }
   const origin = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
-  // The kubelet renews these files, so each request reads them.
+  // The kubelet rotates the service account files, so read them for each request.
   const read = (name: string): string => readFileSync(join(ACCOUNT, name), 'utf8');
   const send = async (
     method: string,
@@ -74,9 +74,9 @@ export function podApi(env: NonNullable<ConfigSources['env']>): KubernetesApi {
         connection: { ca: read('ca.crt') },
         timeoutMs: TIMEOUT_MS,
       });
-      const answer = JSON.parse(response.body.toString()) as { readonly message?: string };
-      if (response.status >= 300) throw new Error(answer.message);
-      return answer;
+      const result = JSON.parse(response.body.toString()) as { readonly message?: string };
+      if (response.status >= 300) throw new Error(result.message);
+      return result;
     } catch (error) {
       const reason = hasCode(error, 'UNAVAILABLE') ? error.reason : (error as Error).message;
       throw new StoreError('UNAVAILABLE', { reason: `Kubernetes API: ${reason}` });

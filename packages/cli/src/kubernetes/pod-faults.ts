@@ -9,10 +9,10 @@ import type { Pod } from './kubernetes-objects';
 const TOPOLOGY_LABEL = 'topology.kubernetes.io/zone';
 /** Time for the kubelets to start the containers, so that all pods fail at the same moment. */
 const LEAD_SECONDS = 6;
-/** A fault ends by itself when nobody heals it. The liveness probe ends a freeze. */
+/** Maximum duration of an unhealed kill fault. The liveness probe ends an unhealed freeze. */
 const KILL_SECONDS_MAX = 600;
 
-/** `-1` means all other processes in the pod. */
+/** Shell script for each fault action. PID `-1` signals all other processes in the pod. */
 const SCRIPTS = {
   kill: `trap exit TERM; for _ in $(seq ${KILL_SECONDS_MAX * 10}); do kill -KILL -1; sleep 0.1; done`,
   freeze: 'kill -STOP -1',
@@ -36,18 +36,18 @@ export class PodFaults {
   }
 
   /**
-   * Resolves at the moment of the fault. It hits the zone of the metadata node `leader`, unless
-   * this pod runs there: the clients of a real zone fail with it.
+   * Kills or freezes a zone, and resolves when the fault begins. Picks the zone of the metadata
+   * node `leader`, unless this pod, which hosts the test clients, runs there.
    *
    * @throws StoreError INVALID_ARGUMENT when the release does not allow game days
    */
   async inject(fault: 'kill' | 'freeze', leader: string): Promise<void> {
     const pods = await this.#api.list('pods');
     const zoneOf = ({ metadata }: Pod): string | undefined => metadata.labels[ZONE_LABEL];
-    const placeOf = (pod: Pod | undefined): string | undefined =>
+    const locationOf = (pod: Pod | undefined): string | undefined =>
       pod?.metadata.labels[TOPOLOGY_LABEL] ?? pod?.spec.nodeName;
-    const here = placeOf(pods.find(({ metadata }) => metadata.name === this.#ownName));
-    const others = pods.filter((pod) => zoneOf(pod) !== undefined && placeOf(pod) !== here);
+    const here = locationOf(pods.find(({ metadata }) => metadata.name === this.#ownName));
+    const others = pods.filter((pod) => zoneOf(pod) !== undefined && locationOf(pod) !== here);
     const chosen =
       others.find(({ metadata }) => leader.startsWith(`${metadata.name}-`)) ?? others[0];
     if (chosen?.spec.shareProcessNamespace !== true) {

@@ -1,11 +1,11 @@
-/** Pure readings of the objects of a release. */
+/** Pure functions that derive the rollout state from a Helm release's Kubernetes objects. */
 import { isPodReady, ZONE_LABEL } from './kubernetes-objects';
 import type { Claim, Pod, Workload } from './kubernetes-objects';
 import type { ZonePods } from './rollout-plan';
 
 const SIZE_ANNOTATION = 'size.azimuth/';
 
-/** Sums up the pods of the StatefulSets by zone. */
+/** Summarizes the readiness and outdated pods of the StatefulSets by zone. */
 export function podsByZone(sets: readonly Workload[], pods: readonly Pod[]): ZonePods[] {
   const zoneOf = ({ metadata }: Workload): string => metadata.labels[ZONE_LABEL] ?? '';
   return [...new Set(sets.map(zoneOf))].sort().map((name) => {
@@ -49,7 +49,7 @@ export function isRolledOut(deployment: Workload): boolean {
   );
 }
 
-/** The claims that are smaller than their StatefulSet wants them, each with the wanted size. */
+/** The volume claims that are smaller than their StatefulSet requests, with the target size. */
 export function claimsToExpand(
   sets: readonly Workload[],
   claims: readonly Claim[],
@@ -66,7 +66,7 @@ export function claimsToExpand(
   });
 }
 
-/** NaN for a quantity in a form that the chart does not write. Such a claim stays as it is. */
+/** Parses a Kubernetes quantity such as `10Gi`. Other forms give NaN, which skips the claim. */
 function bytesOf(quantity: string): number {
   const [, count, unit = ''] = /^(\d+)([KMGTP])i$/.exec(quantity) ?? [];
   return Number(count) * 1024 ** ('KMGTP'.indexOf(unit) + 1);

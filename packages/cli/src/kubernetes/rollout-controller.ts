@@ -15,9 +15,9 @@ const ROUND_MS = 1_000;
 const IDLE_ROUND_MS = 2_000;
 const ROLLING_ZONE = 'azimuth/rolling-zone';
 
-/** What the controller needs of the Azimuth cluster. The changes can be repeated. */
+/** The cluster operations that the rollout controller uses. All are idempotent. */
 export interface StoreControl {
-  /** A cluster that does not answer has a `gap`. */
+  /** Reads the cluster's state. An unreachable cluster is reported in `gap`. */
   state(): Promise<StoreState>;
   /** Starts the maintenance of a zone, and moves the Raft leaders out of it. */
   vacate(zone: string): Promise<void>;
@@ -71,7 +71,7 @@ export async function runController(parts: ControllerParts, signal: AbortSignal)
   }
 }
 
-/** Says where the rollout of the whole release stands. Changes nothing. */
+/** Reports the release's rollout progress. Read-only. */
 export async function planRelease(
   api: KubernetesApi,
   store: StoreControl,
@@ -89,7 +89,7 @@ export async function planRelease(
 }
 
 async function observe(api: KubernetesApi, control: StoreControl): Promise<Observation> {
-  // The budget comes first, so that all other answers are at least as new as its version.
+  // Read the disruption budget first, so that all other reads are at least as new as its version.
   const budgets = await api.list('poddisruptionbudgets');
   const store = await control.state();
   const [sets, deployments, pods, claims] = await Promise.all([
@@ -116,8 +116,8 @@ async function observe(api: KubernetesApi, control: StoreControl): Promise<Obser
 }
 
 /**
- * Writes the budget with a compare-and-set before every step. Two controllers overlap during their
- * own upgrade, and the one with an old observation fails here.
+ * Writes the PodDisruptionBudget with compare-and-set before every step. Two controllers overlap
+ * during their own upgrade, and the one with a stale observation fails here.
  */
 async function writeBudget(
   api: KubernetesApi,

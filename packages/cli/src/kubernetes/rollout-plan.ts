@@ -13,11 +13,11 @@ export interface ZonePods {
 }
 
 export interface StoreState {
-  /** What full protection waits for; null when it is full. */
+  /** What the cluster is waiting for to regain full redundancy; null when it has it. */
   readonly gap: string | null;
-  /** The metadata allows only one such zone, so this is the lock of a rollout. */
+  /** The zone in maintenance. The metadata allows only one, so it acts as the rollout lock. */
   readonly maintainedZone: string | null;
-  /** True when leaders and writes have left that zone. */
+  /** True when Raft leaders and writes have moved out of the zone in maintenance. */
   readonly isVacated: boolean;
   /** Zones with a node that is down. Azimuth knows this long before Kubernetes does. */
   readonly hurtZones: readonly string[];

@@ -42,7 +42,7 @@ export function renderBackups(backups: readonly BackupEntry[]): string[] {
       renderTime(asOfMs) + (isDateSuspect === true ? ' (before a step back)' : ''),
     SIZE: ({ result }) => (result === null ? 'unfinished' : renderBytes(result.sizeBytes)),
     'DELETED SHARDS': ({ keepsShards }) => (keepsShards ? 'kept' : 'given up'),
-    PLACE: ({ elsewhere, result }) =>
+    LOCATION: ({ elsewhere, result }) =>
       elsewhere?.place ??
       ['disks', ...(result?.places ?? []).map((id) => id.slice(0, 8))].join(' '),
   });
@@ -76,9 +76,9 @@ export function renderVerified(result: Verified): string[] {
   const { id, copies, missingCopies, isRestorable } = result;
   return [
     ...copies.map(({ place, damagedObjects: count }) =>
-      count === 0 ? `${place}: intact` : `${place}: ${counted(count, 'damaged part')}`,
+      count === 0 ? `${place}: intact` : `${place}: ${counted(count, 'corrupt part')}`,
     ),
-    ...missingCopies.map((place) => `${place}: missing, or does not answer`),
+    ...missingCopies.map((place) => `${place}: missing, or does not respond`),
     `the backup ${id} ${isRestorable ? 'can' : 'CANNOT'} be restored`,
     ...(isIntact(result) ? [] : ['`azimuth backup create --thorough` takes an intact one']),
   ];

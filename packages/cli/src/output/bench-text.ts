@@ -30,7 +30,7 @@ export function renderWorkload(result: WorkloadResult): string[] {
   ];
 }
 
-/** Requests in each second, as columns from zero. A pause shows as a gap. */
+/** Renders requests per second as a column chart. A stall shows as a gap. */
 export function renderChart(perSecond: readonly number[]): string[] {
   if (perSecond.length === 0) return [];
   const step = Math.ceil(perSecond.length / CHART.columnsMax);

@@ -22,7 +22,7 @@ const OVERVIEW: Columns<AuditedBucket> = {
   },
 };
 
-/** The worst findings come last, so that they stay on the screen. */
+/** Renders the bucket audit. The most severe findings come last, to stay on the screen. */
 export function renderBucketAudit(
   buckets: readonly AuditedBucket[],
   showsReach: boolean,
@@ -60,6 +60,6 @@ export function renderBucketAudit(
           `profile ${profile}; survives ${survives}; ${counted(blobsInRepair, 'blob')} in repair`,
       ),
     `${counted(buckets.length, 'bucket')}: ${SEVERITIES.map((severity) => `${of(severity).length} ${severity}`).join(', ')}`,
-    // Tenants write parts of these lines, and must not forge a line with a line end.
+    // Replace control characters, so that tenant-supplied text cannot forge a report line.
   ].map((line) => line.replace(/\p{Cc}/gu, '?'));
 }

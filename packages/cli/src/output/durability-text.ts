@@ -65,7 +65,7 @@ export function describeVoters({ votersByZone }: MetadataDurability): string {
     .join(', ');
 }
 
-/** Renders the groups at risk. Groups with the same description share a line. */
+/** Renders the placement groups at risk. Those with the same description share a line. */
 function renderGroupsAtRisk(groups: readonly GroupAtRisk[], total: number): string[] {
   if (total === 0) return [];
   const lines = [...groupBy(groups, describeRisk)];
@@ -78,7 +78,7 @@ function renderGroupsAtRisk(groups: readonly GroupAtRisk[], total: number): stri
 
 const NAMED_GROUPS_MAX = 3;
 
-/** `group 7`, `groups 7, 8`, `12 groups from 7 to 18`. */
+/** Names placement groups: `group 7`, `groups 7, 8`, `12 groups from 7 to 18`. */
 function groupNames(pgIds: readonly number[]): string {
   if (pgIds.length > NAMED_GROUPS_MAX) {
     return `${pgIds.length} groups from ${pgIds[0] ?? 0} to ${pgIds.at(-1) ?? 0}`;
@@ -92,7 +92,7 @@ function renderBlobsAtRisk({
   blobsInspected,
 }: DurabilityStatement): string[] {
   if (blobsAtRisk === null || blobsAtRiskTotal === null) {
-    return ['', 'blobs with missing shards: unknown, because an index group does not answer'];
+    return ['', 'blobs with missing shards: unknown, because an index group does not respond'];
   }
   if (blobsAtRiskTotal === 0) return [];
   const inspected = blobsInspected === blobsAtRiskTotal ? '' : `, ${blobsInspected ?? 0} inspected`;

@@ -33,7 +33,7 @@ export function renderExplanation(version: Explanation): string[] {
 }
 
 function describeMetadata(metadata: MetadataDurability | null): string {
-  if (metadata === null) return 'no voter answers now';
+  if (metadata === null) return 'no voter responds now';
   const survival = metadata.hasQuorum ? describeSurvival(metadata.losses) : 'has no majority now';
   return `${survival} (voters: ${describeVoters(metadata)})`;
 }
@@ -82,7 +82,7 @@ export function renderBucket(explained: BucketExplanation): string[] {
 
 function renderRepairs(blobs: BucketExplanation['blobsAtRisk']): string[] {
   if (blobs === null)
-    return ['', 'blobs that wait for repair: unknown, because an index group does not answer'];
+    return ['', 'blobs that wait for repair: unknown, because an index group does not respond'];
   if (blobs.length === 0) return [];
   return ['', 'blobs that wait for repair:', ...blobs.map(renderBlobAtRisk)];
 }

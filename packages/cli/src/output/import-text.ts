@@ -4,7 +4,7 @@ import { counted, sumOf } from '@azimuth/common';
 import { renderBytes, renderColumns, renderTime } from './table';
 
 export function describeNote({ subject, problem }: StepOf<'PlanImport'>): string {
-  // A key must not add lines to a report.
+  // Escape newlines, so that an object key cannot forge report lines.
   return `${subject}: ${problem}`.replaceAll('\n', '\\n');
 }
 

@@ -105,7 +105,7 @@ function percent(part: number): string {
   return `${Number((part * 100).toPrecision(3))} %`;
 }
 
-/** `99.9997 %`: rounded down after the first digit that is not 9. */
+/** Renders a downtime fraction as availability, cut after the first non-9 digit: `99.9997 %`. */
 function available(down: number): string {
   const digits = Math.min(12, Math.max(0, Math.ceil(-Math.log10(down)) - 1));
   const scale = 10 ** digits;

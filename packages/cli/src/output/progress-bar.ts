@@ -1,7 +1,7 @@
 const WIDTH = 30;
 const CLEAR_LINE = '\r\u001b[K';
 
-/** A bar below the output. It draws only in a terminal. */
+/** A progress bar below the command's output. Drawn only in a terminal. */
 export class ProgressBar {
   readonly #terminal: ((text: string) => void) | undefined;
   #isDrawn = false;
@@ -10,7 +10,7 @@ export class ProgressBar {
     this.#terminal = terminal;
   }
 
-  /** @param share from 0 to 1 */
+  /** Redraws the bar. `share` is the completed fraction, from 0 to 1. */
   draw(share: number, label = ''): void {
     const done = Math.max(0, Math.min(1, share || 0));
     const bar = '█'.repeat(Math.round(done * WIDTH)).padEnd(WIDTH, '░');
@@ -18,7 +18,7 @@ export class ProgressBar {
     this.#isDrawn = true;
   }
 
-  /** Call it before other output. */
+  /** Erases the bar. Call it before printing other output. */
   clear(): void {
     if (this.#isDrawn) this.#terminal?.(CLEAR_LINE);
     this.#isDrawn = false;

@@ -15,7 +15,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan): string[] {
     `survives: the replica ${survivor} of the server ${recovery.server}`,
     ...plan.copied.map(({ group, directory }) => `${group} is copied from ${directory}`),
     `given up: ${lostNodes.join(', ') || 'no other metadata node'}`,
-    `no metadata node answers at ${asked.join(', ')}`,
+    `no metadata node responds at ${asked.join(', ')}`,
     'a frozen or cut-off server looks the same, and would accept writes that are lost; power it off',
     `new recovery epoch: ${recovery.epoch}`,
     'if the other servers have had that epoch already, they would win; then add --above-epoch',

@@ -16,7 +16,7 @@ const NO_OTHER_REGION =
 export function renderRegions(regions: readonly RegionStatus[]): string[] {
   const rows = regions.map(({ name, state }) => [
     name,
-    state === null ? 'no answer' : state.mode,
+    state === null ? 'no response' : state.mode,
     state === null || state.changedMs === 0 ? '' : renderTime(state.changedMs),
   ]);
   const active = regions.filter(({ state }) => state?.mode === 'active');
@@ -33,7 +33,7 @@ export function renderRegions(regions: readonly RegionStatus[]): string[] {
   ];
 }
 
-/** What the operator must know after a switch. */
+/** Renders the result of a region failover or switchover. */
 export function renderSwitch({ active, former, recoveryPoints }: SwitchReport): string[] {
   return [
     `${active} takes the writes now`,
@@ -48,7 +48,7 @@ function renderFormer({ name, backlog }: FormerRegion, active: string): string[]
     return [`${name} takes only copies`, ...describeBacklog(name, active, backlog)];
   }
   return [
-    `${name} does not answer, so it could not be told: it will take writes when it returns`,
+    `${name} does not respond, so it could not be told: it will take writes when it returns`,
     `  keep clients away from it, and run \`azimuth region failover --to ${active}\` again then`,
   ];
 }

@@ -5,9 +5,7 @@ import type { Verification, RepairRecord, RepairReport } from '@azimuth/records'
 
 import { renderBytes, renderTime } from './table';
 
-/**
- * An older report may come from a curator that no longer runs. The age uses this machine's clock.
- */
+/** Age, by the local clock, at which a repair report is stale: its curator may have stopped. */
 const REPORT_OLD_MS = 60_000;
 const STUCK_SHOWN_MAX = 5;
 
@@ -36,7 +34,7 @@ export function renderRepair(
   ];
 }
 
-/** Describes what is left when no single shard waits in an outbox. */
+/** Describes the remaining repair work when no individual shard repair is queued. */
 function otherWorkOf({ slots, shardsMissing }: RepairOutlook): string {
   const { moving = 0, unreadable = 0 } = slots ?? {};
   const parts = [
@@ -65,7 +63,7 @@ function stuckOf({ stuckMoves = [] }: RepairReport, slots: SlotWork | undefined)
   return lines;
 }
 
-/** Estimates the time only for work that can be done now. */
+/** Describes the queued shard repairs. The time estimate excludes work that waits for disks. */
 function workOf(report: RepairReport, outlook: RepairOutlook): string {
   const [waitingPart, lost] = [outlook.waitingShare ?? 0, outlook.blobsBeyondRepair ?? 0];
   const { shardsToDo, bytesToDo, bytesPerSecond } = report;
@@ -89,7 +87,7 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
   if (reason === 'hold-down') {
     const until = renderTime(nowMs + (leftMs ?? 0));
     const why = `it went down ${downs ?? 0} times in a short time`;
-    return `${what} answers, but stays down until ${until} (${left}): ${why}`;
+    return `${what} responds, but stays down until ${until} (${left}): ${why}`;
   }
   const isOut = reason === 'down' ? 'is down' : 'is in maintenance';
   const shards = bytes === null ? 'shards' : renderBytes(bytes);
@@ -105,8 +103,8 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
 }
 
 /**
- * Uses the speed that `azimuth cluster plan` assumes. The speed measured during an outage covers
- * too little data to predict the rebuild of a whole node.
+ * Estimates a rebuild time at the speed that `azimuth cluster plan` assumes. The speed measured
+ * during an outage covers too little data to predict a full node rebuild.
  */
 function timeFor(bytes: number): string {
   const { repairBytesPerSecond } = DEFAULT_CONDITIONS;

@@ -20,7 +20,7 @@ const COLUMNS: Columns<ReplicationReport & RuleBacklog> = {
   },
 };
 
-/** What a version with this verdict means. */
+/** The description that `azimuth replication verify` prints for each verdict. */
 const VERDICTS: Readonly<Record<Verdict, string>> = {
   equal: 'equal',
   pending: 'not copied yet: PENDING',
@@ -28,7 +28,7 @@ const VERDICTS: Readonly<Record<Verdict, string>> = {
   missing: 'missing there, or deleted there by its id',
   different: 'different there',
   unverified: 'not verified, because that store has too many versions of this key',
-  'not-requested': 'no rule has asked for a copy',
+  'not-requested': 'no rule has requested a copy',
   outdated: 'newest here and not copied, so another version is served there',
   'hidden-here': 'deleted here by a marker that is not copied, so still served there',
   'not-kept': 'replaced there, because that store keeps no versions of this key',
@@ -71,7 +71,7 @@ function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationRepo
     ),
     ...scans.map(
       ({ purpose, requested }) =>
-        `${bucket}: ${purpose} is running, and has asked for copies of ` +
+        `${bucket}: ${purpose} is running, and has requested copies of ` +
         `${counted(requested.versions, 'version')}, ${renderBytes(requested.bytes)}`,
     ),
   ];
@@ -103,6 +103,6 @@ export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): 
       `the other side lacks ${counted(lost, 'version')} of its own, which no copy brings back`,
     );
   if (requested !== undefined)
-    lines.push(`asked again for copies of ${counted(requested, 'version')}`);
+    lines.push(`re-requested copies of ${counted(requested, 'version')}`);
   return lines;
 }

@@ -28,7 +28,7 @@ export function describePreview(preview: ResultOf<'PreviewRewind'>): string[] {
   ];
 }
 
-/** An attacker can set the default retention too, and nobody can undo one for compliance. */
+/** Warns that restored versions get the default retention, which an attacker may have set. */
 function describeRetention(retention: DefaultRetention | null): string[] {
   if (retention === null) return [];
   const days = counted(Math.round(retention.periodMs / DAY_MS), 'day');
@@ -85,7 +85,7 @@ function describeCounts({
   );
 }
 
-/** A bar for each step and author, with the exact time of its first change. */
+/** Charts overwrites and deletes: one bar per interval and access key, with its first change. */
 export function renderHistory(history: ResultOf<'GetBucketHistory'>): string[] {
   const { fromMs, untilMs, stepMs, changes, authors } = history;
   const period = `from ${renderTime(fromMs)} to ${renderTime(untilMs)}`;
@@ -156,7 +156,7 @@ export function describeKept({ versions, bytes }: Amount): string[] {
   return [`${counted(versions, 'removed version')} in the recovery window, ${renderBytes(bytes)}`];
 }
 
-/** Describes a window that was set, or with `dueMs` one that is pending. */
+/** Describes a recovery window change: applied, or pending until `dueMs`. */
 export function describeWindow(
   whose: string,
   { days, dueMs }: ResultOf<'SetRecoveryWindow'>,

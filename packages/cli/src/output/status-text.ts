@@ -105,7 +105,7 @@ function renderEnd(status: ClusterStatus, nowMs: number): string[] {
   return [
     ...(status.clusterId === null ? [] : renderRepair(status.repair, outlook, nowMs)),
     shardsMissing === null
-      ? 'shards missing: unknown, because a part of the cluster does not answer'
+      ? 'shards missing: unknown, because a part of the cluster does not respond'
       : `${shardsMissing} shards missing`,
   ];
 }
@@ -132,8 +132,8 @@ function renderBacklog(backlog: ClusterStatus['backlog']): string {
 }
 
 /**
- * Warns about metadata volumes with little space. The cluster refuses writes when a majority of the
- * metadata nodes has no room for them.
+ * Warns about metadata volumes that are nearly full. The cluster rejects writes when a majority of
+ * the metadata nodes lacks free space.
  */
 function renderVolumes({ metadata }: ClusterStatus): string[] {
   const lines = metadata.flatMap(({ nodeId, volume }) => {
@@ -153,7 +153,7 @@ function renderVolumes({ metadata }: ClusterStatus): string[] {
 const FINDINGS_SHOWN_MAX = 5;
 const REMEDIES = { local: 'from its own disk', peers: 'from its peers' } as const;
 
-/** Renders the metadata findings; empty when there are none. */
+/** Renders halted Raft groups, rebuilding replicas and detected metadata corruption, if any. */
 function renderFindings({ findings, damagedReplicas, haltedGroups }: ClusterStatus): string[] {
   const lines = [
     ...haltedGroups.flatMap(renderHalt),
@@ -184,11 +184,11 @@ function renderFinding(finding: ClusterStatus['findings'][number]): string {
   const text =
     isPrecaution === true
       ? `rebuilt ${what} as a precaution, because the node stopped twice soon after its start`
-      : `found a damaged ${what} and rebuilt it ${REMEDIES[remedy]}`;
+      : `found a corrupt ${what} and rebuilt it ${REMEDIES[remedy]}`;
   return `${renderTime(foundMs)} ${nodeId}: ${text}`;
 }
 
-/** A gateway of release 1.0 reports no `arns`. */
+/** Renders the notice about suspended principals. A 1.0 gateway reports no `arns`. */
 function suspensionNotice(arns: readonly string[] = []): string[] {
   if (arns.length === 0) return [];
   const roots = arns.filter((arn) => /^arn:aws:iam::\d+:root$/.test(arn));

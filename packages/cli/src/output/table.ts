@@ -1,6 +1,6 @@
 type Cell = string | number;
 
-/** A longer cell overflows its column. Otherwise one text of a tenant would pad every row. */
+/** Maximum column width. Longer cells overflow, so one tenant's text cannot pad every row. */
 const COLUMN_WIDTH_MAX = 256;
 
 /** For each heading, how to get the cell of an item. */
@@ -37,7 +37,7 @@ export function renderTable(
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
-/** `1536` → `1.5 KiB`. */
+/** Formats a size: `1536` → `1.5 KiB`. */
 export function renderBytes(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -48,7 +48,7 @@ export function renderBytes(bytes: number): string {
   return `${unit === 0 ? value : value.toFixed(1)} ${UNITS[unit] ?? ''}`;
 }
 
-/** ISO 8601, in UTC. */
+/** Formats a time as ISO 8601, in UTC. */
 export function renderTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }

@@ -4,12 +4,10 @@ import type { ForecastMove, TopologyChange } from '@azimuth/placement';
 
 import { renderBytes, renderColumns } from './table';
 
-/**
- * Maximum moves that are listed one by one. Longer lists are summarized by source and target disk.
- */
+/** Maximum moves listed individually. Longer lists are summarized by source and target disk. */
 const MOVES_SHOWN_MAX = 40;
 
-/** Renders the expected effects of a change. */
+/** Renders the expected effects of a topology change. */
 export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): string[] {
   const { change, moves, opened, emptied, lost, meanwhile, problems } = forecast;
   const known = moves.filter(({ sizeBytes }) => sizeBytes !== null);
@@ -77,9 +75,9 @@ export function renderStep(step: TopologyStep, name: string): string | string[] 
   }
   if ('waitsFor' in step) return `waiting for ${step.waitsFor}`;
   if ('openUploads' in step) {
-    const silent =
-      step.silentNodes > 0 ? `, and the answer of ${counted(step.silentNodes, 'node')}` : '';
-    const shards = `${counted(step.openUploads, 'shard')} on the way into zone ${name}${silent}`;
+    const unresponsive =
+      step.silentNodes > 0 ? `, and a response from ${counted(step.silentNodes, 'node')}` : '';
+    const shards = `${counted(step.openUploads, 'shard')} on the way into zone ${name}${unresponsive}`;
     return step.isGivenUp
       ? `no longer waiting for ${shards}; such uploads move to other zones when it stops`
       : `waiting for ${shards}`;

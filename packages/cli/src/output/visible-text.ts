@@ -1,6 +1,6 @@
 /**
- * Escapes what a terminal would obey, or what would turn the text around. Tenants choose names that
- * operators read. Line ends and tabs stay. JSON keeps its value, because it has the same escapes.
+ * Escapes terminal control and bidirectional override characters, because operators read names that
+ * tenants choose. Keeps newlines and tabs. The escapes are valid JSON, so JSON keeps its value.
  */
 export function visibleText(text: string): string {
   return text.replace(

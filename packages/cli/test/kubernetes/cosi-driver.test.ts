@@ -49,19 +49,19 @@ function call(name: string, request: object): Promise<unknown> {
       requestSerialize,
       responseDeserialize,
       request,
-      (error, answer) => resolve(error?.code ?? answer),
+      (error, response) => resolve(error?.code ?? response),
     );
   });
 }
 
 async function grant(name: string, parameters = {}): Promise<S3> {
-  const answer = await call('GrantBucketAccess', {
+  const response = await call('GrantBucketAccess', {
     bucketId: 'claim',
     name,
     authenticationType: 'Key',
     parameters,
   });
-  const { secrets } = (answer as { credentials: { s3: { secrets: Record<string, string> } } })
+  const { secrets } = (response as { credentials: { s3: { secrets: Record<string, string> } } })
     .credentials.s3;
   return new S3(
     gateway.settings({

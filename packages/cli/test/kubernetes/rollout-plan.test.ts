@@ -49,7 +49,7 @@ class World {
     this.store.gap = 'repair';
   }
 
-  /** Leaders move, pods start, or the repair ends. */
+  /** Advances the world by one step: leaders move, pods start, or the repair ends. */
   passTime(): void {
     this.store.isVacated = this.store.maintainedZone !== null;
     if (this.down.size === 0 && !this.store.isVacated) this.store.gap = null;
@@ -80,13 +80,13 @@ it('U1, U2: never stops a second zone, whatever fails, and ends once the failure
   );
 });
 
-it('U3: replaces a crashed pod even while the cluster does not answer', () => {
+it('U3: replaces a crashed pod even while the cluster does not respond', () => {
   const { state } = new World();
   const pods = [{ name: 'a', uid: 'a', isRunning: false }];
   expect(
     nextStep({
       ...state,
-      store: { ...state.store, gap: 'an answer' },
+      store: { ...state.store, gap: 'a response' },
       zones: [{ name: 'a', isReady: false, outdated: pods }],
     }),
   ).toEqual({ kind: 'replace', pods });

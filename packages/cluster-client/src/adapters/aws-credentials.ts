@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import type { CredentialProvider } from '@azimuth/s3-protocol';
 
-/** Limits for calls to STS. The SDK has none, and all later requests wait for a call that hangs. */
+/** Timeout for STS calls. The SDK has none, and a hung call blocks all later requests. */
 const STS_LIMITS = { requestTimeout: 10_000, throwOnRequestTimeout: true };
 
 /**
@@ -38,13 +38,13 @@ async function loadChain(profile: string | undefined) {
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   return defaultProvider({
     ...(profile !== undefined && { profile }),
-    // Otherwise a corrected profile would need a restart.
+    // Reread the profile files, so that a corrected profile needs no restart.
     ignoreCache: true,
     clientConfig: { requestHandler: STS_LIMITS },
   });
 }
 
-/** Leaves the SDK's message out of the reason: it may name roles and paths, and tenants see it. */
+/** Throws UNAVAILABLE without the SDK's message, which could show roles and paths to tenants. */
 function throwNotFound(cause: unknown): never {
   const hint = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role';
   throw new StoreError('UNAVAILABLE', { reason: 'found no AWS credentials', hint }, cause);

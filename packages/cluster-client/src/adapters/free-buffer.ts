@@ -1,6 +1,6 @@
 import { MessageChannel } from 'node:worker_threads';
 
-/** Above the size of Node's shared pool, and large enough to pay for the call. */
+/** Smallest buffer that is worth freeing explicitly. Exceeds Node's shared buffer pool. */
 const FREED_BYTES_MIN = 16 * 1024;
 
 const { port1: closedPort } = new MessageChannel();

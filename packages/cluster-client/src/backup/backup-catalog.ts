@@ -8,11 +8,11 @@ import type { DocumentAccess } from '../view/documents';
 
 export const MINUTE_MS = 60_000;
 /**
- * The id of a blob in a backup can look this much younger than the backup. The snapshots follow
- * within minutes, and a gateway whose clock is 15 minutes off accepts no signature.
+ * How far a blob id's timestamp can be ahead of the backup that contains it. The snapshots follow
+ * within minutes, and a gateway with over 15 minutes of clock skew accepts no signature.
  */
 export const BLOB_SKEW_MS = 20 * MINUTE_MS;
-/** The catalog is one document. It refuses more, so that no backup loses its shards unnoticed. */
+/** Most catalog entries. More are rejected, since eviction would silently release shards. */
 export const BACKUPS_MAX = 200;
 const CATALOG = 'catalog';
 
@@ -25,10 +25,10 @@ export interface BackupSettings {
   readonly deletedPercentMax: number;
 }
 
-/** A backup that the cluster knows of. */
+/** One backup in the backup catalog. */
 export interface BackupEntry {
   readonly id: string;
-  /** It has every change before this time. The time advances while nothing changes. */
+  /** The backup has every change before this time. Advances while the cluster is unchanged. */
   readonly asOfMs: number;
   /** The elapsed time of `root` at `asOfMs`. Absent from release 1.0, where the two are equal. */
   readonly elapsedMs?: number;
@@ -36,41 +36,41 @@ export interface BackupEntry {
   readonly isDateSuspect?: boolean;
   /** The earliest creation time of its future-dated blobs, if it may have any. */
   readonly futureBlobsFromMs?: number;
-  /** Null for a backup on the storage disks. */
+  /** The external location and its retention; null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
-  /** False when shards that it names may have been deleted since. */
+  /** False when shards that the backup references may have been deleted since. */
   readonly keepsShards: boolean;
-  /** Null while it is being written. */
+  /** Null while the backup is being written. */
   readonly result: BackupResult | null;
 }
 
 export interface BackupResult {
   /** The stores with a verified copy. */
   readonly places: readonly string[];
-  /** Of one copy. */
+  /** Size of one copy of the backup. */
   readonly sizeBytes: number;
-  /** In all copies. */
+  /** Bytes written, summed over all copies. */
   readonly writtenBytes: number;
-  /** See `stateHashOf`. */
+  /** Hash of the backed-up state, to detect an unchanged cluster; see `stateHashOf`. */
   readonly stateHash: string;
   readonly rootKeys: readonly string[];
 }
 
 export type CompleteBackup = BackupEntry & { readonly result: BackupResult };
 
-/** All that `root` records about backups. */
+/** The backup settings, entries and scheduling state, stored in the root group. */
 export interface Catalog {
   readonly settings: BackupSettings;
   /** Oldest first. */
   readonly backups: readonly BackupEntry[];
-  /** The number of backups that operators have asked the curator for, and that it has tried. */
+  /** Number of backups that operators have requested. `served` counts those attempted. */
   readonly requested: number;
   readonly served: number;
   /** The number of times that a backup was due. */
   readonly rounds: number;
   /** True when the next backup must read back all that it reuses. */
   readonly isSuspect: boolean;
-  /** Why the last backup on the storage disks has failed, lacks a copy, or is damaged. */
+  /** Why the last backup on the storage disks failed, lacks a copy, or is corrupt. */
   readonly failure: {
     readonly timeMs: number;
     readonly reason: string;
@@ -92,7 +92,7 @@ const EMPTY: Catalog = {
   keptBytes: 0,
 };
 
-/** The catalog in the root group. */
+/** Reads and updates the backup catalog in the root group. */
 export class BackupCatalog {
   readonly #documents: Documents<Catalog>;
 
@@ -100,17 +100,17 @@ export class BackupCatalog {
     this.#documents = new Documents(access, BACKUP_DOCUMENT);
   }
 
-  /** As the view has it. */
+  /** The catalog as cached in the cluster view; may be stale. */
   get current(): Catalog {
     return this.#documents.all().get(CATALOG) ?? EMPTY;
   }
 
-  /** A linearizable read. */
+  /** Fetches the catalog with a linearizable read. */
   async read(): Promise<Catalog> {
     return (await this.#documents.read(CATALOG)) ?? EMPTY;
   }
 
-  /** Calls `change` again when another change came first. */
+  /** Updates the catalog by compare-and-swap. Calls `change` again after a conflict. */
   change(change: (catalog: Catalog) => Partial<Catalog>): Promise<Catalog> {
     return this.#documents.update(CATALOG, (stored) => {
       const catalog = stored ?? EMPTY;
@@ -140,7 +140,7 @@ export function zonesWithoutCopy(map: ClusterMap, { result }: CompleteBackup): r
   });
 }
 
-/** The bound for `Catalog.keptBytes`. */
+/** Returns the most space that deleted shards may occupy while backups retain them. */
 export function keptBytesMax(map: ClusterMap, { deletedPercentMax }: BackupSettings): number {
   const disks = [...map.disks.values()].filter(({ state }) => state !== 'lost');
   return Math.floor((sumOf(disks.map((disk) => disk.capacityBytes)) * deletedPercentMax) / 100);

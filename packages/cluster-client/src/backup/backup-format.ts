@@ -1,11 +1,11 @@
-/** See "Backups" in docs/on-disk-format.md. */
+/** Backup format version; see "Backups" in docs/on-disk-format.md. */
 import { createHmac, hkdfSync } from 'node:crypto';
 
 import {
   NODE_CONFIG_SHAPE,
-  openSealedBytes,
+  decryptBytes,
   requireFormat,
-  sealBytes,
+  encryptBytes,
   splitRootKey,
 } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
@@ -16,7 +16,7 @@ import { fingerprintOf } from '../encryption/root-key';
 
 const FORMAT = 1;
 export const CHUNK_BYTES = 4 * 1024 * 1024;
-/** Fits into one gRPC message. A manifest of this size describes more than 2 TiB. */
+/** Largest backup object; fits one gRPC message. Such a manifest describes over 2 TiB. */
 export const OBJECT_BYTES_MAX = 60 * 1024 * 1024;
 
 const MANIFEST_NAME = /^backup-([0-9a-f]{32})-([0-9a-f]{16})-(\d{8}T\d{9}Z-[0-9a-f]{4})$/;
@@ -30,16 +30,16 @@ const manifestSchema = z.object({
   cluster: z.object({
     clusterId: NODE_CONFIG_SHAPE.clusterId,
     region: z.string(),
-    /** At the founding. */
+    /** The number of index groups at cluster bootstrap. */
     indexGroups: z.number(),
   }),
-  /** The gRPC ports of the cluster. A restore makes sure that it no longer runs there. */
+  /** The cluster's gRPC addresses. A restore checks that the cluster no longer runs there. */
   nodes: z.object({ metadata: addresses, storage: addresses }),
-  /** The metadata node that lent the snapshots. */
+  /** The metadata node that served the snapshots. */
   nodeId: z.string(),
-  /** The fingerprints of the root keys that have sealed the secrets in the snapshots. */
+  /** Fingerprints of the root keys that encrypt the secrets in the snapshots. */
   rootKeys: z.array(z.string()),
-  /** The KMS keys once more, so that a single one can be restored without opening a snapshot. */
+  /** A copy of the KMS keys, so that one can be restored without opening a snapshot. */
   keyring: z.string(),
   groups: z.array(
     z.object({
@@ -53,16 +53,16 @@ const manifestSchema = z.object({
 
 export type BackupManifest = Readonly<z.infer<typeof manifestSchema>>;
 
-/** What the name of a manifest says, without any key. */
+/** The fields encoded in a manifest's object name, readable without a key. */
 export interface BackupName {
   readonly name: string;
   readonly clusterId: string;
-  /** Of the root key that encrypts the backup. */
+  /** Fingerprint of the root key that encrypts the backup. */
   readonly fingerprint: string;
   readonly id: string;
 }
 
-/** Ids sort by time. */
+/** Returns a backup id: a timestamp and a random suffix, so that ids sort by time. */
 export function newBackupId(nowMs: number, random: Random): string {
   const time = new Date(nowMs).toISOString().replace(/[-:.]/g, '');
   return `${time}-${random.bytes(2).toString('hex')}`;
@@ -77,12 +77,12 @@ export function isObjectName(name: string): boolean {
   return /^(backup|chunk)-[0-9a-f]{8}[0-9a-zTZ.-]{1,120}$/.test(name);
 }
 
-/** True for the manifests, chunks and drafts of this cluster. Clusters may share a place. */
+/** True for this cluster's manifests, chunks and temporary files. Clusters may share a store. */
 export function isOfCluster(name: string, clusterId: string): boolean {
   return name.startsWith(clusterId.slice(0, 8), name.indexOf('-') + 1);
 }
 
-/** The beginning of the names of all chunks that a backup can have. */
+/** Returns the name prefix that all chunks of a backup share. */
 export function chunkPrefix(backup: Pick<BackupName, 'clusterId' | 'fingerprint'>): string {
   return `chunk-${backup.clusterId.slice(0, 8)}${backup.fingerprint.slice(0, 4)}-`;
 }
@@ -101,26 +101,25 @@ export function chunksOf({ groups }: BackupManifest): ReadonlySet<string> {
 }
 
 /**
- * The keys for the backups of one cluster under one root key.
+ * The backup keys of one cluster, derived from one root key.
  *
- * K1 Each object is sealed for its name, so nobody can put one in the place of another.
- * K2 The name of a chunk is a keyed hash of its content. Equal content is stored once, and the name
- *    reveals nothing about it.
+ * K1 Each object is encrypted with its name as associated data, so objects cannot be swapped.
+ * K2 A chunk's name is a keyed hash of its content: it deduplicates, and reveals nothing.
  */
 export class BackupKey {
   readonly clusterId: string;
   readonly fingerprint: string;
-  readonly #sealing: Buffer;
-  readonly #naming: Buffer;
+  readonly #contentKey: Buffer;
+  readonly #nameKey: Buffer;
 
-  /** @param rootKey a single key */
+  /** @param rootKey one root key, not a concatenation of several */
   constructor(rootKey: Buffer, clusterId: string) {
     const derive = (purpose: string): Buffer =>
       Buffer.from(hkdfSync('sha256', rootKey, clusterId, purpose, 32));
     this.clusterId = clusterId;
     this.fingerprint = fingerprintOf(rootKey);
-    this.#sealing = derive('backup content');
-    this.#naming = derive('backup names');
+    this.#contentKey = derive('backup content');
+    this.#nameKey = derive('backup names');
   }
 
   /** Returns the key of a backup; null when none of the root keys is its key. */
@@ -130,7 +129,7 @@ export class BackupKey {
   }
 
   chunkName(content: Buffer): string {
-    const digest = createHmac('sha256', this.#naming).update(content).digest();
+    const digest = createHmac('sha256', this.#nameKey).update(content).digest();
     return chunkPrefix(this) + digest.toString('hex', 0, 16);
   }
 
@@ -138,13 +137,13 @@ export class BackupKey {
     return `backup-${this.clusterId}-${this.fingerprint}-${id}`;
   }
 
-  seal(name: string, content: Buffer): Buffer {
-    return sealBytes(this.#sealing, name, content);
+  encrypt(name: string, content: Buffer): Buffer {
+    return encryptBytes(this.#contentKey, name, content);
   }
 
-  /** Returns null for an object that is absent, cut or changed. */
-  open(name: string, sealed: Buffer | null): Buffer | null {
-    return sealed && openSealedBytes(this.#sealing, name, sealed);
+  /** Decrypts a backup object. Returns null when it is absent, truncated or modified. */
+  open(name: string, ciphertext: Buffer | null): Buffer | null {
+    return ciphertext && decryptBytes(this.#contentKey, name, ciphertext);
   }
 }
 

@@ -12,18 +12,18 @@ import {
 } from './backup-format';
 import type { BackupKey, BackupManifest } from './backup-format';
 import { tryRead } from './stored-backup';
-import type { Pacing } from './stored-backup';
+import type { Throttling } from './stored-backup';
 import type { BackupStore } from './stores/backup-store';
 
-/** Groups that are read side by side. Each has its own pauses, but all write to the same disks. */
+/** Most snapshots copied concurrently. Each is throttled alone, but they share the disks. */
 const STREAMS_MAX = 4;
 
-/** One snapshot of each group. */
+/** One snapshot of each Raft group. */
 export interface Snapshots {
   readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
-  /** The number of nodes that have them. */
-  readonly lenders: number;
-  /** Returns some bytes from this offset on. */
+  /** The number of metadata nodes that serve these snapshots. */
+  readonly sourceCount: number;
+  /** Reads the next piece of a snapshot file, starting at `offsetBytes`. */
   read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
 }
 
@@ -42,32 +42,32 @@ interface Copy {
  * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
  */
 export class BackupWriter {
-  /** The metadata node of the last backup. Another node has other files. */
+  /** The metadata node that served the last backup. Only its files match the stored chunks. */
   previousNodeId: string | null = null;
   /** The bytes that were written, in all copies. */
   writtenBytes = 0;
-  /** Why stores have dropped out. */
+  /** The errors of the stores that have dropped out of this backup. */
   readonly failures: StoreError[] = [];
   readonly #key: BackupKey;
-  readonly #pacing: Pacing;
+  readonly #throttling: Throttling;
   #copies: Copy[] = [];
   /** The chunks of the files of the last backups, by `keyOfFile`. */
   readonly #known = new Map<string, string[]>();
-  /** The writes under way. The halves of a group that has split have equal chunks. */
+  /** Writes in flight, by chunk name. Both halves of a split index group have equal chunks. */
   readonly #writing = new Map<string, Promise<void>>();
 
-  private constructor(key: BackupKey, pacing: Pacing) {
+  private constructor(key: BackupKey, throttling: Throttling) {
     this.#key = key;
-    this.#pacing = pacing;
+    this.#throttling = throttling;
   }
 
-  /** @param trustedIds the backups whose chunks it may reuse without reading them back */
+  /** Lists the stores. Chunks of the backups in `trustedIds` are reused without verification. */
   static async open(
     stores: readonly BackupStore[],
     key: BackupKey,
-    { trustedIds, ...pacing }: Pacing & { readonly trustedIds: readonly string[] },
+    { trustedIds, ...throttling }: Throttling & { readonly trustedIds: readonly string[] },
   ): Promise<BackupWriter> {
-    const writer = new BackupWriter(key, pacing);
+    const writer = new BackupWriter(key, throttling);
     writer.#copies = stores.map((store) => ({ store, present: new Set(), verified: new Set() }));
     await writer.#inEachCopy((copy) => writer.#learn(copy, trustedIds));
     return writer;
@@ -83,10 +83,10 @@ export class BackupWriter {
     return backupsAmong(this.#copies.flatMap(({ present }) => [...present]));
   }
 
-  /** @throws StoreError STATE_CORRUPT for a damaged snapshot; the error of the last store */
+  /** Writes the backup. @throws StoreError STATE_CORRUPT (snapshot), or the last store's error */
   async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
     const errors: unknown[] = [];
-    const streams = Math.min(snapshots.lenders, STREAMS_MAX);
+    const streams = Math.min(snapshots.sourceCount, STREAMS_MAX);
     const groups = await mapLimited(snapshots.groups, streams, async ({ group, snapshot }) => {
       const chunks: string[][] = [];
       try {
@@ -97,7 +97,7 @@ export class BackupWriter {
       }
       return { group, snapshot, chunks };
     });
-    // Only now, so that no write runs into the next attempt, or into the removal of chunks.
+    // Throw only after all streams have ended, so that no write races with a retry or pruning.
     if (errors.length > 0) throw errors[0];
     const content = encodeManifest({ ...head, groups });
     if (content.length >= OBJECT_BYTES_MAX) throw invalidArgument('the metadata is too large');
@@ -123,7 +123,7 @@ export class BackupWriter {
   }
 
   async #writeFile(snapshots: Snapshots, group: string, file: SnapshotFile): Promise<string[]> {
-    const { throttle, signal } = this.#pacing;
+    const { throttle, signal } = this.#throttling;
     const known = this.#known.get(keyOfFile(group, file));
     const isVerified = (name: string): boolean =>
       this.#copies.every(({ verified }) => verified.has(name));
@@ -136,7 +136,7 @@ export class BackupWriter {
         const content = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, file.sizeBytes - from));
         for (let filled = 0; filled < content.length;) {
           const piece = await snapshots.read(group, file.id, from + filled);
-          if (piece.length === 0) throw damaged(group, file);
+          if (piece.length === 0) throw corruptSnapshot(group, file);
           filled += piece.copy(content, filled);
         }
         checksum = crc32c(content, checksum);
@@ -147,19 +147,19 @@ export class BackupWriter {
         names.push(name);
       }, signal);
     }
-    if (checksum !== file.checksum) throw damaged(group, file);
+    if (checksum !== file.checksum) throw corruptSnapshot(group, file);
     return names;
   }
 
   async #put(name: string, content: Buffer): Promise<void> {
-    let sealed: Buffer | undefined;
+    let ciphertext: Buffer | undefined;
     await this.#inEachCopy(async ({ store, present, verified }) => {
       if (verified.has(name)) return;
       if (!present.has(name) || (await tryRead(store, this.#key, name)) === null) {
-        sealed ??= this.#key.seal(name, content);
-        await store.write(name, sealed);
-        this.writtenBytes += sealed.length;
-        if ((await store.read(name))?.equals(sealed) !== true) {
+        ciphertext ??= this.#key.encrypt(name, content);
+        await store.write(name, ciphertext);
+        this.writtenBytes += ciphertext.length;
+        if ((await store.read(name))?.equals(ciphertext) !== true) {
           const reason = `${store.name} does not return what was written`;
           throw new StoreError('CHECKSUM_MISMATCH', { reason });
         }
@@ -168,13 +168,13 @@ export class BackupWriter {
     });
   }
 
-  /** One after the other, so that the work comes in small pieces. */
+  /** Runs `work` on each store sequentially, to avoid bursts. Drops a store that fails (W2). */
   async #inEachCopy(work: (copy: Copy) => Promise<void>): Promise<void> {
     for (const copy of this.#copies) {
       try {
         await work(copy);
       } catch (error) {
-        this.#pacing.signal.throwIfAborted();
+        this.#throttling.signal.throwIfAborted();
         this.#copies = this.#copies.filter((each) => each !== copy);
         if (!(error instanceof StoreError) || this.#copies.length === 0) throw error;
         this.failures.push(error);
@@ -187,7 +187,7 @@ function keyOfFile(group: string, { id, sizeBytes, checksum }: SnapshotFile): st
   return `${group}/${id}/${sizeBytes}/${checksum}`;
 }
 
-function damaged(group: string, { name }: SnapshotFile): StoreError {
+function corruptSnapshot(group: string, { name }: SnapshotFile): StoreError {
   const reason = `the file ${name} in the snapshot of ${group} does not match its checksum`;
   return new StoreError('STATE_CORRUPT', { reason });
 }

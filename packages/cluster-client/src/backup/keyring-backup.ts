@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-import { sealText, tryOpenText } from '@azimuth/common';
+import { encryptText, tryDecryptText } from '@azimuth/common';
 
 import { isValidKey } from '../encryption/keyring';
 import type { KeyRecord, Keyring } from '../encryption/keyring';
@@ -12,7 +12,7 @@ interface KeyringCopy {
   readonly aliases: readonly (readonly [name: string, keyId: string])[];
 }
 
-/** Returns all keys and aliases. The material of the keys stays sealed by the root key. */
+/** Serializes all KMS keys and aliases. Key material stays wrapped by the root key. */
 export function encodeKeyring(keyring: Keyring): string {
   const copy: KeyringCopy = {
     keys: [...keyring.keys.all().values()],
@@ -21,29 +21,29 @@ export function encodeKeyring(keyring: Keyring): string {
   return JSON.stringify(copy);
 }
 
-/** Authenticates an encoded keyring with the root key, for its way through the admin API. */
+/** Signs an encoded keyring with the root key, for transport through the admin API. */
 export function signKeyring(text: string, rootKey: Buffer): string {
-  return sealText(rootKey, SIGNATURE_PURPOSE, hash('sha256', text));
+  return encryptText(rootKey, SIGNATURE_PURPOSE, hash('sha256', text));
 }
 
 /** True when `signature` is from `signKeyring`, for this text and one of these root keys. */
 export function isSignedKeyring(text: string, signature: string, rootKeys: Buffer): boolean {
-  return tryOpenText(rootKeys, SIGNATURE_PURPOSE, signature) === hash('sha256', text);
+  return tryDecryptText(rootKeys, SIGNATURE_PURPOSE, signature) === hash('sha256', text);
 }
 
 /**
- * Adds the keys and aliases of a backup that the keyring lacks. Returns the ARNs of these keys. A
- * client's key returns disabled, because somebody may have destroyed it on purpose.
+ * Restores the keys and aliases that the keyring lacks, and returns the keys' ARNs. A customer
+ * managed key is restored disabled, because somebody may have destroyed it on purpose.
  *
- * @param text must be authenticated: the sealed material covers neither policy nor owner of a key
- * @throws StoreError before any change, when the root keys of `keyring` do not open a key
+ * @param text must be authenticated: key wrapping protects neither a key's policy nor its owner
+ * @throws StoreError before any change, when the root keys of `keyring` cannot unwrap a key
  */
 export async function restoreKeyring(keyring: Keyring, text: string): Promise<string[]> {
   const { keys, aliases } = JSON.parse(text) as KeyringCopy;
   const restored: string[] = [];
   // The backup may be from a time when the keyring had forged records.
   const valid = keys.filter((each) => isValidKey(each.keyId, each));
-  for (const key of valid.map((each) => keyring.resealed(each))) {
+  for (const key of valid.map((each) => keyring.rewrapped(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
     // A key never loses its material, so a record without it has only taken the id of this key.

@@ -8,19 +8,19 @@ import {
 } from './backup-format';
 import type { BackupName } from './backup-format';
 import { tryRead } from './stored-backup';
-import type { Pacing } from './stored-backup';
+import type { Throttling } from './stored-backup';
 import type { BackupStore } from './stores/backup-store';
 
-export interface PruneOptions extends Pacing {
+export interface PruneOptions extends Throttling {
   readonly clusterId: string;
   readonly rootKeys: Buffer;
-  /** Gets the backups of the cluster in the store, oldest first. Returns those that stay. */
+  /** Selects the backups to retain from the cluster's backups in the store, oldest first. */
   readonly keep: (backups: readonly BackupName[]) => readonly BackupName[];
 }
 
 /**
- * Removes the other backups of a cluster, and all chunks that no backup names. No backup of that
- * cluster may be written to the store meanwhile. A manifest that cannot be opened keeps all chunks
+ * Removes a cluster's backups except those selected by `keep`, and all unreferenced chunks. The
+ * cluster must not write a backup to the store meanwhile. An unreadable manifest retains all chunks
  * under its key, because "unknown" must never count as "absent".
  */
 export async function pruneStore(store: BackupStore, options: PruneOptions): Promise<void> {

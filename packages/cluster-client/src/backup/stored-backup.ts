@@ -6,8 +6,8 @@ import { BackupKey, backupsAmong, chunksOf, decodeManifest } from './backup-form
 import type { BackupManifest, BackupName } from './backup-format';
 import type { BackupStore } from './stores/backup-store';
 
-/** Slows work down, and ends it. */
-export interface Pacing {
+/** The throttle and the abort signal of a long-running backup task. */
+export interface Throttling {
   readonly throttle: Throttle;
   readonly signal: AbortSignal;
 }
@@ -18,7 +18,7 @@ export interface FoundBackup extends BackupName {
 }
 
 export interface BackupChoice {
-  /** Default: the newest. */
+  /** The backup to open. Default: the newest. */
   readonly id?: string | undefined;
   /** Backups of other clusters are refused. */
   readonly clusterId?: string | undefined;
@@ -28,7 +28,7 @@ export interface BackupChoice {
 export interface Verification {
   readonly id: string;
   readonly copies: readonly { readonly place: string; readonly damagedObjects: number }[];
-  /** True when the copies together have all of it. */
+  /** True when every object is intact in at least one copy. */
   readonly isRestorable: boolean;
 }
 
@@ -58,8 +58,8 @@ export class StoredBackup {
   }
 
   /**
-   * Never falls back to an older backup by itself, because that would lose more than the operator
-   * expects.
+   * Opens the chosen backup. Never falls back to an older one, which would lose more data than the
+   * operator expects.
    *
    * @throws StoreError NOT_FOUND; INVALID_ARGUMENT for another cluster or key; STATE_CORRUPT
    */
@@ -94,13 +94,13 @@ export class StoredBackup {
   }
 
   /** Reads the backup once. @throws StoreError STATE_CORRUPT unless it can be restored */
-  async requireWhole(): Promise<void> {
+  async requireIntact(): Promise<void> {
     for (const name of chunksOf(this.manifest)) await readIntact(this.#found, this.#key, name);
   }
 
   /** Reads the manifest and the chosen chunks of each copy. Default: all chunks. */
   async verify(
-    { throttle, signal }: Pacing,
+    { throttle, signal }: Throttling,
     isChosen: (name: string) => boolean = () => true,
   ): Promise<Verification> {
     const copies = this.#found.stores.map((store) => ({ store, damagedObjects: 0 }));
@@ -132,9 +132,9 @@ function choose(
   const own = named.filter((each) => clusterId === undefined || each.clusterId === clusterId);
   const [newest, other] = [own.at(-1), named.at(-1)];
   if (other === undefined) {
-    const places = stores.map(({ name }) => name).join(', ') || 'the storage disks';
+    const locations = stores.map(({ name }) => name).join(', ') || 'the storage disks';
     throw new StoreError('NOT_FOUND', {
-      reason: `found no complete backup${id === undefined ? '' : ` ${id}`} in ${places}`,
+      reason: `found no complete backup${id === undefined ? '' : ` ${id}`} in ${locations}`,
       hint: 'see "Find the backups" in docs/operations/backup.md',
     });
   }
@@ -151,7 +151,7 @@ async function readIntact(found: FoundBackup, key: BackupKey, name: string): Pro
     if (content !== null) return content;
   }
   throw new StoreError('STATE_CORRUPT', {
-    reason: `the backup ${found.id} is damaged: ${name} is missing, cut, changed or unreadable`,
+    reason: `the backup ${found.id} is corrupt: ${name} is missing, modified or unreadable`,
     hint: 'add another copy with --from, or choose an older backup with --id',
   });
 }
@@ -162,9 +162,9 @@ export async function tryRead(
   key: BackupKey,
   name: string,
 ): Promise<Buffer | null> {
-  const sealed = await store.read(name).catch((error: unknown) => {
+  const ciphertext = await store.read(name).catch((error: unknown) => {
     if (error instanceof StoreError && error.code !== 'CANCELLED') return null;
     throw error;
   });
-  return key.open(name, sealed);
+  return key.open(name, ciphertext);
 }

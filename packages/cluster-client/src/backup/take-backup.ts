@@ -16,18 +16,18 @@ import type { BackupEntry, CompleteBackup } from './backup-catalog';
 import { BackupKey, backupTimeOf, newBackupId } from './backup-format';
 import type { BackupManifest } from './backup-format';
 import { BackupWriter } from './backup-writer';
-import { stateHashOf, withSnapshots } from './borrow-snapshots';
-import type { BackupContext } from './borrow-snapshots';
 import { encodeKeyring } from './keyring-backup';
+import { stateHashOf, withSnapshots } from './pin-snapshots';
+import type { BackupContext } from './pin-snapshots';
 import type { BackupStore } from './stores/backup-store';
 
-/** The rest of the catalog is for the backups on the storage disks. */
-const ELSEWHERE_MAX = 90;
+/** Most external backups in the catalog. The rest is reserved for those on storage disks. */
+const EXTERNAL_BACKUPS_MAX = 90;
 
-export interface BackupOrder {
+export interface BackupRequest {
   readonly stores: readonly BackupStore[];
   readonly elsewhere: BackupEntry['elsewhere'];
-  /** True to read back also the chunks that it shares with the last backup. */
+  /** True to also verify the chunks that are reused from the last backup. */
   readonly isThorough: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface BackupOrder {
  */
 export async function takeBackup(
   context: BackupContext,
-  { stores, elsewhere, isThorough }: BackupOrder,
+  { stores, elsewhere, isThorough }: BackupRequest,
 ): Promise<{ readonly backup: CompleteBackup; readonly failures: readonly StoreError[] }> {
   if (stores.length === 0) throw invalidArgument('no storage disk can take a backup now');
   const { settings } = context.view.map();
@@ -51,13 +51,13 @@ export async function takeBackup(
   const rootKeys = keys.map(fingerprintOf);
   const key = new BackupKey(required(keys[0], 'root key'), clusterId);
   const catalog = new BackupCatalog(context);
-  // A backup that the catalog lacks is old, or the cluster was restored since. It may have rotted.
+  // Trust only backups in the catalog. Others are old or predate a restore, and may be corrupt.
   const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
   const future = await findFutureBlobs(context);
   const [asOfMs, elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
-  // A restore takes the greatest id, so it must also exceed those from a clock that was ahead.
+  // A restore picks the greatest id, so the new id must exceed even future-dated ones.
   const earlier = [
     ...catalog.current.backups,
     ...writer.existing.filter((each) => each.clusterId === clusterId),
@@ -70,8 +70,11 @@ export async function takeBackup(
   await catalog.change((before) => {
     const backups = before.backups.filter((each) => !isAbandoned(each));
     if (backups.length >= BACKUPS_MAX) throw limitReached('backups', backups.length, BACKUPS_MAX);
-    if (elsewhere !== null && backups.filter((each) => each.elsewhere).length >= ELSEWHERE_MAX) {
-      const reason = `the cluster keeps the shards of ${ELSEWHERE_MAX} backups elsewhere already`;
+    if (
+      elsewhere !== null &&
+      backups.filter((each) => each.elsewhere).length >= EXTERNAL_BACKUPS_MAX
+    ) {
+      const reason = `the cluster keeps the shards of ${EXTERNAL_BACKUPS_MAX} backups elsewhere already`;
       throw invalidArgument(reason, 'use --retain, or lower --keep');
     }
     return { backups: [...backups, entry] };
@@ -85,7 +88,7 @@ export async function takeBackup(
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-        // T1: the snapshots of the next node may be hours younger.
+        // Redate the catalog entry (T1): the next node's snapshots may be hours newer.
         [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
         await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;
@@ -105,7 +108,7 @@ export async function takeBackup(
   }
 }
 
-/** Finds blobs from a clock that was ahead. By their ids, they are too young to be in the backup. */
+/** Finds the earliest future-dated blob, whose id wrongly suggests that the backup lacks it. */
 async function findFutureBlobs(
   context: BackupContext,
 ): Promise<Pick<BackupEntry, 'futureBlobsFromMs'>> {
@@ -116,7 +119,7 @@ async function findFutureBlobs(
     const firstMs = await metadata
       .queryIndex(group, 'FirstBlobTime', { fromMs }, { signal })
       .catch((error: unknown) => {
-        // A node of release 1.0 lacks the query, so it rules nothing out.
+        // Release 1.0 lacks this query, so assume that future-dated blobs exist.
         if (hasCode(error, 'INVALID_ARGUMENT')) return fromMs;
         throw error;
       });

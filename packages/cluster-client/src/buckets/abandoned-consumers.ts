@@ -35,7 +35,7 @@ export function abandonedConsumersJob(
     const confirmed = [...found].filter(([id]) => suspects.has(id));
     suspects = found;
     for (const [, consumer] of confirmed) {
-      // Its rule may have returned while the other logs were read.
+      // Check again: the consumer's rule may have been recreated while we read the logs.
       if (!isAbandoned(consumer)) continue;
       await new EventConsumer(metadata, { indexGroups, ...consumer }).remove({ signal });
       onRemoved?.(consumer);

@@ -31,11 +31,16 @@ export async function resolveBlobs(
   const resolved = new Map<string, Resolution>();
   for (const [group, ids] of byGroup) {
     for (const page of inBatches(ids, RESOLVE_BLOBS_MAX)) {
-      const answers = await metadata.queryIndex(group, 'ResolveBlobs', { blobIds: page }, options);
+      const responses = await metadata.queryIndex(
+        group,
+        'ResolveBlobs',
+        { blobIds: page },
+        options,
+      );
       page.forEach((blobId, index) => {
-        const answer = answers[index];
-        // The answer may be too short. A missing entry must not count as "unreferenced".
-        if (answer !== undefined) resolved.set(blobId, answer);
+        const response = responses[index];
+        // The response may be too short. A missing entry must not count as "unreferenced".
+        if (response !== undefined) resolved.set(blobId, response);
       });
     }
   }

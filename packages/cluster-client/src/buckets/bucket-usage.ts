@@ -24,14 +24,14 @@ export async function readUsage(
   const usages: MeteredUsage[] = [];
   for (let from = 0; from < buckets.length; from += BUCKETS_PER_QUERY) {
     const bucketIds = buckets.slice(from, from + BUCKETS_PER_QUERY).map(({ bucketId }) => bucketId);
-    const answers = await overIndexGroups(view, (groups) =>
+    const responses = await overIndexGroups(view, (groups) =>
       Promise.all(
         groups.map((group) => metadata.queryIndex(group, 'GetUsage', { bucketIds, nowMs })),
       ),
     );
     usages.push(
       ...bucketIds.map((_, index) =>
-        sumUsages(answers.map((answer) => required(answer[index], 'usage'))),
+        sumUsages(responses.map((response) => required(response[index], 'usage'))),
       ),
     );
   }
@@ -39,7 +39,7 @@ export async function readUsage(
 }
 
 /**
- * Starts the meters of a bucket, and counts the bytes that it had before them.
+ * Starts a bucket's usage meters, and counts the bytes that it already holds.
  *
  * @throws StoreError NOT_FOUND when a leader changes during a count
  */
@@ -92,7 +92,7 @@ async function recountIn(
     throw new StoreError('UNAVAILABLE', { reason: 'the meter has not started yet' });
   const correction = { bucketId, revision: meter.revision, bytes: counted.bytes - meter.bytes };
   await metadata.index(group, 'CorrectMeter', correction, options).catch((error: unknown) => {
-    // Another count has made the same correction.
+    // A concurrent recount has already corrected the meter.
     if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
   });
   return { counted, metered: meter };

@@ -6,7 +6,7 @@ import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 const BATCH_EVENTS = 500;
 
 type IndexClient = Pick<MetadataClient, 'index' | 'queryIndex'>;
-type CursorPlace = Readonly<Record<'group' | 'bucketId' | 'consumer', string>>;
+type CursorKey = Readonly<Record<'group' | 'bucketId' | 'consumer', string>>;
 
 interface EventSource {
   /** All index groups of the cluster. */
@@ -14,11 +14,11 @@ interface EventSource {
   readonly bucketId: string;
   /** Name of the consumer. */
   readonly name: string;
-  /** The owner of the bucket. `register` needs it, because the events count against its share. */
+  /** The bucket owner, whose event quota is charged. Required by `register`. */
   readonly owner?: string;
 }
 
-/** What a consumer does. Every call may be repeated after a failure, with the same arguments. */
+/** The callbacks of an event consumer. They must be idempotent: a failure repeats the call. */
 export interface EventHandler {
   /**
    * Handles changes to versions, oldest first. An event only says what has changed: read the
@@ -26,9 +26,8 @@ export interface EventHandler {
    */
   handle(events: readonly VersionEvent[]): Promise<void>;
   /**
-   * Compares all versions of the bucket, because the log has removed events that the consumer had
-   * not handled. For a large bucket, it may also store the order for a scan that begins afterwards.
-   * Events go on meanwhile.
+   * Resynchronizes all versions of the bucket, after the log has dropped unhandled events. For a
+   * large bucket, it may instead durably request a later scan. New events keep arriving meanwhile.
    */
   compareAll(): Promise<void>;
 }
@@ -90,7 +89,7 @@ export class EventConsumer {
   }
 
   /**
-   * Goes to the first event that the consumer has not handled in an index group.
+   * Opens a cursor at the consumer's first unhandled event in an index group.
    *
    * @throws StoreError NOT_FOUND when the consumer is not registered
    */
@@ -123,7 +122,7 @@ export class EventConsumer {
     return cursor.position - start;
   }
 
-  /** Moves the consumer past lost events, after their effects were compared. */
+  /** Runs the handler's full resynchronization, then advances the consumer past lost events. */
   async #closeGaps(
     groups: readonly string[],
     handler: EventHandler,
@@ -131,7 +130,7 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // Position 0 moves nothing. After the answer, lists show everything before the returned end.
+    // Advancing to 0 is a barrier: later listings reflect all events before the returned end.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -151,14 +150,14 @@ export class EventConsumer {
  */
 export class EventCursor {
   readonly #metadata: IndexClient;
-  readonly #place: CursorPlace;
+  readonly #key: CursorKey;
   #position: number;
   /** Position after the last event of the log when the cursor was opened. */
   readonly end: number;
 
-  constructor(metadata: IndexClient, place: CursorPlace, position: number, end: number) {
+  constructor(metadata: IndexClient, key: CursorKey, position: number, end: number) {
     this.#metadata = metadata;
-    this.#place = place;
+    this.#key = key;
     this.#position = position;
     this.end = end;
   }
@@ -174,7 +173,7 @@ export class EventCursor {
    * the events that have `isMoved`.
    */
   async read(options: CallOptions = {}) {
-    const { group, bucketId } = this.#place;
+    const { group, bucketId } = this.#key;
     const args = { bucketId, position: this.#position, limit: BATCH_EVENTS };
     const events = await this.#metadata.queryIndex(group, 'ReadEvents', args, options);
     const [first] = events;
@@ -190,7 +189,7 @@ export class EventCursor {
    * @throws StoreError NOT_FOUND when the consumer was removed
    */
   async advance(position: number, options: CallOptions = {}): Promise<number> {
-    const { group, bucketId, consumer } = this.#place;
+    const { group, bucketId, consumer } = this.#key;
     const args = { bucketId, consumer, position };
     const { next } = await this.#metadata.index(group, 'AdvanceEventConsumer', args, options);
     return next;
@@ -200,9 +199,9 @@ export class EventCursor {
 /** How far a consumer is behind, in all index groups together. */
 export interface EventLag {
   readonly name: string;
-  /** Events that it has not handled yet. */
+  /** Number of events that the consumer has not handled yet. */
   readonly waiting: number;
-  /** True when the log has removed some of them. */
+  /** True when the log has dropped events that the consumer had not handled. */
   readonly hasMissedEvents: boolean;
 }
 

@@ -10,13 +10,13 @@ import { indexGroupsOf, overIndexGroups, parseIndexGroup } from '../view/index-g
 import { readEventLogs } from './read-event-logs';
 
 const POLL_MS = 250;
-/** A consumer lives for two periods. That must be less than the time between two sweeps (T3). */
+/** Consumer rotation period. Two periods must be shorter than the curator's sweep interval (T3). */
 const PERIOD_MS = 10_000;
-/** All that a slow listener holds in memory. */
+/** Events per read, which bounds the memory that a slow listener holds. */
 const BATCH_EVENTS = 100;
 
 type IndexClient = Pick<MetadataClient, 'index' | 'queryIndex'>;
-/** By index group and bucket id. Null for a group that has not answered. */
+/** Event log summaries by index group and bucket id; null for a group that did not respond. */
 type Logs = readonly (readonly [group: string, ReadonlyMap<string, EventLogSummary> | null])[];
 
 interface TailParts {
@@ -26,10 +26,10 @@ interface TailParts {
 }
 
 /** Where a listener is in the log of one index group. */
-interface Place {
+interface TailCursor {
   /** Position of the next event to read. */
   position: number;
-  /** The consumers of listeners that the log had at the last look. */
+  /** The listener consumers that the log had at the last poll. */
   consumers: readonly string[];
 }
 
@@ -52,10 +52,10 @@ export class EventTails {
   }
 
   /**
-   * Yields an empty batch when it has begun: each change after that will follow. Then it yields at
-   * least once for each poll, and never returns.
+   * Streams a bucket's events forever. The first batch is empty and marks the start: every later
+   * change is delivered. Yields at least once per poll.
    *
-   * @param metadata for the calls that only this listener needs
+   * @param metadata the client for calls that are not shared with other listeners
    * @throws StoreError UNAVAILABLE when events were lost; the errors of the metadata client
    */
   async *follow(
@@ -76,7 +76,7 @@ export class EventTails {
     }
   }
 
-  /** The queries begin after this call, so they show what the caller has registered before. */
+  /** Joins the next shared poll. It starts later, so it sees the caller's registrations. */
   #poll(): Promise<Logs> {
     const { metadata, view, clock } = this.#parts;
     return (this.#nextLogs ??= clock.sleep(POLL_MS).then(() => {
@@ -84,7 +84,7 @@ export class EventTails {
       const { signal } = new AbortController();
       const read = async (group: string) => {
         const filter = { consumerPrefix: LISTENER_CONSUMER };
-        const logs = await readEventLogs(metadata, group, signal, filter).catch(nullIfPassing);
+        const logs = await readEventLogs(metadata, group, signal, filter).catch(nullIfTransient);
         return [group, logs && new Map(logs.map((log) => [log.bucketId, log]))] as const;
       };
       return Promise.all(indexGroupsOf(view.map()).map(read));
@@ -96,8 +96,8 @@ class BucketTail {
   readonly #bucket: Pick<BucketRecord, 'bucketId' | 'owner'>;
   readonly #parts: TailParts;
   readonly #options: { readonly signal: AbortSignal };
-  /** By the name of the Raft group. */
-  readonly #places = new Map<string, Place>();
+  /** The listener's position in each event log, by Raft group name. */
+  readonly #cursors = new Map<string, TailCursor>();
 
   constructor(
     bucket: Pick<BucketRecord, 'bucketId' | 'owner'>,
@@ -117,57 +117,57 @@ class BucketTail {
         await this.#set(group, this.#consumerOf(0), true);
         const log = await metadata.queryIndex(group, 'GetEventLog', { bucketId }, this.#options);
         if (log === null) throw eventsLost();
-        const place = { position: log.next, consumers: consumersOf(log) };
-        this.#places.set(parseIndexGroup(group).group, place);
-        // Else listeners that leave at once would fill the bucket with consumers.
-        await this.#removeExpired(group, place);
+        const cursor = { position: log.next, consumers: consumersOf(log) };
+        this.#cursors.set(parseIndexGroup(group).group, cursor);
+        // Clean up now, or short-lived listeners would pile up expired consumers.
+        await this.#removeExpired(group, cursor);
       }
     });
   }
 
-  /** A child begins with the log of its parent, which has refused us since the split. */
+  /** Starts each split-off index group at our position in its parent, whose log it inherits. */
   followSplits(groupCount: number): void {
-    for (const split of splitsBetween(this.#places.size, groupCount)) {
+    for (const split of splitsBetween(this.#cursors.size, groupCount)) {
       const { parent, child } = groupsOfSplit(split);
-      this.#places.set(child, { ...required(this.#places.get(parent), 'parent group') });
+      this.#cursors.set(child, { ...required(this.#cursors.get(parent), 'parent group') });
     }
   }
 
-  /** Yields the events up to the end of `log`. After a passing failure, the next call goes on. */
+  /** Yields the events up to the end of `log`. After a transient error, the next call resumes. */
   async *read(group: string, log?: EventLogSummary): AsyncGenerator<readonly VersionEvent[]> {
-    const place = required(this.#places.get(parseIndexGroup(group).group), 'place in the log');
+    const cursor = required(this.#cursors.get(parseIndexGroup(group).group), 'log cursor');
     const consumers = log === undefined ? [] : consumersOf(log);
     // Without a consumer in common, the log may have ended and begun again with other positions.
-    const isSameLog = consumers.some((name) => place.consumers.includes(name));
-    if (log === undefined || !isSameLog || log.first > place.position) throw eventsLost();
-    place.consumers = consumers;
+    const isSameLog = consumers.some((name) => cursor.consumers.includes(name));
+    if (log === undefined || !isSameLog || log.first > cursor.position) throw eventsLost();
+    cursor.consumers = consumers;
     const present = this.#consumerOf(0);
     if (!consumers.includes(present)) {
-      if ((await this.#set(group, present, true).catch(nullIfPassing)) === null) return;
-      place.consumers = [...consumers, present];
+      if ((await this.#set(group, present, true).catch(nullIfTransient)) === null) return;
+      cursor.consumers = [...consumers, present];
     }
-    while (place.position < log.next) {
-      const args = { bucketId: log.bucketId, position: place.position, limit: BATCH_EVENTS };
+    while (cursor.position < log.next) {
+      const args = { bucketId: log.bucketId, position: cursor.position, limit: BATCH_EVENTS };
       const events = await this.#parts.metadata
         .queryIndex(group, 'ReadEvents', args, this.#options)
-        .catch(nullIfPassing);
+        .catch(nullIfTransient);
       // The last commits may still be in progress.
       if (events?.[0] === undefined) return;
-      if (events[0].position > place.position) throw eventsLost();
-      place.position += events.length;
+      if (events[0].position > cursor.position) throw eventsLost();
+      cursor.position += events.length;
       yield events.filter(({ isMoved }) => !isMoved);
     }
-    await this.#removeExpired(group, place).catch(nullIfPassing);
+    await this.#removeExpired(group, cursor).catch(nullIfTransient);
   }
 
-  async #removeExpired(group: string, { consumers }: Place): Promise<void> {
+  async #removeExpired(group: string, { consumers }: TailCursor): Promise<void> {
     const oldestKept = this.#consumerOf(-1);
-    // Without a newer consumer, the log would end.
+    // Keep expired consumers until a newer one exists: a log without consumers is deleted.
     if (consumers.every((name) => name < oldestKept)) return;
     for (const name of consumers) if (name < oldestKept) await this.#set(group, name, false);
   }
 
-  /** Later periods have greater names. */
+  /** Returns the shared consumer name for a rotation period. Names sort by time. */
   #consumerOf(periodsFromNow: number): string {
     const period = Math.floor(this.#parts.clock.wallMs() / PERIOD_MS) + periodsFromNow;
     return LISTENER_CONSUMER + String(period).padStart(10, '0');
@@ -184,8 +184,8 @@ function consumersOf({ consumers }: EventLogSummary): readonly string[] {
   return consumers.map(({ name }) => name).filter(isListenerConsumer);
 }
 
-/** A listener outlasts an election or a split. */
-function nullIfPassing(error: unknown): null {
+/** Maps a transient error to null, so that a listener survives an election or a split. */
+function nullIfTransient(error: unknown): null {
   if (error instanceof StoreError && error.isRetryable) return null;
   throw error;
 }

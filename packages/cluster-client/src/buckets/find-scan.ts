@@ -18,7 +18,7 @@ export async function findScans<Purpose extends ScanPurpose>(
   return scans as (BucketScan<Purpose> | null)[];
 }
 
-/** As `findScans`, for one bucket. */
+/** The running or last scan of one bucket for this purpose; null when there was none. */
 export async function findScan<Purpose extends ScanPurpose>(
   metadata: Pick<MetadataClient, 'queryRoot'>,
   { bucketId, purpose }: { readonly bucketId: string; readonly purpose: Purpose },

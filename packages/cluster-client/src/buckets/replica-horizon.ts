@@ -1,9 +1,9 @@
-/** Copies that another region refuses as future-dated. See docs/operations/clocks.md. */
+/** Prefix of the failure reason of a future-dated copy; see docs/operations/clocks.md. */
 import type { DocumentKind, RuleBacklog } from '@azimuth/records';
 
 const REASON_PREFIX = 'DstNeedsHorizon:';
 
-/** The replica horizon that a destination bucket needs. */
+/** The replica horizon (latest accepted timestamp) that a destination bucket needs. */
 interface NeededHorizon {
   readonly destination: string;
   /** YYYY-MM-DD, in UTC. */

@@ -9,9 +9,9 @@ const PARALLEL_MAX = 8;
 
 /** The copies of a bucket that have not arrived in other regions, over all index groups. */
 export interface ReplicationBacklog extends CopyBacklog {
-  /** Destinations with a pending copy of unknown age: no event has asked for it yet. */
+  /** Destinations with a pending copy of unknown age, because it has no event yet. */
   readonly undated: readonly string[];
-  /** The scans that ask for copies of older versions, running or finished. */
+  /** The scans that queue existing versions for replication, running or finished. */
   readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
   /** The last `verify --repair` that has found a gap, running or finished. */
   readonly repair: BucketScan<'replication-repair'> | null;
@@ -20,7 +20,7 @@ export interface ReplicationBacklog extends CopyBacklog {
 interface ReplicatedBucket {
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
-  /** These rules are in the answer also when they have no backlog. */
+  /** The configured replication rules. The result lists them even without a backlog. */
   readonly rules: readonly {
     readonly id: string;
     readonly destination: { readonly bucket: string };
@@ -28,9 +28,9 @@ interface ReplicatedBucket {
 }
 
 /**
- * Reads the backlog from the metadata, so it is right also while no replication worker runs.
+ * Reads a bucket's replication backlog from the metadata; no replication worker needs to run.
  *
- * @throws StoreError UNAVAILABLE, TIMEOUT when any group does not answer
+ * @throws StoreError UNAVAILABLE, TIMEOUT when any Raft group does not respond
  */
 export async function readReplicationBacklog(
   metadata: Pick<MetadataClient, 'queryIndex' | 'queryRoot'>,
@@ -76,7 +76,7 @@ export function recoveryPointOf(
   );
   if (hasFailed || undated.includes(destination)) return null;
   const sinceMs = oldest.find((copy) => copy.destination === destination)?.sinceMs;
-  // Until a repair ends, versions can be missing for which it has not asked yet.
+  // While a repair scan runs, the destination may lack versions that are not queued yet.
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;

@@ -11,14 +11,14 @@ const GROUPS_IN_PARALLEL = 8;
 type Plan = IndexQueries['PlanRewind'];
 type GroupPage = Plan['result'] & { readonly group: string };
 
-/** The steps of a rewind for all keys after one key and up to another. */
+/** The steps of a bucket rewind for one range of keys. */
 export interface RewindPage {
   readonly groups: readonly { readonly group: string; readonly steps: readonly RewindStep[] }[];
-  /** The last of these keys; null when no key follows. */
+  /** The last key of the page; null on the final page. */
   readonly lastKey: string | null;
 }
 
-/** Plans the next keys in all index groups. The position names no group, so it survives splits. */
+/** Plans the next page of a bucket rewind. The cursor is a key, so it survives index splits. */
 export async function planRewind(
   { metadata, view }: IndexAccess,
   query: Plan['args'],
@@ -54,12 +54,12 @@ function isUpTo({ key }: { readonly key: string }, lastKey: string | null): bool
   return lastKey === null || compareKeys(key, lastKey) <= 0;
 }
 
-/** The steps of all groups, by key. */
+/** Returns the rewind steps of all index groups, sorted by key. */
 export function stepsOf({ groups }: RewindPage): readonly RewindStep[] {
   return groups.flatMap(({ steps }) => steps).sort((a, b) => compareKeys(a.key, b.key));
 }
 
-/** Counts the steps, and names the first keys that a rewind leaves behind. Pure. */
+/** Adds steps to a rewind's progress, listing the first keys that it cannot rewind. Pure. */
 export function addSteps(before: RewindProgress, steps: readonly RewindStep[]): RewindProgress {
   const progress = { ...before, named: [...before.named] };
   let namedBytes = sumOf(before.named.map(({ key }) => Buffer.byteLength(key)));

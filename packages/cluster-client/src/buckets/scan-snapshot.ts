@@ -8,7 +8,7 @@ import { scanVersions } from './scan-versions';
 import type { VersionPage } from './scan-versions';
 
 const ATTEMPTS_MAX = 5;
-/** Leaves room for clocks that run at different speeds. */
+/** Deadline for opening a scan in all index groups: the hold time less a clock drift margin. */
 const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
 
 /**
@@ -28,16 +28,16 @@ export async function* scanSnapshot(
     bucketId,
     isHeld: indexGroups.length > 1,
   };
-  const askAll = (name: 'OpenScan' | 'CloseScan'): Promise<unknown> =>
+  const queryAll = (name: 'OpenScan' | 'CloseScan'): Promise<unknown> =>
     Promise.all(indexGroups.map((group) => metadata.queryIndex(group, name, scan, { signal })));
   try {
     for (let attempt = 1; ; attempt += 1) {
       const startedMs = clock.monotonicMs();
-      await askAll('OpenScan');
+      await queryAll('OpenScan');
       if (!scan.isHeld || clock.monotonicMs() - startedMs < OPENING_MS_MAX) break;
       if (attempt === ATTEMPTS_MAX)
         throw new StoreError('OVERLOADED', {
-          reason: 'the index groups answer too slowly for a scan',
+          reason: 'the index groups respond too slowly for a scan',
         });
     }
     yield* scanVersions({ indexGroups, bucketId, afterKey: null }, (group, query) =>
@@ -49,6 +49,6 @@ export async function* scanSnapshot(
       ),
     );
   } finally {
-    await askAll('CloseScan').catch(() => undefined);
+    await queryAll('CloseScan').catch(() => undefined);
   }
 }

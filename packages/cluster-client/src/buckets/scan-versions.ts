@@ -10,7 +10,7 @@ import { PageCursor } from '../storage/page-cursor';
 
 /** Limit for the versions in memory, over all index groups. */
 const VERSIONS_LOADED_MAX = 10_000;
-/** Requests of clients wait while the leader reads a page. Pages of 250 slow a scan by a third. */
+/** Most versions per page. Clients wait while the leader reads one; 250 is a third slower. */
 const PAGE_VERSIONS_MAX = 1_000;
 
 type VersionCursor = PageCursor<ListVersionEntry, VersionPosition>;
@@ -25,7 +25,7 @@ export interface VersionScan {
 }
 
 export interface VersionPage {
-  /** Every entry has its head. */
+  /** The page's versions, each with its `head` field filled in. */
   readonly versions: readonly ListVersionEntry[];
   /** False when a key has so many versions that the next page begins with more of them. */
   readonly isKeyComplete: boolean;
@@ -64,11 +64,11 @@ export async function* scanVersions(
   yield* mergeVersions(cursors);
 }
 
-/** Merges the lists of the index groups. Yields what it has whenever one of them was loaded. */
+/** Merges the index groups' sorted listings. Yields a page whenever a cursor was refilled. */
 async function* mergeVersions(cursors: readonly VersionCursor[]): AsyncGenerator<VersionPage> {
   let versions: ListVersionEntry[] = [];
   for (;;) {
-    // A wait for every key would cost more than the rest of the scan.
+    // Await only when a page is needed: an await per key would dominate the scan's cost.
     const empty = cursors.filter((cursor) => cursor.needsPage);
     if (empty.length > 0) await Promise.all(empty.map((cursor) => cursor.fill()));
     const key = lowestKey(cursors);

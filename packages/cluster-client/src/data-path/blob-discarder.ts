@@ -6,7 +6,7 @@ import type { ClusterView } from '../view/cluster-view';
 
 const QUEUE_LENGTH_MAX = 10_000;
 const DISCARDS_AT_A_TIME_MAX = 8;
-/** After this time, a complete shard of an abandoned write is durable, or it never will be. */
+/** Delay before a deletion is repeated. By then a shard in flight is durable, or never will be. */
 const DISCARD_AGAIN_MS = 5_000;
 const AGAIN_MAX = 1_000;
 
@@ -39,7 +39,7 @@ export class BlobDiscarder {
    * Discards a write that was abandoned while shards were being sent. A node that had received a
    * whole shard may make it durable after the deletion, so the deletion is repeated later.
    */
-  discardCutOff(blob: DiscardedBlob): void {
+  discardAborted(blob: DiscardedBlob): void {
     this.discard([blob]);
     if (this.#again >= AGAIN_MAX) return;
     this.#again += 1;

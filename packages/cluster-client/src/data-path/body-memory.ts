@@ -10,14 +10,14 @@ const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
 /** A sender with more reads gets no read-ahead, because they keep the disks busy without it. */
 const READS_WITH_READ_AHEAD_MAX = 128;
-/** These two also bound the work that one process has queued at the disks, and so its latency. */
+/** Limits of the I/O buffer pool. They also bound this process's disk queue, and so latency. */
 const IO_BYTES_MAX = 48 * MIB;
 const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
-/** Marks the queues of small and of anonymous uploads, which get half of what the others leave. */
+/** Account prefix for small and anonymous uploads, which may use half of the remaining memory. */
 const HALF_SHARE = 'half ';
-/** Large uploads of an account leave this many. Its two other queues then still leave one. */
+/** Upload buffers that an account's large uploads leave free, so that all its queues leave one. */
 const UPLOADS_LEFT_MIN = 4;
 
 type Direction = 'writing' | 'reading';
@@ -31,16 +31,16 @@ type Direction = 'writing' | 'reading';
  *    memory. So the queue for these buffers always drains, and needs no timeout.
  */
 export class BodyMemory {
-  /** Held at the pace of clients (B1). */
+  /** Upload buffers, held for as long as the client takes to send (B1). */
   readonly uploads: StripePool;
-  /** The blobs that are being read, by sender. Readers count themselves. */
+  /** Number of blob reads in progress, by sender. The readers update it. */
   readonly reads = new Tally<string | undefined>();
-  /** Held at the pace of clients (B2). */
+  /** Read-ahead buffers, held for as long as the client takes to receive (B2). */
   readonly #readAhead: StripePool;
   readonly #io: StripePool;
   readonly #ioBytes = new Tally<Direction>();
 
-  /** @param transfersMax see `DataPathOptions` */
+  /** @param transfersMax the most concurrent transfers that the file descriptor limit allows */
   constructor({ arena, memory }: Codec, clock: Clock, transfersMax = Infinity) {
     const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
     const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));

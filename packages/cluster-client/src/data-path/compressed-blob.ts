@@ -11,14 +11,14 @@ import type { ByteRange } from './data-path';
 
 const FRAME_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 4;
-/** Compression that saves less is not worth its cost at every read. */
+/** Largest compressed-to-original size ratio that is worth decompressing on every read. */
 const RATIO_MAX = 0.9;
-/** After this many frames without a gain, the rest is not tried. */
+/** Compression is abandoned when this many leading frames save too little. */
 const TRIAL_FRAMES = 4;
 /** Frames that stay in memory between measuring and writing. Later ones are compressed twice. */
 const KEPT_FRAMES = 4;
 
-/** Pushes the bytes `[from, to)` of something into a sink. */
+/** Pushes bytes `[from, to)` of a blob or stream into a sink. */
 export type RangeReader = (range: ByteRange, sink: ByteSink) => Promise<void>;
 
 /**

@@ -8,19 +8,19 @@ import type { StorageClient } from '../storage/storage-client';
 import type { ClusterView } from '../view/cluster-view';
 import type { BlobDiscarder } from './blob-discarder';
 import type { BodyMemory } from './body-memory';
-import type { ReadPacing } from './read-pacing';
+import type { ReadHedging } from './read-hedging';
 
 export interface DataPathOptions {
   readonly view: ClusterView;
   readonly storage: StorageClient;
-  /** Its memory holds the bodies in flight; see `BodyMemory`. */
+  /** The erasure codec. Its memory holds the bodies in flight; see `BodyMemory`. */
   readonly codec: Codec;
-  /** How many transfers the descriptors of this process allow at a time. Default: no limit. */
+  /** Most concurrent transfers that the file descriptor limit allows. Default: no limit. */
   readonly transfersMax?: number | undefined;
   readonly clock: Clock;
   /**
-   * The time in the ids of new blobs; by default that of `clock`. Backups and the search for
-   * orphans rely on it. Signatures keep the clock of a gateway right, but not that of another role.
+   * Time source for new blob ids, on which backups and orphan collection rely. Default: `clock`,
+   * which is safe only on a gateway, where request signatures bound the clock skew.
    */
   readonly blobTimeMs?: (() => number) | undefined;
   readonly random: Random;
@@ -35,7 +35,7 @@ export interface DataPathOptions {
 export interface DataPathContext extends DataPathOptions {
   readonly memory: BodyMemory;
   readonly discarder: BlobDiscarder;
-  readonly pacing: ReadPacing;
+  readonly hedging: ReadHedging;
 }
 
 export function nextBlobId(

@@ -24,26 +24,26 @@ export interface StoredRange extends ByteRange {
 export interface WriteOptions {
   /** Exact length of the body. The source must deliver exactly this many bytes. */
   readonly sizeBytes: number;
-  /** The length without the tags of an encryption. It selects how the body is stored. */
+  /** The length without encryption tags. It selects how the body is stored. */
   readonly nominalBytes?: number;
   /** Index slot of the key (`indexSlotOfKey`). It becomes a part of the blob id. */
   readonly indexSlot: number;
   /** Digests to compute while the body is stored. */
   readonly digests: readonly ChecksumAlgorithm[];
   /**
-   * Default `reduced`. With `strict`, a write fails with QUORUM_NOT_REACHED while there is no whole
-   * normal group.
+   * How to write during a zone outage; default `reduced`. With `strict`, the write fails with
+   * QUORUM_NOT_REACHED unless a normal placement group is fully available.
    */
   readonly outagePolicy?: OutagePolicy | undefined;
-  /** Default `zones`. With `one-zone`, the zone of this gateway is used when it is whole. */
+  /** Zone redundancy; default `zones`. `one-zone` prefers this gateway's zone if it is healthy. */
   readonly spread?: Spread | undefined;
   /** Selects the placement groups, if the class has its own. */
   readonly storageClass?: string | undefined;
-  /** True stores the body as a blob even when it is small enough for the metadata. Not if empty. */
+  /** True to store a non-empty body as a blob even when it is small enough to inline. */
   readonly isBlob?: boolean;
-  /** Whose share of the memory the body uses. Without it, the body may use all. */
+  /** The account whose memory share is charged. If absent, no share limit applies. */
   readonly sender?: string | undefined;
-  /** True gives the sender a smaller share, because it comes on top of the bucket owner's. */
+  /** True for an anonymous upload. Its memory share is smaller, as it adds to the owner's. */
   readonly isAnonymous?: boolean;
   /** Limits the wait for memory, which comes before the first byte is read. Default: no limit. */
   readonly admission?: QueueTimeout | undefined;
@@ -58,7 +58,7 @@ export interface WrittenBody {
   readonly digests: ReadonlyMap<ChecksumAlgorithm, Buffer>;
 }
 
-/** Stores and fetches bodies. It knows zones, groups and shards, but no HTTP, XML or keys. */
+/** Stores and fetches object bodies. Knows placement and shards, but no HTTP, XML or keys. */
 export interface DataPath {
   /**
    * Stores a body. Returns when the body is durable and survives the loss of any one live zone or,

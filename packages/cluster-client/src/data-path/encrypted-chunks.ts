@@ -19,18 +19,18 @@ import type { RangeReader } from './compressed-blob';
 import type { ByteRange, StoredRange } from './data-path';
 
 const STORED_CHUNK_BYTES = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
-/** Verified chunks are passed on together, because each write to a socket has a fixed cost. */
+/** Decrypted bytes per push to the sink. Batching amortizes the cost of a socket write. */
 const BATCH_BYTES = 2 * CHUNK_PLAIN_BYTES;
-/** A body of a round size ends with a tiny chunk. It joins the batch before it. */
+/** A final chunk below this size, typical of round body sizes, joins the preceding batch. */
 const TAIL_BYTES_MAX = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** The keys of one version. */
+/** The encryption keys for one object version's body. */
 export interface BodyKey {
   readonly key: Buffer;
   /** For DSSE-KMS: the independent key of an inner layer in AES-256-CTR. */
   readonly innerKey: Buffer | null;
-  /** Bucket id and object key. */
+  /** Bucket id and object key, authenticated as associated data. */
   readonly name: string;
   /** True when the ciphertext came from outside, so a wrong tag is no fault of this cluster. */
   readonly isForeign?: boolean;
@@ -74,12 +74,12 @@ interface OpenChunk<Outer> {
   missingBytes: number;
 }
 
-/** Returns a sink for the plain bytes of a stream, which pushes the chunks into `sink`. */
+/** Returns a sink that encrypts a stream's plaintext and pushes the chunks into `sink`. */
 export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: ByteSink): ByteSink {
   const framing = new Framing(keys, stream);
   let index = 0;
   let current: OpenChunk<CipherGCM> | null = null;
-  const seal = (bytes: Uint8Array): Buffer => {
+  const encrypt = (bytes: Uint8Array): Buffer => {
     const open = (current ??= framing.open(index, (key, nonce) =>
       createCipheriv('aes-256-gcm', key, nonce),
     ));
@@ -97,19 +97,19 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
       return sink(tag)?.then(() => push(bytes)) ?? push(bytes);
     }
     if (bytes.length === 0) return undefined;
-    const sealed = seal(bytes);
-    const rest = sealed.length === bytes.length ? NO_BYTES : bytes.subarray(sealed.length);
-    return sink(sealed)?.then(() => push(rest, sealed)) ?? push(rest, sealed);
+    const ciphertext = encrypt(bytes);
+    const rest = ciphertext.length === bytes.length ? NO_BYTES : bytes.subarray(ciphertext.length);
+    return sink(ciphertext)?.then(() => push(rest, ciphertext)) ?? push(rest, ciphertext);
   };
   return (bytes) => push(bytes);
 }
 
 /**
- * Returns a reader of the plain bytes, given a reader of the chunks. It reads only the chunks
- * in the range, and pushes no byte before its tag is verified. It rejects with DECRYPTION_FAILED.
+ * Returns a plaintext reader, given a ciphertext reader. It reads only the chunks in the range,
+ * pushes no byte before its GCM tag is verified, and rejects with DECRYPTION_FAILED.
  *
- * The tags prove more than the page checksums, so it reads without those. After a wrong tag it
- * reads the rest with them, which finds the damaged shard and uses others.
+ * The tags are stronger than the page checksums, so the first pass skips the checksums. After a
+ * wrong tag it reads the rest with checksums, which identifies and avoids the corrupt shard.
  */
 export function decryptingReader(
   keys: BodyKey,
@@ -127,7 +127,7 @@ export function decryptingReader(
   };
 }
 
-/** One pass over the chunks of a range. It passes the buffers of the cipher on without a copy. */
+/** One decryption pass over a range. Forwards the cipher's output buffers without copying. */
 class Decryption {
   hasWrongTag = false;
   readonly #keys: BodyKey;
@@ -140,7 +140,7 @@ class Decryption {
   #tagBytes = 0;
   #index: number;
   #current: OpenChunk<DecipherGCM> | null = null;
-  /** The plain bytes that are not pushed yet, and their place in the stream. */
+  /** Plaintext that is not pushed yet. It starts at stream offset `#batchFrom`. */
   #batch: Buffer[] = [];
   #batchFrom: number;
   /** False while the source asks for a flush, which it does when memory is tight. */
@@ -231,7 +231,7 @@ class Decryption {
       if (wait !== undefined) await wait;
       if (!this.#isBatching) freeBuffer(plain);
     }
-    // Not after an error: a socket may still read from them.
+    // Free the buffers only on success: after an error, a socket may still be reading them.
     for (const plain of batch) freeBuffer(plain);
   }
 }

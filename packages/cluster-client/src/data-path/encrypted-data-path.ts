@@ -10,8 +10,8 @@ import { decryptingReader, encryptingSink } from './encrypted-chunks';
 import type { BodyKey } from './encrypted-chunks';
 
 /**
- * A data path for the body of one version. Digests describe the plain bytes. The erasure code and
- * the page checksums see only ciphertext, so repair and scrub need no key (E-10).
+ * Wraps a data path to encrypt one version's body. Digests cover the plaintext. The erasure code
+ * and the page checksums see only ciphertext, so repair and scrub need no key (E-10).
  *
  * @param firstNumber the number of the first stream that is written: the part number, or 0.
  */
@@ -20,7 +20,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
   return {
     async write(source, options) {
       const { sizeBytes } = options;
-      // Never from a seeded generator: a nonce that repeats would reveal the bytes.
+      // The nonce must not come from a seeded generator: reuse would reveal the plaintext.
       const stream = {
         number: nextNumber,
         sizeBytes,
@@ -74,7 +74,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
   };
 }
 
-/** Each chunk is bound to the number of its stream, so this check finds swapped parts. */
+/** Returns a body's streams. Their authenticated numbers must ascend, to detect swapped parts. */
 function orderedStreams({ streams = [] }: VersionBody): readonly EncryptedStream[] {
   if (streams.every(({ number }, index) => number > (streams[index - 1]?.number ?? -1)))
     return streams;

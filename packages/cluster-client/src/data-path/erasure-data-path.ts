@@ -2,12 +2,12 @@ import { BlobDiscarder } from './blob-discarder';
 import { BodyMemory } from './body-memory';
 import type { DataPath } from './data-path';
 import type { DataPathContext, DataPathOptions } from './data-path-context';
+import { ReadHedging } from './read-hedging';
+import type { ReadCounts } from './read-hedging';
 import { readObject } from './read-object';
-import { ReadPacing } from './read-pacing';
-import type { ReadCounts } from './read-pacing';
 import { writeObject } from './write/write-object';
 
-/** A data path that can be drained. */
+/** The erasure-coded data path, with metrics and a way to await its background work. */
 export interface ErasureDataPath extends DataPath {
   /** Resolves when background deletions are done. */
   idle(): Promise<void>;
@@ -27,7 +27,7 @@ export function createDataPath(options: DataPathOptions): ErasureDataPath {
     ...options,
     memory: new BodyMemory(codec, clock, options.transfersMax),
     discarder,
-    pacing: new ReadPacing(clock),
+    hedging: new ReadHedging(clock),
   };
   return {
     write: (source, writeOptions) => writeObject(context, source, writeOptions),
@@ -35,7 +35,7 @@ export function createDataPath(options: DataPathOptions): ErasureDataPath {
       readObject(context, body, { range, signal, sender }, sink),
     discard: (blobs) => discarder.discard(blobs),
     idle: () => discarder.idle(),
-    readCounts: () => context.pacing.counts,
+    readCounts: () => context.hedging.counts,
     memoryBytes: () => context.memory.usedBytes,
     waitingUploads: () => context.memory.uploads.waitingCount,
   };

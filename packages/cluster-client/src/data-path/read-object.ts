@@ -17,13 +17,13 @@ const WINDOW_STRIPES_MAX = 4;
 
 /** Without read-ahead memory, a read fetches at most this much at a time: one block. */
 const STEP_BYTES = 256 * 1024;
-/** A step is pushed and freed in pieces of this size, because ciphers and TLS copy each piece. */
+/** Size of the pieces in which a read without read-ahead is pushed. Ciphers and TLS copy each. */
 const PIECE_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 
 interface ReadRequest {
-  /** See `ShardWindow`. */
+  /** The placement group to read from. Default: the blob's group in the current cluster map. */
   readonly group?: PlacementGroup;
   readonly range: StoredRange;
   readonly signal: AbortSignal;
@@ -82,9 +82,8 @@ interface OpenWindow {
 }
 
 /**
- * Pushes a range of the stored bytes of one blob. While read-ahead memory is free, it pushes large
- * windows without a copy. Otherwise it proceeds in small steps, so a slow client holds only one
- * step.
+ * Pushes a range of one blob's stored bytes. While read-ahead memory is free, it pushes large
+ * windows without a copy. Otherwise it reads small steps, so a slow client holds only one.
  */
 export async function readBlob(
   context: DataPathContext,
@@ -121,9 +120,9 @@ export async function readBlob(
       current.reader.release();
     }
   } catch (error) {
-    // The next read may choose other shards, and then nobody would report the damaged one.
+    // Locate and report the corrupt shard now, because the retry may choose other shards.
     if (isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
-      await current?.reader.findDamage();
+      await current?.reader.findCorruption();
     throw error;
   } finally {
     context.memory.reads.add(sender, -1);
@@ -132,18 +131,18 @@ export async function readBlob(
   }
 }
 
-/** The offset in the blob at which a step ends that begins at `from`. */
+/** Returns the end offset in the blob of a read without read-ahead that starts at `from`. */
 function stepEnd(range: StoredRange, from: number): number {
   const { chunkBytes = Infinity } = range;
   const chunkEnd = from - ((from - range.from) % chunkBytes) + chunkBytes;
   return Math.min(range.to, chunkEnd, from - (from % STEP_BYTES) + STEP_BYTES);
 }
 
-/** The offset in the blob at which a window of `count` stripes ends that begins at `from`. */
+/** Returns the end offset in the blob of a window of `count` stripes that starts at `from`. */
 function windowEnd(layout: StripeLayout, from: number, count: number): number {
   const stripeBytes = layout.profile.k * layout.blockBytes;
   const endStripe = Math.floor(from / stripeBytes) + count;
-  // The tags of an encrypted body of a round size make a tiny last stripe. It joins this window.
+  // Include a tiny last stripe in this window. Encryption tags cause one for round body sizes.
   const isTailNext = endStripe === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
   return (endStripe + Number(isTailNext)) * stripeBytes;
 }
@@ -159,7 +158,7 @@ async function pushInPlace(
   }
 }
 
-/** Releases the window before it waits for the sink (B3 of `BodyMemory`). */
+/** Pushes a copy of the window, so that no I/O buffer waits for the sink (B3 of `BodyMemory`). */
 async function pushCopy(
   layout: StripeLayout,
   { reader, range }: OpenWindow,
@@ -200,10 +199,7 @@ function blockParts(layout: StripeLayout, range: ByteRange): BlockPart[] {
   return parts;
 }
 
-/**
- * The part of a block that is in `range` of the blob, as a range of the shard; null when it is
- * empty.
- */
+/** Intersects a block with `range` of the blob. Returns a shard range, or null when empty. */
 function blockPart(
   layout: StripeLayout,
   block: { readonly stripe: number; readonly shard: number },

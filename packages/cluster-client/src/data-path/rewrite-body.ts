@@ -14,9 +14,9 @@ const PACK_BYTES = 1024 ** 3;
 const PACKS_MAX = 10_000;
 
 export interface RewriteOptions extends Omit<WriteOptions, 'digests' | 'isBlob'> {
-  /** True compresses the blobs for which it pays. */
+  /** True to compress each blob that shrinks enough. */
   readonly isCompressed: boolean;
-  /** The data path of the copy, when it encrypts otherwise than the path of the body. */
+  /** The data path for the copy, if its encryption differs from the original's. */
   readonly target?: DataPath;
 }
 

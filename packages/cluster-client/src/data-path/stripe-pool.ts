@@ -21,7 +21,7 @@ export interface Allocation {
   free(): void;
 }
 
-/** Above this use, more read-ahead and double buffering no longer add throughput. */
+/** Pool usage above which more read-ahead and double buffering add no throughput. */
 const TIGHT_BYTES_MAX = 64 * 1024 * 1024;
 /** How often a caller within the budget retries while the arena is fragmented. */
 const RETRY_MS = 10;
@@ -90,7 +90,7 @@ export class StripePool {
     throw limitReached('bodyMemoryBytes', this.#usedBytes, budgetBytes);
   }
 
-  /** A minimum charge lets one queue enforce both limits, so no caller holds just one of them. */
+  /** An allocation's cost in permits. A minimum lets one semaphore limit both bytes and count. */
   #chargeOf(sizeBytes: number): number {
     const { budgetBytes, allocationsMax } = this.#options;
     return Math.max(sizeBytes, Math.floor(budgetBytes / allocationsMax));

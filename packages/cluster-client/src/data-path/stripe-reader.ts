@@ -20,29 +20,24 @@ import type { Allocation } from './stripe-pool';
 /** A range of every shard of a blob, and the data shards that are wanted. */
 export interface ShardWindow {
   readonly blob: BlobRef;
-  /** Where the shards are. Default: in the group that the cluster map has now. */
+  /** The placement group to read from. Default: the blob's group in the current cluster map. */
   readonly group?: PlacementGroup | undefined;
-  /** The range starts at a page boundary. It ends at a page boundary or at the end of the shard. */
+  /** Start of the range, page-aligned. `toBytes` is page-aligned too, or the end of the shard. */
   readonly fromBytes: number;
   readonly toBytes: number;
   readonly wanted: ReadonlySet<number>;
-  /** See `StoredRange`. */
+  /** True to skip the page checksums, because the caller verifies every byte. */
   readonly isUnchecked?: boolean | undefined;
 }
 
 const ROUNDS_MAX = 3;
 const ROUND_PAUSE_MS = 150;
-/**
- * After this silence a shard is hedged even when the budget has no tokens left (see `ReadPacing`).
- */
+/** A shard read this slow counts as stalled, and may overdraw the hedge budget. */
 const STALL_MS = 750;
-/**
- * How often we look again at a stalled read that could not be hedged. By then the leader may have
- * marked its node down.
- */
+/** Recheck interval for a stalled read that could not be hedged: its node may be marked down. */
 const STALL_AGAIN_MS = 250;
 const GROUP_WAIT_MS = 1_000;
-/** Without a reason, each abort builds an exception with a stack trace. */
+/** A shared abort reason. Without one, each abort builds an exception with a stack trace. */
 const RELEASED = new StoreError('CANCELLED');
 
 interface ShardRead {
@@ -63,7 +58,8 @@ interface ShardRead {
  *     into the same memory after the first has ended and its bytes count as verified.
  * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
  *     stalled, because its node may be held down, or be cut off from the root leader only.
- * R6: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of `BodyMemory`).
+ * R6: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of
+ * `BodyMemory`).
  *     A window with read-ahead memory frees that buffer when it is read. Any other window must be
  *     released without waiting for a client.
  */
@@ -83,17 +79,17 @@ export class StripeReader {
   readonly #offsets = new Map<number, number>();
   #readAhead: Allocation | null = null;
   #io: Allocation | null = null;
-  /** Each frees the read-ahead memory, or memory that a node has lent. */
+  /** Callbacks that free the read-ahead buffer, and buffers lent by an in-process storage node. */
   readonly #frees: (() => void)[] = [];
-  /** The bytes are at their offset, or in lent memory. */
+  /** Completed reads by shard index. The bytes are in the arena or in a storage node's buffer. */
   readonly #done = new Map<number, { readonly reader: ShardReader; readonly bytes: Uint8Array }>();
   readonly #reading = new Map<number, ShardRead>();
   readonly #settling: Promise<void>[] = [];
-  /** Shards whose disk answered that they are missing or corrupt. It is useless to ask again. */
+  /** Shards that their disk reported missing or corrupt. They are not retried. */
   readonly #damaged = new Set<number>();
   /** Disks whose node refused or cut the last connection. Other failures may be caused by load. */
   readonly #unreached = new Set<DiskId>();
-  /** R5: disks that were marked down and did fail. Another round would only wait for them again. */
+  /** Disks that were marked down and also failed a last-resort read (R5). Retries skip them. */
   readonly #confirmedDown = new Set<DiskId>();
   #candidates: ShardReader[] = [];
   #isRead = false;
@@ -128,11 +124,11 @@ export class StripeReader {
     return reader;
   }
 
-  /** Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. Always call `release` afterwards. */
+  /** Reads the window; always `release` it. Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. */
   read(): Promise<void> {
     const reading = this.#read();
-    // R6: a failed read-ahead is released only when the client has taken the window before it.
-    this.#running = reading.catch(() => this.#giveUpReads().then(() => this.#freeIo()));
+    // Free the I/O buffer on failure (R6): a read-ahead's `release` waits for the client.
+    this.#running = reading.catch(() => this.#abortReads().then(() => this.#freeIo()));
     return reading;
   }
 
@@ -144,7 +140,7 @@ export class StripeReader {
       this.#probeSlow(readers);
       // R4: leave out shards that were read or are being read.
       this.#candidates = readers.filter(
-        ({ shardIndex }) => !this.#isAsked(shardIndex) && !this.#damaged.has(shardIndex),
+        ({ shardIndex }) => !this.#isRequested(shardIndex) && !this.#damaged.has(shardIndex),
       );
       await this.#startPrimaries();
       if (await this.#readUntilEnough()) break;
@@ -152,7 +148,7 @@ export class StripeReader {
       if (round === ROUNDS_MAX) throw this.#tooFew(group);
       await this.#context.clock.sleep(ROUND_PAUSE_MS * round, this.#signal);
     }
-    if (this.#reading.size > 0) await this.#giveUpReads();
+    if (this.#reading.size > 0) await this.#abortReads();
     this.#throwIfAborted();
     this.#decode();
     if (this.#readAhead !== null && this.#io !== null) {
@@ -162,7 +158,7 @@ export class StripeReader {
     this.#isRead = true;
   }
 
-  /** The copy of a replicated blob that arrived first may lie in the I/O buffer. */
+  /** Moves the first-read replica of a replicated blob, which may be in the I/O buffer. */
   #moveCopyTo({ offset }: Allocation): void {
     if (this.#window.blob.profile.k > 1) return;
     const [first] = this.#done.values();
@@ -181,7 +177,7 @@ export class StripeReader {
   /**
    * The error for too few shards. For a group inside one zone it tells two causes apart (S-4).
    * ZONE_OUT: the nodes are down by the map, or this read could not connect to them, and the data
-   * will return with the zone. TOO_FEW_SHARDS: load, damage, or disks that were given up.
+   * will return with the zone. TOO_FEW_SHARDS: load, corruption, or disks that were given up.
    */
   #tooFew({ zone, slots, profile }: PlacementGroup): StoreError {
     const map = this.#context.view.map();
@@ -197,7 +193,7 @@ export class StripeReader {
   }
 
   /** True when the shard was read or is being read. */
-  #isAsked(shardIndex: number): boolean {
+  #isRequested(shardIndex: number): boolean {
     return this.#done.has(shardIndex) || this.#reading.has(shardIndex);
   }
 
@@ -215,8 +211,8 @@ export class StripeReader {
     return this.#context.codec.memory.subarray(offset, offset + this.#lengthBytes);
   }
 
-  /** Reads the same shards again with their checksums, and reports the damaged. Never rejects. */
-  async findDamage(): Promise<void> {
+  /** Rereads the same shards with checksums, and reports the corrupt ones. Never rejects. */
+  async findCorruption(): Promise<void> {
     const reads = [...this.#done.values()].map(({ reader }) =>
       this.#readShard(reader, false, { signal: this.#parent }).catch((error: unknown) => {
         if (isDamage(error)) this.#noteDamage(reader, error);
@@ -253,10 +249,10 @@ export class StripeReader {
   }
 
   #choose(group: PlacementGroup): readonly ShardReader[] {
-    const { view, zone, random, pacing } = this.#context;
+    const { view, zone, random, hedging } = this.#context;
     return chooseReaders(view.map(), group, {
       zone,
-      isSuspect: (diskId) => view.isSuspect(diskId) || pacing.isSlow(diskId),
+      isSuspect: (diskId) => view.isSuspect(diskId) || hedging.isSlow(diskId),
       includesDown: true,
       random,
     }).filter(({ isDown, diskId }) => !isDown || !this.#confirmedDown.has(diskId));
@@ -264,19 +260,19 @@ export class StripeReader {
 
   /** Sends small reads to disks that were slow, into separate memory. Nobody waits for them. */
   #probeSlow(readers: readonly ShardReader[]): void {
-    const { pacing, storage, clock } = this.#context;
+    const { hedging, storage, clock } = this.#context;
     const { blobId } = this.#window.blob;
     for (const { diskId, node, shardIndex, isDown } of readers) {
-      if (isDown || !pacing.takeProbe(diskId)) continue;
+      if (isDown || !hedging.takeProbe(diskId)) continue;
       const startedMs = clock.monotonicMs();
       const lengthBytes = Math.min(PAGE_BYTES, this.#window.toBytes);
       storage
         .readShard({ node, diskId, blobId, shardIndex }, { offsetBytes: 0, lengthBytes })
         .then(
-          () => pacing.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
+          () => hedging.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
           (error: unknown) => {
-            // Report the damage here, because other reads avoid this disk. The disk still counts as
-            // slow: the answer that a shard is missing does not show how long a read takes.
+            // Report the bad shard here, because other reads avoid this disk. The disk still counts
+            // as slow: an error response does not show how long a read takes.
             if (isDamage(error)) this.#noteDamage({ shardIndex, diskId }, error);
           },
         )
@@ -289,36 +285,36 @@ export class StripeReader {
     const { blob, wanted } = this.#window;
     const { k } = blob.profile;
     const primaries = this.#choosePrimaries();
-    await this.#place(primaries);
+    await this.#assignBuffers(primaries);
     const needed = [...wanted].filter((shard) => !this.#done.has(shard)).length;
-    this.#context.pacing.earn(k > 1 ? Math.min(needed, primaries.length) : primaries.length);
+    this.#context.hedging.earn(k > 1 ? Math.min(needed, primaries.length) : primaries.length);
     for (const reader of primaries) this.#start(reader);
   }
 
-  /** Reads beyond the wanted shards count as extra requests, whether a disk is out or only slow. */
+  /** Chooses the first shards to read. Those beyond the wanted ones cost hedge tokens. */
   #choosePrimaries(): readonly ShardReader[] {
     const { blob, wanted } = this.#window;
-    const { view, pacing } = this.#context;
+    const { view, hedging } = this.#context;
     const any = this.#candidates.slice(0, Math.max(0, this.#shortfall()));
     if (blob.profile.k === 1) return any;
     const direct = this.#candidates.filter(
       ({ shardIndex, isDown }) => !isDown && wanted.has(shardIndex),
     );
     const isPossible = [...wanted].every(
-      (shard) => this.#isAsked(shard) || direct.some(({ shardIndex }) => shardIndex === shard),
+      (shard) => this.#isRequested(shard) || direct.some(({ shardIndex }) => shardIndex === shard),
     );
     if (isPossible && direct.every(({ isSuspect }) => !isSuspect)) return direct;
     const extra = Math.max(0, any.length - direct.length);
     const isOnlySlow = isPossible && direct.every(({ diskId }) => !view.isSuspect(diskId));
-    if (isOnlySlow && extra > 0) return pacing.trySpend(extra) ? any : direct;
-    pacing.replace(extra);
+    if (isOnlySlow && extra > 0) return hedging.trySpend(extra) ? any : direct;
+    hedging.replace(extra);
     return any;
   }
 
   /** Returns true when enough shards are read, and false when all available shards were tried. */
   async #readUntilEnough(): Promise<boolean> {
-    const { clock, pacing } = this.#context;
-    const delayMs = pacing.hedgeDelayMs(this.#lengthBytes);
+    const { clock, hedging } = this.#context;
+    const delayMs = hedging.hedgeDelayMs(this.#lengthBytes);
     const onDue = (): void => {
       this.#isHedgeDue = true;
       this.#wake?.();
@@ -331,7 +327,7 @@ export class StripeReader {
         if (this.#isEnough()) return true;
         if (!this.#canBecomeEnough()) {
           const count = Math.min(this.#shortfall(), this.#candidates.length);
-          pacing.replace(count);
+          hedging.replace(count);
           await this.#startMore(count);
           if (!this.#canBecomeEnough()) return this.#isEnough();
         }
@@ -358,12 +354,12 @@ export class StripeReader {
     return blob.profile.k > 1 && [...wanted].every((shard) => this.#done.has(shard));
   }
 
-  /** True when the reads in progress can be enough. */
+  /** True when the reads in progress would suffice if they all succeeded. */
   #canBecomeEnough(): boolean {
     const { blob, wanted } = this.#window;
     if (this.#shortfall() <= 0) return true;
     if (blob.profile.k === 1) return false;
-    return [...wanted].every((shard) => this.#isAsked(shard));
+    return [...wanted].every((shard) => this.#isRequested(shard));
   }
 
   /** The number of further reads that are needed for k shards. */
@@ -372,26 +368,26 @@ export class StripeReader {
   }
 
   /**
-   * Reads as many other shards as are still missing. Shards of other zones come first, because a
-   * cut link may be the cause of the silence. Repeated when these are silent too.
+   * Sends hedged reads for as many other shards as are still missing. Prefers other zones, because
+   * a partition may be the cause of the delay. Repeated when these are unresponsive too.
    */
   async #hedge(isStalled: boolean): Promise<void> {
-    const silent = new Set([...this.#reading.values()].map(({ reader }) => reader.node.zone));
+    const stalledZones = new Set([...this.#reading.values()].map(({ reader }) => reader.node.zone));
     this.#candidates.sort(
       (a, b) =>
         Number(a.isDown) - Number(b.isDown) ||
-        Number(silent.has(a.node.zone)) - Number(silent.has(b.node.zone)),
+        Number(stalledZones.has(a.node.zone)) - Number(stalledZones.has(b.node.zone)),
     );
     const extra = this.#window.blob.profile.k - this.#done.size;
     const usable = this.#candidates.filter(({ isDown }) => isStalled || !isDown);
     const count = Math.min(extra, usable.length);
-    if (count > 0 && !this.#context.pacing.trySpend(count, isStalled)) return;
+    if (count > 0 && !this.#context.hedging.trySpend(count, isStalled)) return;
     await this.#startMore(count);
   }
 
   /**
    * Aborts reads of nodes that are marked down. A frozen node never ends a read, and the leader
-   * notices it before our time-out. A last resort (R5) gets the whole time-out, unless this process
+   * notices it before our timeout. A last resort (R5) gets the whole timeout, unless this process
    * has just seen it fail: reads of an unreachable zone must not fill the memory.
    */
   #abandonDown(isStalled: boolean): void {
@@ -404,21 +400,21 @@ export class StripeReader {
 
   async #startMore(count: number): Promise<void> {
     const readers = this.#candidates.slice(0, Math.max(0, count));
-    await this.#place(readers);
+    await this.#assignBuffers(readers);
     for (const reader of readers) this.#start(reader);
   }
 
-  /** Gives these shards, and the wanted ones, their memory (R6). */
-  async #place(readers: readonly ShardReader[]): Promise<void> {
+  /** Assigns buffer offsets to the shards of `readers` and to the wanted shards (R6). */
+  async #assignBuffers(readers: readonly ShardReader[]): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k, m } = blob.profile;
     const strideBytes = strideBytesOf(this.#window);
     const assign = (shards: readonly number[], { offset }: Allocation): void =>
       shards.forEach((shard, index) => this.#offsets.set(shard, offset + index * strideBytes));
-    const asked = readers.map(({ shardIndex }) => shardIndex);
+    const requested = readers.map(({ shardIndex }) => shardIndex);
     if (this.#readAhead !== null && this.#offsets.size === 0)
-      assign(k === 1 ? asked.slice(0, 1) : [...wanted], this.#readAhead);
-    if (asked.every((shard) => this.#offsets.has(shard))) return;
+      assign(k === 1 ? requested.slice(0, 1) : [...wanted], this.#readAhead);
+    if (requested.every((shard) => this.#offsets.has(shard))) return;
     const rest = [...Array(k + m).keys()].filter((shard) => !this.#offsets.has(shard));
     const { memory } = this.#context;
     const sizeBytes = rest.length * strideBytes;
@@ -463,7 +459,7 @@ export class StripeReader {
     if (read === undefined) return;
     this.#reading.delete(shardIndex);
     try {
-      if (bytes !== null) this.#recordPace(read);
+      if (bytes !== null) this.#recordLatency(read);
       if (bytes !== null) this.#done.set(shardIndex, { reader: read.reader, bytes });
       else this.#onFailure(read.reader, error);
     } catch (bug) {
@@ -492,21 +488,24 @@ export class StripeReader {
   ): void {
     const { onShardDamaged, logger } = this.#context;
     const { blob } = this.#window;
-    logger.warn({ blobId: blob.blobId, shardIndex, diskId, code: error.code }, 'shard damaged');
+    logger.warn(
+      { blobId: blob.blobId, shardIndex, diskId, code: error.code },
+      'shard missing or corrupt',
+    );
     onShardDamaged?.(blob, shardIndex);
   }
 
-  #recordPace({ reader, startedMs }: ShardRead): void {
+  #recordLatency({ reader, startedMs }: ShardRead): void {
     const elapsedMs = this.#context.clock.monotonicMs() - startedMs;
-    this.#context.pacing.record(reader.diskId, this.#lengthBytes, elapsedMs);
+    this.#context.hedging.record(reader.diskId, this.#lengthBytes, elapsedMs);
   }
 
   /** Aborts the reads in progress and waits until they no longer write into the memory. */
-  async #giveUpReads(): Promise<void> {
+  async #abortReads(): Promise<void> {
     for (const [shardIndex, read] of [...this.#reading]) {
       this.#reading.delete(shardIndex);
       const elapsedMs = this.#context.clock.monotonicMs() - read.startedMs;
-      this.#context.pacing.recordGivenUp(read.reader.diskId, this.#lengthBytes, elapsedMs);
+      this.#context.hedging.recordAborted(read.reader.diskId, this.#lengthBytes, elapsedMs);
       read.abort.abort();
     }
     await Promise.all(this.#settling);
@@ -547,15 +546,12 @@ function strideBytesOf({ fromBytes, toBytes }: ShardWindow): number {
   return Math.ceil((toBytes - fromBytes) / VECTOR_BYTES) * VECTOR_BYTES;
 }
 
-/** True when the disk answered that the shard is missing or corrupt. */
+/** True when the disk reported the shard missing or corrupt. */
 function isDamage(error: unknown): error is StoreError {
   return hasCode(error, 'SHARD_NOT_FOUND', 'SHARD_CORRUPT', 'SHARD_SIZE_MISMATCH');
 }
 
-/**
- * True when the node could not be reached. An overloaded node still accepts connections, because
- * its operating system does.
- */
+/** True when the node was unreachable. An overloaded node's kernel still accepts connections. */
 function isUnreached(error: unknown): boolean {
   if (hasCode(error, 'TIMEOUT')) return error.detail['phase'] === 'connect';
   return hasCode(error, 'UNAVAILABLE');

@@ -16,20 +16,20 @@ import type { KeyRecord, KeyringOptions } from './keyring';
 import type { Kms } from './kms';
 
 const KEY_BYTES = 32;
-/** A bucket with more keys wraps the data keys of further KMS keys without a bucket key. */
+/** Most bucket keys per bucket. Further KMS keys wrap data keys directly. */
 const KMS_KEYS_MAX = 200;
-/** An opened key is used for this long, or until the keyring changes. */
-const OPEN_MS = 1_000;
+/** How long an unwrapped bucket key stays cached. A keyring change invalidates it. */
+const KEY_CACHE_TTL_MS = 1_000;
 const ATTEMPTS_MAX = 10;
 
 type Change = (keys: readonly BucketKey[]) => Promise<readonly BucketKey[]>;
 
-/** Creates, opens and rotates the keys in the records of buckets. Errors: those of `Kms`. */
+/** Creates, unwraps and rotates the bucket keys in bucket records. Errors: those of `Kms`. */
 export class BucketKeys {
   readonly #kms: Kms;
   readonly #options: KeyringOptions;
   readonly #limiter: ChangeLimiter;
-  readonly #opened = new WeakMap<
+  readonly #cache = new WeakMap<
     BucketKey,
     { readonly key: Buffer; readonly untilMs: number; readonly documents: object }
   >();
@@ -42,8 +42,8 @@ export class BucketKeys {
   }
 
   /**
-   * The key for new versions under a KMS key, or with null for SSE-S3. Null without room or time
-   * for it.
+   * Returns the bucket key for new versions under `kmsKey` (null: SSE-S3), creating it on first
+   * use. For a KMS key, returns null when a quota or rate limit prevents the creation.
    */
   async current(
     bucket: BucketRecord,
@@ -59,7 +59,7 @@ export class BucketKeys {
       const add: Change = async (now) =>
         now.some(isCurrent)
           ? now
-          : [...now, await this.#seal(bucket, keyArn, secureBytes(KEY_BYTES))];
+          : [...now, await this.#wrap(bucket, keyArn, secureBytes(KEY_BYTES))];
       const creating =
         this.#creating.get(name) ??
         this.#change(bucket, add).finally(() => this.#creating.delete(name));
@@ -71,19 +71,19 @@ export class BucketKeys {
     }
     const position = keys.findIndex(isCurrent);
     if (position < 0) return null;
-    return { position, key: await this.#open(bucket, required(keys[position], 'bucket key')) };
+    return { position, key: await this.#unwrap(bucket, required(keys[position], 'bucket key')) };
   }
 
   async at(bucket: BucketRecord, position: number): Promise<Buffer> {
     const entry =
       bucketKeysOf(bucket)[position] ?? bucketKeysOf(await this.#read(bucket))[position];
     if (entry === undefined) throw new StoreError('DECRYPTION_FAILED', { bucketKey: position });
-    return this.#open(bucket, entry);
+    return this.#unwrap(bucket, entry);
   }
 
   /**
-   * Retires all keys, and seals each with the newest version of its KMS key if that is usable. A
-   * second call with the same time changes nothing.
+   * Retires all keys of a bucket, and rewraps each with the newest version of its KMS key if that
+   * is usable. Idempotent for the same `retiredMs`.
    */
   async retire(bucket: BucketRecord, retiredMs: number): Promise<void> {
     if (bucketKeysOf(bucket).some((entry) => entry.retiredMs === retiredMs)) return;
@@ -91,7 +91,7 @@ export class BucketKeys {
       mapLimited(keys, 1, async (entry): Promise<BucketKey> => {
         try {
           return {
-            ...(await this.#seal(bucket, entry.keyArn, await this.#open(bucket, entry))),
+            ...(await this.#wrap(bucket, entry.keyArn, await this.#unwrap(bucket, entry))),
             retiredMs,
           };
         } catch (error) {
@@ -102,7 +102,7 @@ export class BucketKeys {
     );
   }
 
-  async #seal({ bucketId }: BucketRecord, keyArn: string | null, key: Buffer): Promise<BucketKey> {
+  async #wrap({ bucketId }: BucketRecord, keyArn: string | null, key: Buffer): Promise<BucketKey> {
     const { keyring } = this.#kms;
     const kmsKey = await (keyArn === null ? keyring.s3Key() : keyring.resolve('', keyArn));
     return {
@@ -111,26 +111,26 @@ export class BucketKeys {
     };
   }
 
-  async #open({ bucketId }: BucketRecord, entry: BucketKey): Promise<Buffer> {
+  async #unwrap({ bucketId }: BucketRecord, entry: BucketKey): Promise<Buffer> {
     const [nowMs, documents] = [this.#options.clock.monotonicMs(), this.#options.view.documents()];
-    const known = this.#opened.get(entry);
+    const known = this.#cache.get(entry);
     if (known?.documents === documents && nowMs < known.untilMs) return known.key;
     const key = await this.#kms.decrypt(Buffer.from(entry.sealed, 'base64'), { bucketId });
-    this.#opened.set(entry, { key, untilMs: nowMs + OPEN_MS, documents });
+    this.#cache.set(entry, { key, untilMs: nowMs + KEY_CACHE_TTL_MS, documents });
     return key;
   }
 
-  /** A compare-and-set, because a lost key would be lost data. */
+  /** Updates the bucket's keys by compare-and-swap, because a lost update would lose data. */
   async #change(bucket: BucketRecord, change: Change): Promise<readonly BucketKey[]> {
-    const place = { name: bucket.name, bucketId: bucket.bucketId, configuration: 'bucket-keys' };
+    const target = { name: bucket.name, bucketId: bucket.bucketId, configuration: 'bucket-keys' };
     const tryOnce = async (): Promise<readonly BucketKey[]> => {
       const record = await this.#read(bucket);
       const keys = await change(bucketKeysOf(record));
       const document = JSON.stringify(keys);
-      const expected = lookUp(record.configurations, place.configuration) ?? null;
+      const expected = lookUp(record.configurations, target.configuration) ?? null;
       if (document !== expected)
         await this.#options.metadata.root('SetBucketConfiguration', {
-          ...place,
+          ...target,
           document,
           expected,
         });

@@ -15,11 +15,11 @@ export function newEtagKey(): Buffer {
 
 /** The secret of one version: one key (two for DSSE-KMS), and the key of an opaque ETag (E-5). */
 export class DataKey {
-  /** Private, so that no log line can contain it. */
+  /** The key material. A private field, so that it cannot end up in a log line. */
   readonly #secret: Buffer;
   /** Bucket id and object key. The wrapping and every encrypted chunk are bound to them. */
   readonly name: string;
-  /** As in `BodyKey`. */
+  /** True when the ciphertext came from another cluster, so a wrong tag is not our fault. */
   readonly #isForeign: boolean;
 
   constructor(secret: Buffer, name: string, isForeign = false) {
@@ -37,12 +37,12 @@ export class DataKey {
     return this.#secret;
   }
 
-  /** Null when the ETag is the MD5. */
+  /** The key that encrypts the ETag; null when the ETag is the plain MD5. */
   get etagKey(): Buffer | null {
     return this.#secret.length % KEY_BYTES === 0 ? null : this.#secret.subarray(-ETAG_KEY_BYTES);
   }
 
-  /** The data path for the plain bytes of the version, or of one of its parts. */
+  /** Returns a data path that encrypts and decrypts the version, or one of its parts. */
   over(stored: DataPath, partNumber = 0): DataPath {
     const secret = this.#secret;
     const innerKey =
@@ -54,7 +54,7 @@ export class DataKey {
     );
   }
 
-  /** An opaque ETag is the MD5 as one AES block, so that replication can still send Content-MD5. */
+  /** Returns the ETag. An opaque one is the encrypted MD5, which replication can recover. */
   etagOf(md5: string): string {
     const { etagKey } = this;
     return etagKey === null

@@ -3,10 +3,10 @@ import type { ClusterView } from '../view/cluster-view';
 import { overIndexGroups } from '../view/index-groups';
 
 /**
- * Returns when the last lock of a version under a KMS key ends, as `lockEndMs`. It costs one read
- * in each index group.
+ * Returns when the last Object Lock on a version encrypted with this KMS key expires (see
+ * `lockEndMs`). Costs one read per index group.
  *
- * @throws StoreError UNAVAILABLE when a group does not answer: unknown is not unlocked
+ * @throws StoreError UNAVAILABLE when a group does not respond, since it may have locked versions
  */
 export async function lockEndOfKey(
   {

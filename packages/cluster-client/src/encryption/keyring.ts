@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import {
   formatUuid,
   hasCode,
-  openSealedText,
-  sealText,
+  decryptText,
+  encryptText,
   secureBytes,
   StoreError,
 } from '@azimuth/common';
@@ -17,17 +17,17 @@ import { Documents } from '../view/documents';
 import type { DocumentAccess } from '../view/documents';
 import { RootKey } from './root-key';
 
-/** The shortest wait of `ScheduleKeyDeletion`. */
+/** The shortest waiting period that `ScheduleKeyDeletion` accepts. */
 export const PENDING_DAYS_MIN = 7;
 
 const KEY_BYTES = 32;
 const KEY_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const ARN = /^arn:aws:kms:([a-z0-9-]+):(\d{12}):(?:key\/(.+)|(alias\/.+))$/;
 const S3_ALIAS = 'alias/aws/s3';
-/** The key of SSE-S3 belongs to no real account, so no client can see or use it. */
+/** Pseudo account that owns the SSE-S3 key, so that no client can see or use the key. */
 const NO_ACCOUNT = '0'.repeat(12);
 
-/** A KMS key. Its material is in the record, sealed by the root key, or in a key server. */
+/** A KMS key. Its material is in the record, wrapped by the root key, or in a key server. */
 export interface KeyRecord {
   readonly keyId: string;
   readonly arn: string;
@@ -36,9 +36,9 @@ export interface KeyRecord {
   readonly createdMs: number;
   readonly state: 'Enabled' | 'Disabled' | 'PendingDeletion';
   readonly deletionMs?: number | undefined;
-  /** Set while the key rotates by itself. */
+  /** The automatic rotation schedule, if enabled. */
   readonly rotation?: { readonly days: number; readonly nextMs: number } | undefined;
-  /** Oldest first. The last one encrypts. Empty for an external key. */
+  /** Wrapped key versions, oldest first. The last one encrypts. Empty for an external key. */
   readonly materials: readonly {
     readonly sealed: string;
     readonly createdMs: number;
@@ -48,7 +48,7 @@ export interface KeyRecord {
   readonly externalKey?: string | undefined;
   /** Azimuth created the key for S3, and no client can change it. */
   readonly isManaged?: true;
-  /** With bound principals, as the policy of a bucket. */
+  /** The key policy in JSON, with principals resolved to unique ids as in a bucket policy. */
   readonly policy: string;
   readonly grants: readonly KeyGrant[];
   readonly tags: Readonly<Record<string, string>>;
@@ -58,7 +58,7 @@ export interface KeyGrant {
   readonly grantId: string;
   readonly name: string;
   readonly createdMs: number;
-  /** Unique ids of users and roles, or ids of accounts. */
+  /** The unique id of a user or role, or an account id. Likewise `retirer`. */
   readonly grantee: string;
   readonly retirer?: string | undefined;
   readonly operations: readonly string[];
@@ -91,7 +91,7 @@ export class Keyring {
   /** `ACCOUNT:alias/NAME` → key id. */
   readonly aliases: Documents<string>;
   readonly rootKey: RootKey;
-  /** For the changes that accounts ask for. */
+  /** Rate-limits the key and alias changes that accounts request. */
   readonly limiter: ChangeLimiter;
   readonly #options: KeyringOptions;
 
@@ -103,7 +103,7 @@ export class Keyring {
     this.aliases = new Documents(options, 'kms-alias');
   }
 
-  /** `arn:aws:kms:REGION:` */
+  /** The prefix of this region's KMS ARNs: `arn:aws:kms:REGION:`. */
   get arnPrefix(): string {
     return `arn:aws:kms:${this.#options.view.map().settings.region}:`;
   }
@@ -134,7 +134,7 @@ export class Keyring {
     return this.#managed(NO_ACCOUNT, 'SSE-S3');
   }
 
-  /** Returns the existing key when `id` is taken. */
+  /** Creates a KMS key, or returns the existing one with this `id`. */
   create(fields: NewKey, id = secureBytes(16)): Promise<KeyRecord> {
     const keyId = formatUuid(id);
     const arn = `${this.arnPrefix}${fields.accountId}:key/${keyId}`;
@@ -152,7 +152,7 @@ export class Keyring {
       this.keys.update(
         keyId,
         (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
-        // An account has one managed key, and its first `aws:kms` upload must not fail.
+        // The account's one managed key is exempt from its quota, so that uploads cannot fail.
         () => (key.isManaged === true ? undefined : key.accountId),
       );
     return key.isManaged === true
@@ -160,7 +160,7 @@ export class Keyring {
       : this.limiter.changeDocument(key.accountId, store, () => key);
   }
 
-  /** @throws StoreError KMS_KEY_NOT_FOUND, OVERLOADED; the errors of `change` */
+  /** Updates a key. @throws StoreError KMS_KEY_NOT_FOUND, OVERLOADED; the errors of `change` */
   async change(keyId: string, change: (key: KeyRecord) => KeyRecord): Promise<KeyRecord> {
     const { accountId = NO_ACCOUNT } = (await this.keys.find(keyId)) ?? {};
     const store = () =>
@@ -170,7 +170,7 @@ export class Keyring {
           if (key === null) throw keyNotFound(keyId);
           return change(key);
         },
-        // An account without room can still disable a key, or schedule its deletion.
+        // State changes are exempt from the quota, so a key can always be disabled or deleted.
         (next, before) => (next.state === before?.state ? next.accountId : undefined),
       );
     return this.limiter.changeDocument(accountId, store, () => this.keys.all().get(keyId));
@@ -178,37 +178,37 @@ export class Keyring {
 
   /** Returns the key with new material. The old material still decrypts. */
   rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
-    // A node with another root key would seal material that no other node can open.
+    // Verify our root key first: with a wrong one, no other node could unwrap the new material.
     const witness = [key, ...this.keys.all().values()].find(
       ({ materials }) => materials.length > 0,
     );
     if (witness !== undefined) this.material(witness, 0);
-    const sealed = this.#seal(key, secureBytes(KEY_BYTES));
+    const sealed = this.#wrap(key, secureBytes(KEY_BYTES));
     return {
       ...key,
       materials: [...key.materials, { sealed, cause, createdMs: this.#options.clock.wallMs() }],
     };
   }
 
-  /** Returns the key with all its material sealed by the root key that seals now. */
-  resealed(key: KeyRecord): KeyRecord {
+  /** Returns the key with all its material rewrapped by the active root key. */
+  rewrapped(key: KeyRecord): KeyRecord {
     const materials = key.materials.map((each, version) => ({
       ...each,
-      sealed: this.#seal(key, this.material(key, version)),
+      sealed: this.#wrap(key, this.material(key, version)),
     }));
     return { ...key, materials };
   }
 
-  /** @throws StoreError KMS_UNAVAILABLE without the right root key; DECRYPTION_FAILED */
+  /** Unwraps a version. @throws StoreError KMS_UNAVAILABLE (wrong root key), DECRYPTION_FAILED */
   material({ keyId, materials }: KeyRecord, version: number): Buffer {
-    const [material, rootKey] = [materials[version], this.rootKey.opening()];
+    const [material, rootKey] = [materials[version], this.rootKey.decryptionKeys()];
     if (material === undefined) throw new StoreError('DECRYPTION_FAILED', { keyId, version });
     try {
-      return Buffer.from(openSealedText(rootKey, `kms-key:${keyId}`, material.sealed), 'base64');
+      return Buffer.from(decryptText(rootKey, `kms-key:${keyId}`, material.sealed), 'base64');
     } catch (error) {
       throw new StoreError(
         'KMS_UNAVAILABLE',
-        { reason: 'the root key does not open the keyring' },
+        { reason: 'the root key does not decrypt the keyring' },
         error,
       );
     }
@@ -259,7 +259,7 @@ export class Keyring {
     return destroyed;
   }
 
-  /** The id follows from the purpose, so that gateways that race create one key. */
+  /** Finds or creates an account's managed key. Its id is derived, so racing gateways agree. */
   async #managed(accountId: string, description: string): Promise<KeyRecord> {
     const { view, defaultExternalKey: externalKey } = this.#options;
     const id = createHash('sha256')
@@ -281,12 +281,16 @@ export class Keyring {
     );
   }
 
-  #seal({ keyId }: KeyRecord, material: Buffer): string {
-    return sealText(this.rootKey.sealing(), `kms-key:${keyId}`, material.toString('base64'));
+  #wrap({ keyId }: KeyRecord, material: Buffer): string {
+    return encryptText(
+      this.rootKey.encryptionKeys(),
+      `kms-key:${keyId}`,
+      material.toString('base64'),
+    );
   }
 }
 
-/** Everybody in the account may use the key, but only through S3. */
+/** Returns a managed key's policy: everybody in the account may use it, but only through S3. */
 function managedPolicy(accountId: string): string {
   const Condition = {
     StringEquals: { 'kms:CallerAccount': accountId },

@@ -1,13 +1,13 @@
-import { openSealedBytes, sealBytes, StoreError } from '@azimuth/common';
+import { decryptBytes, encryptBytes, StoreError } from '@azimuth/common';
 
 import type { KeyDriver } from './drivers/key-driver';
 import { keyNotFound, requireEnabled } from './keyring';
 import type { KeyRecord, Keyring } from './keyring';
 
 /**
- * A ciphertext is: format (1 byte), key id (16), length of the locator (u16), locator, sealed
- * bytes. The locator names the AES key that sealed them. It is the version of the material in
- * decimal, or a data key that the key server has wrapped.
+ * Version of the KMS ciphertext format: format (1 byte), key id (16), locator length (u16),
+ * locator, encrypted bytes. The locator identifies the AES key. It is the key version in decimal,
+ * or a data key wrapped by the key server.
  */
 const FORMAT = 1;
 const LOCATOR_AT = 19;
@@ -41,7 +41,7 @@ export class Kms {
     return Buffer.concat([
       head,
       locator,
-      sealBytes(plaintext, purposeOf(key, locator, context), secret),
+      encryptBytes(plaintext, purposeOf(key, locator, context), secret),
     ]);
   }
 
@@ -58,7 +58,7 @@ export class Kms {
     requireEnabled(key);
     const end = LOCATOR_AT + ciphertext.readUInt16BE(LOCATOR_AT - 2);
     const locator = ciphertext.subarray(LOCATOR_AT, end);
-    const secret = openSealedBytes(
+    const secret = decryptBytes(
       await this.#locate(key, locator),
       purposeOf(key, locator, context),
       ciphertext.subarray(end),
@@ -70,7 +70,7 @@ export class Kms {
   async #locate(key: KeyRecord, locator: Buffer): Promise<Buffer> {
     if (key.externalKey !== undefined) return this.driver.unwrap(key.externalKey, locator);
     const version = Number(locator.toString());
-    // Another process may have seen a rotation first.
+    // Reread the key for an unknown version: another process may have seen a rotation first.
     const newest = version < key.materials.length ? key : await this.keyring.keys.read(key.keyId);
     return this.keyring.material(newest ?? key, version);
   }
@@ -80,12 +80,12 @@ export class Kms {
 export function keyIdOfCiphertext(ciphertext: Buffer): string {
   if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
     throw new StoreError('DECRYPTION_FAILED');
-  // As it stands: `formatUuid` would hide a change in the bits of version and variant.
+  // Format the id verbatim: `formatUuid` would hide tampering with the version and variant bits.
   const hex = ciphertext.toString('hex', 1, LOCATOR_AT - 2);
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** A context is a set of pairs. No store has to keep their order. */
+/** Returns an encryption context in canonical order, which storage need not preserve. */
 export function sortedPairs(context: EncryptionContext = {}): readonly (readonly string[])[] {
   return Object.entries(context).sort(([a], [b]) => (a < b ? -1 : 1));
 }

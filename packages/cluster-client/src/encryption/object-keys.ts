@@ -1,4 +1,4 @@
-import { openSealedBytes, required, sealBytes, StoreError } from '@azimuth/common';
+import { decryptBytes, required, encryptBytes, StoreError } from '@azimuth/common';
 import type { FileSystem, NetworkContext } from '@azimuth/common';
 import { usesKms } from '@azimuth/records';
 import type { BucketRecord, EncryptionMode, VersionEncryption } from '@azimuth/records';
@@ -28,20 +28,20 @@ export type Wrapping =
       readonly context?: EncryptionContext | undefined;
     };
 
-/** Asks the policy of a KMS key whether background work for a bucket may decrypt with it. */
+/** Checks whether a KMS key's policy lets a bucket's background jobs decrypt with the key. */
 export type DecryptGuard = (
   bucket: BucketRecord,
   key: KeyRecord,
   context: EncryptionContext,
 ) => Promise<boolean>;
 
-/** A data key, and the form in which it is stored. */
+/** A data key, and the wrapped form in which it is stored. */
 export interface Envelope {
   readonly dataKey: DataKey;
   readonly encryption: VersionEncryption;
 }
 
-/** Creates, wraps and opens the data keys of versions. Errors: those of `Kms`. */
+/** Creates, wraps and unwraps the data keys of object versions. Errors: those of `Kms`. */
 export class ObjectKeys {
   readonly kms: Kms;
   readonly bucketKeys: BucketKeys;
@@ -74,26 +74,30 @@ export class ObjectKeys {
     wrapping: Wrapping,
   ): Promise<VersionEncryption> {
     const { mode } = wrapping;
-    const seal = (key: Buffer, context?: EncryptionContext): string =>
-      sealBytes(key, purposeOf(name, mode, context), secret).toString('base64');
-    if (mode === 'SSE-C') return { mode, wrappedKey: seal(wrapping.customerKey) };
+    const encrypt = (key: Buffer, context?: EncryptionContext): string =>
+      encryptBytes(key, purposeOf(name, mode, context), secret).toString('base64');
+    if (mode === 'SSE-C') return { mode, wrappedKey: encrypt(wrapping.customerKey) };
     if (mode === 'SSE-S3') {
       const { position, key } = required(
         await this.bucketKeys.current(object.bucket, null),
         'bucket key',
       );
-      return { mode, wrappedKey: seal(key), bucketKey: position };
+      return { mode, wrappedKey: encrypt(key), bucketKey: position };
     }
     const { kmsKey, usesBucketKey, context } = wrapping;
     const shown = { mode, keyArn: kmsKey.arn, ...(context && { context }) };
     const bucketKey = usesBucketKey ? await this.bucketKeys.current(object.bucket, kmsKey) : null;
     if (bucketKey !== null)
-      return { ...shown, wrappedKey: seal(bucketKey.key, context), bucketKey: bucketKey.position };
+      return {
+        ...shown,
+        wrappedKey: encrypt(bucketKey.key, context),
+        bucketKey: bucketKey.position,
+      };
     const wrapped = await this.kms.encrypt(kmsKey, secret, kmsContextOf(object, false, context));
     return { ...shown, wrappedKey: wrapped.toString('base64') };
   }
 
-  /** @throws StoreError DECRYPTION_FAILED also for a wrong or missing `customerKey` */
+  /** Unwraps a data key. @throws StoreError DECRYPTION_FAILED, also for a bad `customerKey` */
   async open(
     object: ObjectName,
     { mode, wrappedKey, bucketKey, context, sourceBucketId }: VersionEncryption,
@@ -108,7 +112,7 @@ export class ObjectKeys {
     }
     const key =
       bucketKey === undefined ? customerKey : await this.bucketKeys.at(object.bucket, bucketKey);
-    const secret = key && openSealedBytes(key, purposeOf(name, mode, context), wrapped);
+    const secret = key && decryptBytes(key, purposeOf(name, mode, context), wrapped);
     if (secret === null) throw new StoreError('DECRYPTION_FAILED', { reason: 'wrong key' });
     return new DataKey(secret, name, sourceBucketId !== undefined);
   }

@@ -7,15 +7,15 @@ import type { DocumentAccess } from '../view/documents';
 
 const RECORD = 'cluster';
 
-/** Which root keys have sealed the secrets in the metadata. The first gateway writes it. */
+/** Records which root keys encrypt the secrets in the metadata. The first gateway writes it. */
 export interface RootKeyRecord {
-  /** Fingerprints. The first key seals. Others are listed until a reseal has ended. */
+  /** Root key fingerprints. The first key encrypts; others remain until rotation completes. */
   readonly needed: readonly string[];
   /** A new value asks every node for a {@link RootKeyReport}. */
   readonly rollCall?: string | undefined;
 }
 
-/** The root keys of one node. It reports them at a roll call, and while it lacks one. */
+/** The root key fingerprints that a node holds. Reported on request, and while it lacks a key. */
 export interface RootKeyReport {
   readonly held: readonly string[];
   readonly rollCall?: string | undefined;
@@ -23,17 +23,17 @@ export interface RootKeyReport {
 }
 
 /**
- * The root keys in the settings of this process, checked against those that the cluster needs.
+ * The root keys in this process's settings, checked against those that the cluster needs.
  *
- * R1 The cluster decides which key seals, not the order in the settings. So a process with a new
- *    key cannot store what the others cannot open.
- * R2 A process that lacks a needed key seals nothing.
+ * R1 The cluster decides which key encrypts, not the order in the settings. So a process with a new
+ *    key cannot store what the others cannot decrypt.
+ * R2 A process that lacks a needed key encrypts nothing.
  */
 export class RootKey {
-  /** By `ROLE/NODE`. */
+  /** The nodes' root key reports, by `ROLE/NODE`. */
   readonly reports: Documents<RootKeyReport>;
   readonly #records: Documents<RootKeyRecord>;
-  /** By fingerprint, in the order of the settings. */
+  /** The configured root keys by fingerprint, in the order of the settings. */
   readonly #keys: ReadonlyMap<string, Buffer>;
 
   constructor(access: DocumentAccess, rootKey: Buffer | null | undefined) {
@@ -47,7 +47,7 @@ export class RootKey {
     return [...this.#keys.keys()];
   }
 
-  /** As the view has it; null before the first gateway has run. */
+  /** The cluster's root key record from the cached view; null until a gateway has run. */
   get record(): RootKeyRecord | null {
     return this.#records.all().get(RECORD) ?? null;
   }
@@ -66,16 +66,16 @@ export class RootKey {
     return this.missing().length === 0;
   }
 
-  /** All keys of the settings, for `openSealedText`. @throws StoreError KMS_UNAVAILABLE */
-  opening(): Buffer {
+  /** All keys of the settings, for `decryptText`. @throws StoreError KMS_UNAVAILABLE */
+  decryptionKeys(): Buffer {
     if (this.#keys.size > 0) return Buffer.concat([...this.#keys.values()]);
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'the setting rootKey is missing' });
   }
 
-  /** The keys that the cluster needs, for `sealText`. @throws StoreError KMS_UNAVAILABLE (R2) */
-  sealing(): Buffer {
+  /** The keys that the cluster needs, for `encryptText`. @throws StoreError KMS_UNAVAILABLE (R2) */
+  encryptionKeys(): Buffer {
     const { record } = this;
-    return record === null ? this.opening() : selectRootKeys(this.#keys, record.needed);
+    return record === null ? this.decryptionKeys() : selectRootKeys(this.#keys, record.needed);
   }
 }
 
@@ -85,7 +85,7 @@ export function rootKeysOf(rootKey: Buffer | null | undefined): ReadonlyMap<stri
   return new Map(keys.map((key) => [fingerprintOf(key), key]));
 }
 
-/** Joins the keys with the `needed` fingerprints. @throws StoreError KMS_UNAVAILABLE without one */
+/** Concatenates the `needed` keys. @throws StoreError KMS_UNAVAILABLE when one is not held */
 export function selectRootKeys(
   held: ReadonlyMap<string, Buffer>,
   needed: readonly string[],
@@ -98,7 +98,7 @@ export function selectRootKeys(
   });
 }
 
-/** Names a key in messages and records. It reveals nothing of 32 random bytes. */
+/** Returns a truncated hash that identifies a root key without revealing it. */
 export function fingerprintOf(key: Buffer): string {
   return createHash('sha256').update('azimuth root key').update(key).digest('hex').slice(0, 16);
 }

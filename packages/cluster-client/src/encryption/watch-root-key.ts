@@ -7,7 +7,7 @@ import type { RootKey } from './root-key';
 
 /** A node that lacks a root key repeats its report this often. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** The first checks come soon: until there is a record, gateways can seal with different keys. */
+/** Initial check interval. Short: until the record exists, gateways may use different keys. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {
@@ -19,13 +19,13 @@ interface WatchOptions {
 }
 
 /**
- * Tells the cluster when this node lacks a root key, and answers roll calls. With the right keys
- * it sends nothing. Returns the function that stops it.
+ * Reports this node's root keys to the cluster on request, and while it lacks a needed one.
+ * Otherwise it sends nothing. Returns the function that stops it.
  */
 export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => void {
   const { view, clock, logger } = options;
   let [isStopped, pauseMs] = [false, FIRST_CHECK_MS];
-  const turn = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const isFresh = view.ageMs() <= WATCH_AGE_MAX_MS;
     try {
       if (isFresh) await check(rootKey, options);
@@ -35,20 +35,20 @@ export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => voi
     }
     if (isFresh) pauseMs = Math.min(2 * pauseMs, BEAT_MS);
     const delayMs = pauseMs < BEAT_MS ? pauseMs : untilBeatMs(clock);
-    if (!isStopped) cancel = clock.schedule(delayMs, () => void turn());
+    if (!isStopped) cancel = clock.schedule(delayMs, () => void poll());
   };
-  let cancel = clock.schedule(0, () => void turn());
+  let cancel = clock.schedule(0, () => void poll());
   return () => {
     isStopped = true;
     cancel();
   };
 }
 
-/** What a node that lacks a root key waits for; null when it has all that the cluster needs. */
+/** Returns the not-ready reason of a node that lacks a root key; null when it lacks none. */
 export function awaitedRootKey(rootKey: RootKey): string | null {
   const missing = rootKey.missing();
   if (missing.length === 0) return null;
-  return `a restart with the root key ${missing.join()}, which sealed secrets of this cluster; a rotation needs NEW,OLD until \`azimuth kms reseal\` has ended`;
+  return `a restart with the root key ${missing.join()}, which encrypted secrets of this cluster; a rotation needs NEW,OLD until \`azimuth kms reseal\` has ended`;
 }
 
 async function check(rootKey: RootKey, options: WatchOptions): Promise<void> {
@@ -65,9 +65,10 @@ async function check(rootKey: RootKey, options: WatchOptions): Promise<void> {
     if (last !== undefined) await reports.update(name, () => null);
     return;
   }
-  const isSaid =
+  const isReported =
     last !== undefined && last.rollCall === rollCall && String(last.held) === String(held);
-  if (isSaid && (waitsFor === null || Math.abs(timeMs - last.timeMs) < ROOT_KEY_REPORT_MS)) return;
+  if (isReported && (waitsFor === null || Math.abs(timeMs - last.timeMs) < ROOT_KEY_REPORT_MS))
+    return;
   if (waitsFor !== null) logger.error({ held, waitsFor }, 'wrong root key');
   await reports.update(name, () => ({ held, rollCall, timeMs }));
 }

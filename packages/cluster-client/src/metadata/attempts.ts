@@ -1,22 +1,22 @@
 import { hasCode, noQuorum, StoreError } from '@azimuth/common';
 
-/** A leader that does not answer for this long may be dead, so another node is asked. */
+/** Timeout of one attempt. The leader may then be dead, so another node is tried. */
 const ATTEMPT_TIMEOUT_MS = 1_500;
 const OVERLOADED_TIMEOUT_MS = 5_000;
 
 /** The attempts of one metadata request, and what their failures imply. Pure. */
 export class Attempts {
-  /** Nodes that failed to answer since the last pause. */
+  /** Nodes that have failed since the last backoff. */
   readonly failed = new Set<string>();
   rounds = 0;
   /** True when an earlier attempt may have been applied. */
   isUncertain = false;
   reissues = 0;
-  /** True when another group answers than the one that the caller named (F4). */
+  /** True when the request was redirected to another index group after a split (F4). */
   isRerouted = false;
   /** True while a node may be processing the request. */
-  isAsking = false;
-  /** Why nodes refused at their last attempt, such as stale metadata. It beats "no quorum". */
+  isInFlight = false;
+  /** Each node's last refusal reason, such as stale metadata. Reported instead of "no quorum". */
   readonly reasons = new Map<string, StoreError>();
   /** The node of each attempt that has timed out. */
   readonly #timedOut: string[] = [];
@@ -28,7 +28,7 @@ export class Attempts {
 
   /**
    * The timeout of the next attempt at a node. Two timeouts outlast an election, so a node that is
-   * asked a third time is probably an overloaded leader, and equal attempts would all be wasted.
+   * tried a third time is probably an overloaded leader, and gets longer.
    */
   timeoutMsOf(nodeId: string): number {
     const count = this.#timedOut.filter((other) => other === nodeId).length;
@@ -37,7 +37,7 @@ export class Attempts {
 
   /** Records an attempt that ended without a result. */
   note(nodeId: string, error: StoreError, isUncertain: boolean): void {
-    this.isAsking = false;
+    this.isInFlight = false;
     this.failed.add(nodeId);
     if (error.code === 'TIMEOUT') this.#timedOut.push(nodeId);
     this.reasons.delete(nodeId);
@@ -47,7 +47,7 @@ export class Attempts {
 
   /** The error for a caller that has aborted. */
   abandonedError(isCommand: boolean): StoreError {
-    const isUncertain = isCommand && (this.isUncertain || this.isAsking);
+    const isUncertain = isCommand && (this.isUncertain || this.isInFlight);
     return new StoreError(isUncertain ? 'OUTCOME_UNKNOWN' : 'CANCELLED');
   }
 

@@ -16,16 +16,16 @@ interface HistoryFileOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Nothing is written while the directory lacks this file: its mount has then gone. */
+  /** A file that must exist in the directory for any write. If missing, the mount is gone. */
   readonly requiredName?: string | undefined;
 }
 
 /**
- * Remembers in a directory how far the cluster's history had come. The file only adds protection:
- * without it, the directory merely cannot expose an old copy.
+ * Persists in a directory the latest known position in the cluster's history, to detect rolled-back
+ * metadata replicas. Losing the file loses only this protection.
  */
 export class HistoryFile {
-  /** What the file is known to hold, even after a power cut. Empty before `load` or a write. */
+  /** The history that the file durably holds. Empty before `load` or a write. */
   durable = NO_HISTORY;
   readonly #path: string;
   readonly #options: HistoryFileOptions;
@@ -38,7 +38,7 @@ export class HistoryFile {
     this.#options = options;
   }
 
-  /** Returns an empty history when the file is missing, damaged or of another cluster. */
+  /** Reads the file. The history is empty if it is missing, corrupt or from another cluster. */
   read(): History {
     try {
       return this.#parse(this.#options.files.readFileSync(this.#path).toString());
@@ -48,7 +48,7 @@ export class HistoryFile {
     }
   }
 
-  /** Like `read`, for a disk that may hang. Rejects when the file exists, but cannot be read. */
+  /** Reads asynchronously, for a disk that may hang. Rejects when the file is unreadable. */
   async load(): Promise<History> {
     const content = await this.#options.files.readFile(this.#path).catch(nullIfMissing);
     return (this.durable = this.#parse(content?.toString() ?? ''));
@@ -80,15 +80,15 @@ export class HistoryFile {
 
   async #write(history: History): Promise<void> {
     const text = JSON.stringify(history);
-    const draft = `${this.#path}.new`;
+    const temporary = `${this.#path}.new`;
     const { requiredName } = this.#options;
     try {
       if (requiredName !== undefined)
         await this.#options.files.stat(join(dirname(this.#path), requiredName));
-      await this.#options.files.writeFile(draft, `${text}\n${this.#checksumOf(text)}\n`, {
+      await this.#options.files.writeFile(temporary, `${text}\n${this.#checksumOf(text)}\n`, {
         flush: true,
       });
-      await this.#options.files.rename(draft, this.#path);
+      await this.#options.files.rename(temporary, this.#path);
       await this.#options.files.syncDirectory(dirname(this.#path));
       this.durable = history;
     } catch (error) {

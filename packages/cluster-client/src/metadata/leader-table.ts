@@ -1,6 +1,6 @@
 import { assert } from '@azimuth/common';
 
-/** The known leader of each group, learned from answers. */
+/** Caches the leader of each Raft group, as learned from responses. */
 export class LeaderTable {
   readonly #nodes: ReadonlyMap<string, unknown>;
   readonly #leaders = new Map<string, string>();
@@ -20,7 +20,7 @@ export class LeaderTable {
     return this.#leaders.get(group);
   }
 
-  /** Call this when `nodeId` does not lead the group or does not answer. */
+  /** Drops the cached leader if it is `nodeId`, which no longer leads or does not respond. */
   forget(group: string, nodeId: string): void {
     if (this.#leaders.get(group) === nodeId) this.#leaders.delete(group);
   }
@@ -28,7 +28,7 @@ export class LeaderTable {
   /** The known leader, or else any of the `hosts` that did not fail just now. */
   choose(group: string, failed: ReadonlySet<string>, hosts: () => readonly string[]): string {
     const leader = this.#leaders.get(group);
-    // A node may have answered as a leader after it has left.
+    // The cached leader may be a node that has left the cluster.
     if (leader !== undefined && this.#nodes.has(leader) && !failed.has(leader)) return leader;
     const nodeIds = hosts();
     for (let tries = 0; tries < nodeIds.length; tries += 1) {

@@ -2,17 +2,17 @@ import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { CUT_OFF_AGE_MS } from '../view/cluster-view';
-import { LeaderSilence } from './leader-silence';
-import type { SilentLeader } from './leader-silence';
+import { LeaderReachability } from './leader-reachability';
+import type { LeaderContact } from './leader-reachability';
 import type { LeadersListener, WatchingMetadataClient } from './session-metadata-client';
 
-const ASK_INTERVAL_MS = 500;
-const REST_MS = 10_000;
-/** With this time-out, at most three questions to a silent node are in flight. */
-const ANSWER_TIMEOUT_MS = 1_500;
+const POLL_INTERVAL_MS = 500;
+const IDLE_POLL_INTERVAL_MS = 10_000;
+/** Timeout of a leader query. Limits the queries in flight to an unresponsive node to three. */
+const RESPONSE_TIMEOUT_MS = 1_500;
 
 export interface LeaderWatchOptions {
-  readonly metadata: Pick<WatchingMetadataClient, 'askLeaders'>;
+  readonly metadata: Pick<WatchingMetadataClient, 'queryLeaders'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -20,71 +20,75 @@ export interface LeaderWatchOptions {
 /** Tells whether this process reaches the leaders of the metadata groups. */
 export interface LeaderWatch {
   /**
-   * Milliseconds since the leader of a group last answered; the longest over all groups. The
-   * leaders are those that the reachable nodes name. About 0 to 500 while all leaders answer.
+   * Milliseconds since a leader last responded; the longest over all Raft groups. The leaders are
+   * those that the reachable nodes name. About 0 to 500 while all leaders respond.
    */
-  silentMs(): number;
+  unresponsiveMs(): number;
   /** Call this when an S3 request begins or ends, with the number of those in flight. */
   noteRequests(count: number): void;
   close(): void;
 }
 
 /**
- * Asks the metadata nodes who leads, from now until `close`: often while there are requests or a
- * leader is silent, and else now and then. The questions also tell the metadata nodes that there
- * are requests, so that they notice a failure soon. See decision 33.
+ * Polls the metadata nodes for the Raft leaders until `close`: often while there are requests or a
+ * leader is unresponsive, and rarely otherwise. The polls also keep the nodes from quiescing under
+ * load, so that they detect failures soon. See decision 33.
  */
 export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): LeaderWatch {
-  const silence = new LeaderSilence();
-  let longest: SilentLeader | null = null;
-  let [wasSilent, isResting, hadRequests, saidBusy] = [false, false, false, false];
+  const reachability = new LeaderReachability();
+  let longest: LeaderContact | null = null;
+  let [wasUnresponsive, isIdle, hadRequests, reportedBusy] = [false, false, false, false];
   let requests = 0;
   let cancelTimer: () => void = () => undefined;
-  const silentMs = (): number =>
-    longest === null || isResting ? 0 : clock.monotonicMs() - longest.sinceMs;
-  const judge = (): void => {
-    longest = silence.longest(clock.monotonicMs());
-    const isSilent = silentMs() > CUT_OFF_AGE_MS;
-    if (isSilent === wasSilent) return;
-    wasSilent = isSilent;
+  const unresponsiveMs = (): number =>
+    longest === null || isIdle ? 0 : clock.monotonicMs() - longest.sinceMs;
+  const evaluate = (): void => {
+    longest = reachability.longest(clock.monotonicMs());
+    const isUnresponsive = unresponsiveMs() > CUT_OFF_AGE_MS;
+    if (isUnresponsive === wasUnresponsive) return;
+    wasUnresponsive = isUnresponsive;
     const { group, leader } = longest ?? {};
-    if (isSilent) logger.warn({ group, leader }, 'cannot reach a Raft leader that others reach');
+    if (isUnresponsive)
+      logger.warn({ group, leader }, 'cannot reach a Raft leader that others reach');
     else logger.info({}, 'reaching every Raft leader again');
   };
-  const ask = (): void => {
+  const poll = (): void => {
     cancelTimer();
-    // Nobody was asked during the rest, so nobody was silent.
-    if (isResting) silence.keepOnly([]);
-    isResting = false;
-    const askedMs = clock.monotonicMs();
-    const answered = new Set<string>();
-    judge();
-    // Do not wait for the previous round: one silent node would delay the answers of the others.
-    cancelTimer = clock.schedule(ASK_INTERVAL_MS, () => {
-      isResting = !hadRequests && asked.every((nodeId) => answered.has(nodeId));
-      if (isResting) cancelTimer = clock.schedule(untilBeatMs(clock, REST_MS), ask);
-      else ask();
+    // We sent no queries while idle, so that time does not count against any leader.
+    if (isIdle) reachability.keepOnly([]);
+    isIdle = false;
+    const queriedMs = clock.monotonicMs();
+    const responders = new Set<string>();
+    evaluate();
+    // Do not wait for the previous round: one unresponsive node would delay the others.
+    cancelTimer = clock.schedule(POLL_INTERVAL_MS, () => {
+      isIdle = !hadRequests && queried.every((nodeId) => responders.has(nodeId));
+      if (isIdle) cancelTimer = clock.schedule(untilBeatMs(clock, IDLE_POLL_INTERVAL_MS), poll);
+      else poll();
     });
-    const hear: LeadersListener = (nodeId, groups) => {
-      answered.add(nodeId);
-      silence.hear(nodeId, askedMs, groups);
-      judge();
+    const onResponse: LeadersListener = (nodeId, groups) => {
+      responders.add(nodeId);
+      reachability.record(nodeId, queriedMs, groups);
+      evaluate();
     };
-    const asked = metadata.askLeaders(hear, { timeoutMs: ANSWER_TIMEOUT_MS, isBusy: hadRequests });
-    silence.keepOnly(asked);
-    [saidBusy, hadRequests] = [hadRequests, requests > 0];
+    const queried = metadata.queryLeaders(onResponse, {
+      timeoutMs: RESPONSE_TIMEOUT_MS,
+      isBusy: hadRequests,
+    });
+    reachability.keepOnly(queried);
+    [reportedBusy, hadRequests] = [hadRequests, requests > 0];
   };
-  ask();
+  poll();
   return {
-    silentMs,
+    unresponsiveMs,
     noteRequests(count) {
       requests = count;
       hadRequests = true;
-      if (isResting || !saidBusy) ask();
+      if (isIdle || !reportedBusy) poll();
     },
     close() {
-      // A request that ends after this must not start the questions again.
-      [isResting, saidBusy] = [false, true];
+      // A request that ends after `close` must not restart the polling.
+      [isIdle, reportedBusy] = [false, true];
       cancelTimer();
     },
   };

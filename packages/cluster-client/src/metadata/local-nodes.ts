@@ -1,22 +1,22 @@
 import { hasCode, LinkedList, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
-import type { Greeting } from '@azimuth/records';
+import type { Handshake } from '@azimuth/records';
 import type { Address, PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
 
-import { SilentPeers } from '../storage/silent-peers';
 import type { StorageClient } from '../storage/storage-client';
+import { UnresponsivePeers } from '../storage/unresponsive-peers';
 import { SeenHistory } from './seen-history';
 import type { MetadataSession } from './session-table';
 import { SharedWatch } from './shared-watch';
 
-/** The transfers of a storage node in this process. */
+/** Direct shard reads and writes on a storage node in this process. */
 export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
 
 /** Why a metadata node has stopped serving. */
 export interface Staleness {
   readonly reason: string;
-  /** The node with the right history; null when it belongs to another cluster. */
-  readonly newer: Greeting | null;
+  /** The handshake of the peer with the newer history; null when it belongs to another cluster. */
+  readonly newer: Handshake | null;
 }
 
 /**
@@ -26,17 +26,17 @@ export interface Staleness {
 export class LocalNodes {
   readonly metadata = new Map<string, SessionHandler>();
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
-  /** By path, the disks that a stopped storage node is still closing. They may hold their index. */
+  /** Disks that a stopped storage node is still closing, by path. Their index may be locked. */
   readonly closingDisks = new Map<string, Promise<void>>();
-  readonly silentPeers = new SilentPeers();
+  readonly unresponsivePeers = new UnresponsivePeers();
   readonly seen = new SeenHistory();
   readonly watch = new SharedWatch();
-  /** The owner of the process sets this, if it can bring a stale metadata node back. */
+  /** Called when a metadata node finds itself stale. Set by a supervisor that can recover it. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */
   onUnreachable: (address: Address) => void = () => undefined;
 
-  /** Returns these nodes as one caller sees them. */
+  /** Pairs the local nodes with the identity under which a role calls them. */
   accessFor(role: Role, { clusterId, zone, nodeId }: Omit<PeerIdentity, 'role'>): LocalAccess {
     return { nodes: this, caller: { clusterId, zone, role, nodeId } };
   }
@@ -48,8 +48,8 @@ export interface LocalAccess {
 }
 
 /**
- * Calls the metadata node `nodeId` directly while it runs in this process, and else `remote`. Calls
- * fail with UNAVAILABLE while the node is silent, so that the caller asks another one.
+ * Returns a session that calls metadata node `nodeId` directly if it runs in this process, else
+ * `remote`. Calls fail with UNAVAILABLE while the node is unresponsive, so that callers fail over.
  */
 export function localFirstSession(
   nodeId: string,
@@ -59,12 +59,12 @@ export function localFirstSession(
 ): MetadataSession {
   const pending = new LinkedList<(error: Error) => void>();
   let isClosed = false;
-  const stopListening = nodes.silentPeers.listen((peer, isSilent) => {
-    if (isSilent && peer === nodeId) remote.abandonCalls();
+  const stopListening = nodes.unresponsivePeers.listen((peer, isUnresponsive) => {
+    if (isUnresponsive && peer === nodeId) remote.abandonCalls();
   });
   return {
     call(body, timeoutMs, waitMs) {
-      if (nodes.silentPeers.has(nodeId) && !isClosed) {
+      if (nodes.unresponsivePeers.has(nodeId) && !isClosed) {
         return Promise.reject(new StoreError('UNAVAILABLE', { peer: nodeId, sent: false }));
       }
       const handle = nodes.metadata.get(nodeId);
@@ -80,10 +80,10 @@ export function localFirstSession(
         );
         const leave = pending.add(fail);
         handle(body, caller).then(
-          (answer) => {
+          (response) => {
             cancelTimer();
             leave();
-            resolve(answer);
+            resolve(response);
           },
           (error: unknown) =>
             fail(hasCode(error, 'UNAVAILABLE') ? error : new StoreError('INTERNAL', {}, error)),

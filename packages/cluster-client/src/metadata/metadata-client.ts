@@ -20,7 +20,7 @@ export interface CallOptions {
    * an overloaded group responds to other calls.
    */
   readonly timeoutMs?: number | undefined;
-  /** The account for which an index is read. Listings of different senders take turns. */
+  /** The account on whose behalf the index is read. Listings are served round-robin by sender. */
   readonly sender?: string | undefined;
   /**
    * Called before the result or the refusal with the index in the group's log at which it holds.
@@ -52,8 +52,8 @@ export interface MetadataClient {
   ): Promise<RootQueries[Name]['result']>;
 
   /**
-   * `group` is a name of `indexGroupsOf`. For one key or blob, the result of `indexGroupOfKey` or
-   * `indexGroupOfBlob` is enough, also from an old view. Else an old name gets WRONG_GROUP.
+   * Proposes a command to an index group. A command for one key or blob follows splits, so `group`
+   * may come from a stale view. Others need a current name of `indexGroupsOf`, or get WRONG_GROUP.
    */
   index<Name extends IndexCommandName>(
     group: string,

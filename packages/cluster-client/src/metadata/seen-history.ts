@@ -4,15 +4,15 @@ import type { History } from '@azimuth/records';
 export const NO_HISTORY: History = { epochs: [], index: 0 };
 
 /**
- * The newest part of the cluster's history that a process has seen. Its sessions show it to the
- * metadata nodes, and a node without it does not answer. So the process never follows an old copy.
+ * The newest position in the cluster's history that this process has seen. Sessions present it to
+ * the metadata nodes, which refuse if they lack it. So we never follow a rolled-back replica.
  */
 export class SeenHistory {
   current = NO_HISTORY;
-  /** Objects have changed before this index of `root`, so the disks should record it soon. */
+  /** A root log index that the disks should persist soon, because objects changed before it. */
   markIndex = 0;
 
-  /** What the process had seen before it learned of a recovery. */
+  /** The history that this process had seen before a metadata recovery replaced it. */
   superseded: History | null = null;
   /** Called after a recovery has superseded what the process had seen. */
   onRecovery: () => void = () => undefined;
@@ -34,13 +34,13 @@ export class SeenHistory {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Keeps the end of `history` if it is newer. A later recovery epoch is newer at any index. */
+  /** Adopts the position of `history` if it is newer. A later recovery epoch wins at any index. */
   advance(history: History | undefined): void {
     if (history === undefined) return;
     const before = this.current;
     const recoveries = recoveryEpochOf(history) - this.recoveryEpoch;
     if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
-    // A recovery names no time, and neither does a node of an earlier build right after its start.
+    // Keep the last known time: a recovery sends none, nor does an older build just after startup.
     const { epochs, index, timeMs = before.timeMs } = history;
     this.current = { epochs: epochs.slice(-1), index, timeMs };
     for (const listener of this.#listeners) listener();

@@ -46,11 +46,11 @@ import type { SendWatch, WatchRequest } from './shared-watch';
 const TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
-/** The pauses stay short for as long as an election takes. */
+/** Retry rounds per doubling of the backoff, which keeps it short during an election. */
 const ROUNDS_PER_DOUBLING = 4;
-/** About a second, which is longer than an election. Other nodes may be frozen, and cost time. */
+/** Retry rounds (about 1 s, over an election) among a Raft group's hosts before trying all. */
 const ROUNDS_AMONG_HOSTS = 16;
-/** Our clock and that of the cluster can step one after the other during a single command. */
+/** Most reissues of an expired command. Our clock and the cluster's may both step meanwhile. */
 const REISSUES_MAX = 3;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
@@ -61,8 +61,8 @@ const NODE_FAILURES = [
   'PERMISSION_DENIED',
 ] as const;
 
-/** Refusals after which the same request is sent again. */
-const PASSING_REFUSALS: ReadonlySet<string> = new Set([
+/** Transient error codes, after which the same request is retried. */
+const TRANSIENT_ERRORS: ReadonlySet<string> = new Set([
   'OUTCOME_UNKNOWN',
   'UNAVAILABLE',
   'OVERLOADED',
@@ -77,18 +77,18 @@ export interface MetadataClientOptions extends RpcAccess {
   readonly logger: Logger;
 }
 
-/** Called when `nodeId` answered. `groups` is null when the node refused to say who leads. */
+/** Called when `nodeId` responded. `groups` is null when it refused to list the leaders. */
 export type LeadersListener = (nodeId: string, groups: readonly GroupLeader[] | null) => void;
 
 /** A metadata client that can also watch the root state and the leaders of the groups. */
 export type WatchingMetadataClient = MetadataClient &
-  Pick<SessionMetadataClient, 'askLeaders' | 'watch'>;
+  Pick<SessionMetadataClient, 'queryLeaders' | 'watch'>;
 
-/** Also has the requests that metadata nodes and operators send to metadata nodes. */
+/** A metadata client that also has the administrative requests of nodes and operators. */
 export type MetadataAdministration = WatchingMetadataClient &
   Pick<
     SessionMetadataClient,
-    'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend' | 'askNode' | 'statusOf'
+    'follow' | 'lead' | 'changeMembers' | 'skipEntry' | 'intend' | 'callNode' | 'statusOf'
   >;
 
 export type MembersRequest = Omit<Extract<SessionRequest, { kind: 'members' }>, 'kind'>;
@@ -113,11 +113,11 @@ interface Request {
   group: string;
   body: Buffer;
   /**
-   * For the first attempt of a long poll: the server may wait `waitMs` before it answers. Later
-   * attempts send `body`, which asks for an answer at once, because the caller has waited already.
+   * The first attempt of a long poll, which the server may hold for `waitMs`. Retries send `body`,
+   * which requests an immediate response, because the caller has waited already.
    */
   readonly poll?: { readonly body: Buffer; readonly waitMs: number };
-  /** How long the server may need to answer. Added to the time-out of each attempt. */
+  /** Extra time that the server may need to respond. Added to each attempt's timeout. */
   readonly waitMs: number;
   /** Encodes the command again with the given time; null when the request is not a command. */
   readonly reissue: ((group: string, nowMs: number) => Buffer) | null;
@@ -126,15 +126,15 @@ interface Request {
 type Verdict = 'hop' | 'retry';
 
 /**
- * Follows leaders and retries.
+ * The metadata client over gRPC sessions. It follows Raft leaders and retries.
  *
  * F1 A command keeps its id over all attempts, so the state machine applies it once.
- * F2 After an attempt that may have reached a leader, the outcome is uncertain until an answer to
+ * F2 After an attempt that may have reached a leader, the outcome is uncertain until a response for
  *    the same id arrives. If the deadline passes or the caller aborts before that, the command ends
  *    as OUTCOME_UNKNOWN. CANCELLED means that the command was not applied.
  * F3 A command may be issued again under another id only when it was certainly not applied.
- * F4 A request follows its key to the group that has split off. That group has the answers that its
- *    parent gave before the split, so F1 holds.
+ * F4 A request follows its key to the index group that has split off. That group inherits its
+ *    parent's deduplication table, so F1 holds.
  */
 export class SessionMetadataClient implements MetadataClient {
   readonly #sessions: SessionTable;
@@ -170,7 +170,7 @@ export class SessionMetadataClient implements MetadataClient {
     this.#propose({ group: 'root' }, name, args, options);
 
   queryRoot: MetadataClient['queryRoot'] = (name, args, options) =>
-    this.#ask('root', { kind: 'query', group: 'root', name, args }, options);
+    this.#query('root', { kind: 'query', group: 'root', name, args }, options);
 
   index: MetadataClient['index'] = (group, name, args, options) =>
     this.#propose(parseIndexGroup(group), name, args, options);
@@ -178,18 +178,18 @@ export class SessionMetadataClient implements MetadataClient {
   queryIndex: MetadataClient['queryIndex'] = (groupName, name, args, options) => {
     const { group, split } = parseIndexGroup(groupName);
     const request = { kind: 'query', group, name, args, sender: options?.sender } as const;
-    return this.#ask(group, split === undefined ? request : { ...request, split }, options);
+    return this.#query(group, split === undefined ? request : { ...request, split }, options);
   };
 
   async heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult> {
     const request = { kind: 'heartbeat' as const, heartbeat };
-    const result = await this.#ask<HeartbeatResult>('root', request, options);
+    const result = await this.#query<HeartbeatResult>('root', request, options);
     this.#seen?.advance(result.history);
     this.follow(result.metadataNodes);
     return result;
   }
 
-  /** A long poll: answers at the next change after `since`, or after `waitMs`. */
+  /** Long-polls the root state: resolves at the next change after `since`, or after `waitMs`. */
   async watch(request: WatchRequest, options?: CallOptions): Promise<WatchResult> {
     const send: SendWatch = (fields) => {
       const asked = { kind: 'watch' as const, ...fields, takesSettings: true };
@@ -213,12 +213,12 @@ export class SessionMetadataClient implements MetadataClient {
 
   /** Moves the leadership of `group` to `target`. Resolves when the old leader has given it up. */
   async lead(group: string, target: string, options?: CallOptions): Promise<void> {
-    await this.#ask(group, { kind: 'lead', group, target }, options);
+    await this.#query(group, { kind: 'lead', group, target }, options);
   }
 
   /** Changes the members of a group. @throws StoreError as `RaftGroup.changeMembership` */
   async changeMembers(request: MembersRequest, options?: CallOptions): Promise<void> {
-    await this.#ask(request.group, { kind: 'members', ...request }, options);
+    await this.#query(request.group, { kind: 'members', ...request }, options);
   }
 
   /**
@@ -231,25 +231,25 @@ export class SessionMetadataClient implements MetadataClient {
     { index, term }: FailedEntry,
     options?: CallOptions,
   ): Promise<void> {
-    // The leader first asks its peers, and one of them may be down.
-    await this.#ask(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
+    // Allow extra time: the leader first queries its peers, and one of them may be down.
+    await this.#query(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
   }
 
-  /** @throws StoreError INVALID_ARGUMENT (`reason`) when the change would cost a quorum */
+  /** Requests a metadata node change. @throws StoreError INVALID_ARGUMENT if it costs a quorum */
   intend(
     intent: MetadataIntent,
     isDryRun: boolean,
     options?: CallOptions,
   ): Promise<MetadataIntentResult> {
-    return this.#ask('root', { kind: 'intent', intent, isDryRun }, options);
+    return this.#query('root', { kind: 'intent', intent, isDryRun }, options);
   }
 
   /** Sends a request to one node, once. @throws StoreError the refusal or failure of that node */
-  async askNode(nodeId: string, request: SessionRequest, timeoutMs: number): Promise<unknown> {
+  async callNode(nodeId: string, request: SessionRequest, timeoutMs: number): Promise<unknown> {
     const session = this.#sessions.get(nodeId);
     if (session === undefined) throw new StoreError('UNAVAILABLE', { peer: nodeId });
-    const answer = await session.call(encodeRecord(request), timeoutMs);
-    const response = decodeRecord(answer) as SessionResponse;
+    const body = await session.call(encodeRecord(request), timeoutMs);
+    const response = decodeRecord(body) as SessionResponse;
     if (response.ok) return response.result;
     throw refusalError(response);
   }
@@ -261,29 +261,27 @@ export class SessionMetadataClient implements MetadataClient {
   ): Promise<BlobWitnesses> {
     const request = { kind: 'witness', group: parseIndexGroup(group).group, blobIds } as const;
     const hosts = this.#sessions.hostsOf(request.group);
-    const answers = await this.#askAll(request, options, hosts);
-    return { nodeCount: hosts.length, witnesses: answers as BlobWitness[] };
+    const responses = await this.#queryAll(request, options, hosts);
+    return { nodeCount: hosts.length, witnesses: responses as BlobWitness[] };
   }
 
   status: MetadataClient['status'] = async (options) => {
     const only = options?.isRootOnly === true ? this.#sessions.hostsOf('root') : undefined;
-    return (await this.#askAll({ kind: 'status' }, options, only)) as MetadataStatus[];
+    return (await this.#queryAll({ kind: 'status' }, options, only)) as MetadataStatus[];
   };
 
-  /**
-   * As {@link status}, for some nodes. If each node asked all, each pair would need a connection.
-   */
+  /** Returns the status of only these nodes, which avoids a full mesh of connections. */
   async statusOf(nodeIds: readonly string[]): Promise<readonly MetadataStatus[]> {
-    return (await this.#askAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
+    return (await this.#queryAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
   }
 
   /**
-   * Asks who leads the groups, and calls `listener` for each answer. It asks the voters of `root`,
-   * and of each group on other hosts the leader, or all hosts while that is unknown or silent.
-   * Returns the ids of the nodes that were asked: a joining node may be a leader before we know its
-   * address, and then it is not asked. With `only`, it asks exactly those nodes, joining or not.
+   * Queries who leads the Raft groups, and calls `listener` for each response. Queries the voters
+   * of `root` and, for each group on other hosts, its leader, or all hosts while that is unknown or
+   * unresponsive. With `only`, queries exactly those nodes. Returns the queried node ids, which
+   * omit a joining leader whose address is not known yet.
    */
-  askLeaders(
+  queryLeaders(
     listener: LeadersListener,
     options?: CallOptions & { readonly isBusy?: boolean; readonly only?: readonly NodeAddress[] },
   ): readonly string[] {
@@ -293,7 +291,7 @@ export class SessionMetadataClient implements MetadataClient {
     const body = encodeRecord({ kind: 'leaders', isBusy } satisfies SessionRequest);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
     const spread = only === undefined ? this.#sessions.spreadGroups : [];
-    const ask = async (nodeId: string, session: MetadataSession): Promise<void> => {
+    const query = async (nodeId: string, session: MetadataSession): Promise<void> => {
       let groups: GroupLeader[] | null = null;
       try {
         const response = decodeRecord(await session.call(body, timeoutMs)) as SessionResponse;
@@ -311,7 +309,7 @@ export class SessionMetadataClient implements MetadataClient {
       ...(only?.map(({ nodeId }) => nodeId) ?? this.#sessions.hostsOf('root')),
       ...spread.flatMap((group) => this.#leaders.get(group) ?? this.#sessions.hostsOf(group)),
     ]);
-    void Promise.allSettled(asked.map((each) => ask(...each)));
+    void Promise.allSettled(asked.map((each) => query(...each)));
     return asked.map(([nodeId]) => nodeId);
   }
 
@@ -320,20 +318,20 @@ export class SessionMetadataClient implements MetadataClient {
     return Promise.resolve();
   }
 
-  /** The results of the nodes that answered. Never rejects. */
-  async #askAll(
+  /** Sends a request to all nodes, or to `only`. Returns the successful results; never rejects. */
+  async #queryAll(
     request: SessionRequest,
     options: CallOptions | undefined,
     only?: readonly string[],
   ): Promise<unknown[]> {
     const body = encodeRecord(request);
     const timeoutMs = options?.timeoutMs ?? STATUS_TIMEOUT_MS;
-    const answers = await Promise.allSettled(
+    const responses = await Promise.allSettled(
       this.#sessions.byNode(only).map(([, session]) => session.call(body, timeoutMs)),
     );
-    return answers
-      .filter((answer) => answer.status === 'fulfilled')
-      .map((answer) => decodeRecord(answer.value) as SessionResponse)
+    return responses
+      .filter((outcome) => outcome.status === 'fulfilled')
+      .map((outcome) => decodeRecord(outcome.value) as SessionResponse)
       .filter((response) => response.ok)
       .map((response) => response.result);
   }
@@ -355,7 +353,7 @@ export class SessionMetadataClient implements MetadataClient {
     return this.#send({ group, waitMs: 0, body, reissue: issue }, options) as Promise<Result>;
   }
 
-  #ask<Result>(
+  #query<Result>(
     group: string,
     request: SessionRequest,
     options: CallOptions | undefined,
@@ -406,7 +404,7 @@ export class SessionMetadataClient implements MetadataClient {
       let response: SessionResponse;
       try {
         const timeoutMs = Math.min(leftMs, waitMs + attempts.timeoutMsOf(nodeId));
-        attempts.isAsking = true;
+        attempts.isInFlight = true;
         response = decodeRecord(await session.call(body, timeoutMs, waitMs)) as SessionResponse;
       } catch (error) {
         if (!hasCode(error, ...NODE_FAILURES)) throw error;
@@ -415,19 +413,19 @@ export class SessionMetadataClient implements MetadataClient {
         await this.#pause(request, attempts, deadlineMs);
         continue;
       }
-      tellLogIndex(request, response, attempts, options);
+      reportLogIndex(request, response, attempts, options);
       if (isFromLeader(response)) this.#outages.noteLeader(request.group);
       if (response.ok) {
         this.#leaders.set(request.group, nodeId);
         this.#progressOf(request).noteCompletion(this.#clock.monotonicMs());
         return response.result;
       }
-      const verdict = this.#judge(request, nodeId, response, attempts);
+      const verdict = this.#handleRefusal(request, nodeId, response, attempts);
       if (verdict === 'retry') await this.#pause(request, attempts, deadlineMs);
     }
   }
 
-  /** See `CallOptions.timeoutMs`. */
+  /** Returns a request's deadline. The default extends while an overloaded group progresses. */
   #deadlineMs(
     request: Request,
     attempts: Attempts,
@@ -444,7 +442,7 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   /** Decides what to do after a refusal. @throws StoreError when the refusal is final */
-  #judge(
+  #handleRefusal(
     request: Request,
     nodeId: string,
     response: Extract<SessionResponse, { ok: false }>,
@@ -468,13 +466,13 @@ export class SessionMetadataClient implements MetadataClient {
       request.group = group;
       request.body = encodeRecord({ ...(decodeRecord(request.body) as object), group });
       attempts.isRerouted = true;
-      attempts.isAsking = false;
+      attempts.isInFlight = false;
       attempts.failed.clear();
       return 'hop';
     }
     if (code === 'COMMAND_EXPIRED') return this.#reissue(request, error, attempts);
-    // This refusal says nothing about earlier attempts, which may have been applied.
-    const isOver = code === 'DISK_FULL' ? !attempts.isUncertain : !PASSING_REFUSALS.has(code);
+    // DISK_FULL is final only if no earlier attempt may have been applied.
+    const isOver = code === 'DISK_FULL' ? !attempts.isUncertain : !TRANSIENT_ERRORS.has(code);
     if (isOver) throw error;
     this.#leaders.forget(request.group, nodeId);
     attempts.note(nodeId, error, code === 'OUTCOME_UNKNOWN');
@@ -482,9 +480,7 @@ export class SessionMetadataClient implements MetadataClient {
     return 'retry';
   }
 
-  /**
-   * A leader may have joined after our settings were written. Its address is then in the answer.
-   */
+  /** True when we have a session to the node, or can open one to the address in the redirect. */
   #isReachable(nodeId: string, { host, port }: ErrorDetail): boolean {
     if (this.#sessions.get(nodeId) !== undefined) return true;
     if (typeof host !== 'string' || typeof port !== 'number') return false;
@@ -503,15 +499,15 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
-  /** The record runs ahead of a move, so in the end any node may have the group. */
+  /** The nodes to try: the Raft group's recorded hosts, later all, as it may still be moving. */
   #candidates(group: string, { rounds }: Attempts): readonly string[] {
     if (rounds < ROUNDS_AMONG_HOSTS) return this.#sessions.hostsOf(group);
     return this.#sessions.byNode().map(([nodeId]) => nodeId);
   }
 
-  /** @throws StoreError when the group is known to have no leader */
+  /** Backs off between retry rounds. @throws StoreError when the group is known to be leaderless */
   async #pause({ group, reissue }: Request, attempts: Attempts, deadlineMs: number): Promise<void> {
-    // Ask the next node at once while there are nodes that were not asked yet.
+    // Back off only after all candidate nodes have been tried.
     if (this.#candidates(group, attempts).some((nodeId) => !attempts.failed.has(nodeId))) return;
     const step = this.#outages.nextStep(group, this.#clock.monotonicMs());
     if (step === 'fail') throw attempts.finalError(reissue !== null);
@@ -530,7 +526,7 @@ function isFromLeader(response: SessionResponse): boolean {
   return response.ok || !['NOT_LEADER', 'UNAVAILABLE', 'OUTCOME_UNKNOWN'].includes(response.code);
 }
 
-function tellLogIndex(
+function reportLogIndex(
   request: Request,
   response: SessionResponse,
   attempts: Attempts,
@@ -539,7 +535,7 @@ function tellLogIndex(
   const { logIndex } = response;
   if (logIndex === undefined || options?.onLogIndex === undefined) return;
   if (!response.ok && response.code === 'WRONG_GROUP') return;
-  // The result may be that of an earlier attempt, which holds at an earlier index.
+  // A deduplicated result belongs to an earlier attempt, whose log index is unknown.
   const isKept = request.reissue !== null && attempts.isUncertain;
   options.onLogIndex(isKept || attempts.isRerouted ? null : logIndex);
 }

@@ -6,7 +6,7 @@ import { SettingsPrecedence } from '../view/settings-precedence';
 import { LeaderTable } from './leader-table';
 import type { NodeAddress } from './node-address';
 
-/** How long the session to a removed node stays open for the answers to requests in flight. */
+/** How long the session to a removed node stays open for responses to requests in flight. */
 const RETIRED_MS = 30_000;
 
 /** Sends one request body to one node. It is a `SessionClient`, except in tests. */
@@ -17,7 +17,7 @@ export interface MetadataSession {
 
 interface Entry {
   readonly session: MetadataSession;
-  /** Null for a node of the settings until the cluster tells its address. */
+  /** The address that the cluster has reported; null while we know only the configured one. */
   readonly address: NodeAddress | null;
 }
 
@@ -49,7 +49,7 @@ export class SessionTable {
     this.leaders = new LeaderTable(this.#entries);
   }
 
-  /** The nodes that may hold a group. For a group that the record lacks, these are all. */
+  /** The nodes that may host a Raft group; all nodes when its hosts are not recorded. */
   hostsOf(group: string): string[] {
     const all = [...this.#entries.keys()];
     const others = this.#recorded.filter((node) => !holdsGroup(node, group));
@@ -57,7 +57,7 @@ export class SessionTable {
     return hosts.length > 0 ? hosts : all;
   }
 
-  /** The index groups that the record gives to nodes. None while each node holds all. */
+  /** The index groups that are assigned to specific nodes. Empty while every node hosts all. */
   get spreadGroups(): string[] {
     return [...new Set(this.#recorded.flatMap(({ groups = [] }) => groups))];
   }
@@ -74,8 +74,8 @@ export class SessionTable {
   }
 
   /**
-   * Replaces the list of metadata nodes. A joining node is left out, because it may not answer
-   * yet, unless it has groups of its own.
+   * Replaces the list of metadata nodes. Omits a joining node, which may not respond yet, unless it
+   * has Raft groups of its own.
    */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
     const present = (nodes ?? []).filter(

@@ -55,7 +55,7 @@ export function rpcSessionIssuer(access: RpcAccess): SessionIssuer {
 interface NodeSession {
   readonly incarnation: string;
   current: HeldSession | null;
-  /** The one request for a new key. All shards that need the key wait for it. */
+  /** The key renewal in flight, shared by all shard requests that wait for the key. */
   renewal: Promise<HeldSession> | null;
 }
 

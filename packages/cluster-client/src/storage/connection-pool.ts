@@ -22,12 +22,12 @@ const CONNECT_TIMEOUT_MS = 1_000;
 const WAITERS_MAX = 1_024;
 /** How long a caller waits for one of `connectionsMax` connections. */
 const WAIT_TIMEOUT_MS = 5_000;
-/** What the socket buffers of one connection hold of a shard that counts as sent. */
+/** Most bytes that one connection's socket buffers can hold after they count as sent. */
 const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
 /** The write rate of a hard disk with many streams: 40 MB/s. */
 const DISK_BYTES_PER_MS_MIN = 40_000;
 
-/** Kept-alive connections to one process. */
+/** A pool of keep-alive connections to one storage process. */
 export class ConnectionPool {
   readonly #options: ConnectionPoolOptions;
   readonly #idle: ShardConnection[] = [];
@@ -118,10 +118,7 @@ export class ConnectionPool {
     }
   }
 
-  /**
-   * Moves every deadline. Call this when this process itself was paused: the peers are not at
-   * fault.
-   */
+  /** Extends every deadline after this process was paused, which is not the peers' fault. */
   postpone(byMs: number): void {
     for (const [connection, openedMs] of this.#open) {
       connection.deadlineMs += byMs;

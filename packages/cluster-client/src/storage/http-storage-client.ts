@@ -48,21 +48,21 @@ export interface StorageClientOptions extends RpcAccess {
   readonly logger: Logger;
   /** A node has failed when it accepts and sends no byte for this long; default 3 s. */
   readonly progressTimeoutMs?: number | undefined;
-  /** Time-out for the answer to a written shard, which needs an fsync; default 5 s. */
-  readonly answerTimeoutMs?: number | undefined;
+  /** Timeout for the response to a shard write, which needs an fsync; default 5 s. */
+  readonly responseTimeoutMs?: number | undefined;
   /** Maximum number of connections for one disk. */
   readonly connectionsMax?: number | undefined;
-  /** Default: `IssueSession` over mutual TLS. */
+  /** Fetches a signing key from a storage node. Default: `IssueSession` over mutual TLS. */
   readonly issueSession?: SessionIssuer | undefined;
 }
 
-/** Above what a gateway admits, because each upload keeps a connection to each of its disks. */
+/** Default connection limit per disk. Exceeds a gateway's upload limit: each upload holds one. */
 const CONNECTIONS_OF_DISK_MAX = 4_096;
 const SWEEP_INTERVAL_MS = 200;
 /** Unused pools are closed after this time. */
 const POOL_UNUSED_MAX_MS = 60_000;
 
-/** Stands for the disk in requests for sums, which any worker of a node can serve. */
+/** Placeholder disk id for shard sum requests, which any worker of a node can serve. */
 const ANY_DISK = '0'.repeat(32);
 
 /** A storage client over HTTP/1.1; see `storage-client.ts` for the wire format. */
@@ -70,14 +70,14 @@ export function createStorageClient(options: StorageClientOptions): StorageClien
   return new HttpStorageClient(options);
 }
 
-/** A connection serves one disk, because the disks of a node may be in different processes. */
+/** A connection's target: one disk, since a node's disks may be in different processes. */
 type Destination = Pick<ShardAddress, 'node' | 'diskId'>;
 
 interface ExchangeRequest extends SignedRequest, Destination {
-  /** The memory for the bytes of a shard. Without it, the answer is a document. */
+  /** The buffer that receives shard bytes. If absent, the response body is a small document. */
   readonly shard?: Uint8Array;
   readonly isUnchecked?: boolean | undefined;
-  /** The time that the node may take in addition to the time-out for progress. */
+  /** The time that the node may take in addition to the timeout for progress. */
   readonly workMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -112,7 +112,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         `&size=${attributes.blobSizeBytes}&block=${attributes.blockBytes}${senderOf(address)}`,
       contentLength: shardSizeBytes + checksumTableBytes(shardSizeBytes),
     };
-    const answerTimeoutMs = this.#options.answerTimeoutMs ?? 5_000;
+    const responseTimeoutMs = this.#options.responseTimeoutMs ?? 5_000;
     return new HttpShardWriter({
       pool: this.#poolOf(address),
       signHead: () => this.#headOf(address.node, request),
@@ -123,13 +123,13 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
           method: 'POST',
           target: `${shardPath(address)}?size=${blobSizeBytes}&checksum=${tableChecksum}`,
           contentLength: 0,
-          workMs: answerTimeoutMs,
+          workMs: responseTimeoutMs,
           signal: cancelled,
         }),
       shardSizeBytes,
       nowMs: () => this.#options.clock.monotonicMs(),
       progressTimeoutMs: this.#progressTimeoutMs,
-      answerTimeoutMs,
+      responseTimeoutMs,
       onError: (error) => this.#onError(address.node, error),
       signal,
     });
@@ -215,7 +215,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     return Promise.resolve();
   }
 
-  /** Repeats an idempotent request once when the peer had closed the kept-alive connection. */
+  /** Sends an idempotent request. Retries once after a stale keep-alive connection or key. */
   async #exchange(request: ExchangeRequest): Promise<Buffer> {
     try {
       for (let attempt = 0; ; attempt += 1) {
@@ -227,7 +227,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
         try {
           return await this.#run(pool, connection, head, request);
         } catch (error) {
-          const isLost = hasCode(error, 'UNAVAILABLE') && connection.isUnanswered;
+          const isLost = hasCode(error, 'UNAVAILABLE') && connection.hasNoResponse;
           const isStale = isReused && attempt === 0 && isLost;
           const isSessionOld = attempt === 0 && hasCode(error, 'UNAUTHENTICATED');
           if (isSessionOld) this.#sessions.forget(request.node);
@@ -352,7 +352,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       if (pool.unusedSinceMs() < nowMs - POOL_UNUSED_MAX_MS) this.#pools.delete(key);
     }
     if ([...this.#pools.values()].some(({ isBusy }) => isBusy)) this.#scheduleSweep();
-    // No deadline of a new exchange is shorter than a beat.
+    // When idle, sweep only every `BEAT_MS`: no new exchange has a shorter deadline.
     else if (this.#pools.size > 0) this.#scheduleSweep(untilBeatMs(this.#options.clock));
   }
 }

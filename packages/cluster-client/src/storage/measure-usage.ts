@@ -5,38 +5,38 @@ import type { ListGroupsResponse } from '@azimuth/rpc';
 
 const DISKS_IN_PARALLEL = 16;
 
-/** What a disk says about itself. It reads only counters for this. */
+/** The space usage that a disk reports from its counters. */
 export type DiskUsage = Pick<ListGroupsResponse, 'pgIds' | 'groupBytes' | 'usedBytes'>;
 
 /**
- * Asks each readable disk what it holds. A disk that does not answer, and a group whose disks all
- * do not, keep the bytes that the map has for them.
+ * Queries the usage of each readable disk. An unresponsive disk, and a placement group with only
+ * such disks, keep the values that the map has for them.
  *
- * @param ask returns null when the disk does not answer
+ * @param query returns null when the disk does not respond
  */
 export async function measureUsage(
   map: ClusterMap,
-  ask: (node: StorageNodeEntry, diskId: DiskId) => Promise<DiskUsage | null>,
+  query: (node: StorageNodeEntry, diskId: DiskId) => Promise<DiskUsage | null>,
 ): Promise<Usage> {
   const diskBytes = new Map<DiskId, number>();
   const groupsOfDisk = new Map<DiskId, ReadonlyMap<number, number>>();
   await mapLimited([...map.disks.values()], DISKS_IN_PARALLEL, async ({ diskId, nodeId }) => {
     const node = map.nodes.get(nodeId);
-    const answer =
-      node !== undefined && isDiskReadable(map, diskId) ? await ask(node, diskId) : null;
-    diskBytes.set(diskId, answer?.usedBytes ?? map.usage?.diskBytes.get(diskId) ?? 0);
-    if (answer === null) return;
-    const { pgIds, groupBytes } = answer;
+    const response =
+      node !== undefined && isDiskReadable(map, diskId) ? await query(node, diskId) : null;
+    diskBytes.set(diskId, response?.usedBytes ?? map.usage?.diskBytes.get(diskId) ?? 0);
+    if (response === null) return;
+    const { pgIds, groupBytes } = response;
     groupsOfDisk.set(diskId, new Map(pgIds.map((pgId, at) => [pgId, groupBytes[at] ?? 0])));
   });
   const slotBytes = new Map<number, number>();
   for (const { pgId, slots } of map.groups.values()) {
-    const answers = slots.flatMap((diskId) => groupsOfDisk.get(diskId) ?? []);
-    // The largest slot counts, because the others may lack shards that repair will add.
+    const responses = slots.flatMap((diskId) => groupsOfDisk.get(diskId) ?? []);
+    // Use the largest shard slot, because the others may lack shards that repair will add.
     const bytes =
-      answers.length === 0
+      responses.length === 0
         ? (map.usage?.slotBytes.get(pgId) ?? 0)
-        : Math.max(...answers.map((groups) => groups.get(pgId) ?? 0));
+        : Math.max(...responses.map((groups) => groups.get(pgId) ?? 0));
     if (bytes > 0) slotBytes.set(pgId, bytes);
   }
   return { slotBytes, diskBytes };

@@ -1,4 +1,4 @@
-/** A page of a list, and how to ask for the next one; null after the last page. */
+/** A page of a list. `next` is the cursor of the following page, or null after the last. */
 interface Page<Item, Position> {
   readonly items: readonly Item[];
   readonly next: Position | null;

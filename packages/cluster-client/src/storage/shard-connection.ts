@@ -13,14 +13,14 @@ import type { InPlaceReader, StoreErrorCode } from '@azimuth/common';
  * transfer coding, no trailers, no pipelining. Anything else ends the connection.
  */
 
-/** Just large enough for a response head, because body bytes that arrive here must be copied. */
+/** Size of the buffer for response heads. Small, as body bytes that land in it must be copied. */
 export const SCRATCH_BYTES = 16 * 1024;
 const HEAD_BYTES_MAX = 8 * 1024;
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 export interface ResponseHead {
   readonly status: number;
-  /** Lower-case names. Of a repeated header the last value counts. */
+  /** Headers by lower-case name. For a repeated header, the last value wins. */
   readonly headers: ReadonlyMap<string, string>;
   readonly contentLength: number;
 }
@@ -38,10 +38,7 @@ export interface ResponseReceiver {
   onFailure(error: StoreError): void;
 }
 
-/**
- * Opens a socket. TLS cannot read into a given buffer: then `isInPlace` is false and bytes come as
- * events.
- */
+/** Opens a socket. With TLS, `isInPlace` is false: bytes arrive as events, not in our buffer. */
 export type SocketFactory = (reader: InPlaceReader) => {
   readonly socket: Socket;
   readonly isInPlace: boolean;
@@ -52,11 +49,8 @@ interface Exchange {
   readonly receiver: ResponseReceiver;
   head: ResponseHead | null;
   missingBytes: number;
-  /**
-   * True until the first byte of the response. When a reused connection fails before that, the peer
-   * may have closed it while it was idle.
-   */
-  isUnanswered: boolean;
+  /** True until the first byte of the response arrives. */
+  hasNoResponse: boolean;
 }
 
 export class ShardConnection {
@@ -67,13 +61,11 @@ export class ShardConnection {
   #exchange: Exchange | null = null;
   #failure: StoreError | null = null;
   #canStay = true;
-  #isUnanswered = false;
+  #hasNoResponse = false;
   #isConnected = false;
   readonly #isInPlace: boolean;
   #idleLimitMs = 4_000;
-  /**
-   * When the peer must have made progress, by the owner's clock; Infinity when nothing is awaited.
-   */
+  /** Deadline for the peer's next progress, in monotonic time; Infinity if nothing is awaited. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** The shard bytes that the current exchange has sent. Its owner sets it. */
   sentBytes = 0;
@@ -103,10 +95,7 @@ export class ShardConnection {
     return this.#isConnected;
   }
 
-  /**
-   * True when the connection is idle, healthy, and not so old that the peer may be about to close
-   * it.
-   */
+  /** True when the connection is idle, healthy, and well within the peer's keep-alive timeout. */
   isReusable(nowMs: number): boolean {
     const isFresh = nowMs - this.idleSinceMs < this.#idleLimitMs;
     return this.#exchange === null && this.#failure === null && this.#canStay && isFresh;
@@ -116,14 +105,14 @@ export class ShardConnection {
    * True when the connection failed before the first byte of a response. The peer may have closed
    * it while it was idle.
    */
-  get isUnanswered(): boolean {
-    return this.#isUnanswered;
+  get hasNoResponse(): boolean {
+    return this.#hasNoResponse;
   }
 
   /** Begins an exchange. Send the bytes of the request with `send`. */
   begin(receiver: ResponseReceiver): void {
     this.exchangeCount += 1;
-    this.#exchange = { receiver, head: null, missingBytes: 0, isUnanswered: true };
+    this.#exchange = { receiver, head: null, missingBytes: 0, hasNoResponse: true };
     if (this.#failure !== null) this.#fail(this.#failure);
   }
 
@@ -159,14 +148,11 @@ export class ShardConnection {
   #fail(error: StoreError): void {
     const exchange = this.#exchange;
     this.#exchange = null;
-    this.#isUnanswered = exchange?.isUnanswered ?? false;
+    this.#hasNoResponse = exchange?.hasNoResponse ?? false;
     exchange?.receiver.onFailure(error);
   }
 
-  /**
-   * The buffer that the kernel fills next: the receiver's, or scratch space while a head is
-   * expected.
-   */
+  /** The buffer that the kernel fills next: the receiver's, or scratch space for a head. */
   #nextBuffer(): Uint8Array {
     const exchange = this.#exchange;
     if (exchange === null || exchange.head === null || exchange.missingBytes === 0) {
@@ -189,7 +175,7 @@ export class ShardConnection {
     const exchange = this.#exchange;
     if (this.#failure !== null) return;
     if (exchange === null) throw malformed('bytes outside a response');
-    exchange.isUnanswered = false;
+    exchange.hasNoResponse = false;
     let rest = bytes.subarray(0, count);
     if (exchange.head === null) {
       const afterHead = this.#takeHead(exchange, rest);
@@ -224,7 +210,7 @@ export class ShardConnection {
     const end = all.indexOf(HEAD_END);
     if (end === -1) {
       if (all.length > HEAD_BYTES_MAX) throw malformed('response head too long');
-      // The next read overwrites `bytes`.
+      // Copy the partial head, because the next read overwrites `bytes`.
       this.#headBytes = Buffer.from(all);
       return null;
     }

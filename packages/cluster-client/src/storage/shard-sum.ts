@@ -6,7 +6,7 @@ import type { BlobId, DiskId, StorageNodeEntry } from '@azimuth/placement';
  * One term of a sum of shards. When a repair needs several shards of one zone, a node of that zone
  * adds them up, so that only one stream leaves the zone ("partial parallel repair": Mitra et al.,
  * EuroSys '16). The node reads its own shard and those of nodes near it, and multiplies each by its
- * coefficient over GF(2^8). It answers with the sum, in the wire form of a range of a shard:
+ * coefficient over GF(2^8). It returns the sum, in the wire form of a range of a shard:
  *
  *   GET /sums/<blobId>?offset=&length=&term=…&term=…   → 200, page-aligned offset
  *
@@ -15,15 +15,15 @@ import type { BlobId, DiskId, StorageNodeEntry } from '@azimuth/placement';
  * covers, so nobody on the way can direct the node to another address.
  */
 export interface ShardSumTerm {
-  /** 1 to 255. */
+  /** The shard's multiplier in GF(2^8): 1 to 255. */
   readonly coefficient: number;
   readonly shardIndex: number;
   readonly diskId: DiskId;
-  /** Null for the node that is asked. */
+  /** The node that has the shard; null for the node that computes the sum. */
   readonly node: SumNode | null;
 }
 
-/** The data that is needed to reach a node. */
+/** The identity and address of a storage node that contributes to a shard sum. */
 export type SumNode = Pick<
   StorageNodeEntry,
   'nodeId' | 'incarnation' | 'host' | 'bulkPort' | 'rpcPort'

@@ -14,13 +14,13 @@ export interface ShardWriterOptions {
    * for memory longer than a signature is valid. Asynchronous only while a session key is fetched.
    */
   readonly signHead: () => string | Promise<string>;
-  /** Sends the request that ends this one early, on another connection. */
+  /** Sends, on another connection, the request that truncates this PUT; see `ShardCut`. */
   readonly sendCut: (cut: ShardCut, signal: AbortSignal) => Promise<unknown>;
   readonly shardSizeBytes: number;
   readonly nowMs: () => number;
   readonly progressTimeoutMs: number;
-  /** Time-out for the answer, which comes after an fsync. */
-  readonly answerTimeoutMs: number;
+  /** Timeout for the storage node's response, which comes after an fsync. */
+  readonly responseTimeoutMs: number;
   readonly onError: (error: StoreError) => void;
   readonly signal?: AbortSignal | undefined;
 }
@@ -36,7 +36,7 @@ export class HttpShardWriter implements ShardWriter {
   readonly #options: ShardWriterOptions;
   readonly #checksums: PageChecksums;
   #opening: Promise<ShardConnection> | null = null;
-  readonly #answer: Promise<void>;
+  readonly #response: Promise<void>;
   #settle: { resolve: () => void; reject: (error: StoreError) => void } | null = null;
   #connection: ShardConnection | null = null;
   #unsentHead: string | null = null;
@@ -53,16 +53,16 @@ export class HttpShardWriter implements ShardWriter {
     this.#options = options;
     this.#missingBytes = options.shardSizeBytes;
     this.#checksums = new PageChecksums(options.shardSizeBytes);
-    this.#answer = new Promise((resolve, reject) => {
+    this.#response = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject };
     });
-    this.#answer.catch(noop);
+    this.#response.catch(noop);
     onAbort(options.signal, this.#cancel);
   }
 
   async write(...blocks: Uint8Array[]): Promise<void> {
     this.#throwFailure();
-    // The node may be silent, and an abort must not wait for its session key.
+    // Make the open abortable: fetching a session key from an unresponsive node may hang.
     this.#opening ??= new Promise((resolve, reject) => {
       this.#rejectWrite = reject;
       this.#open().then(resolve, reject);
@@ -87,7 +87,7 @@ export class HttpShardWriter implements ShardWriter {
     if (this.#failure === null) {
       assert(this.#missingBytes === 0, 'finish before the whole shard was written');
     }
-    await this.#answer;
+    await this.#response;
   }
 
   async cut(blobSizeBytes: number): Promise<void> {
@@ -117,10 +117,10 @@ export class HttpShardWriter implements ShardWriter {
           return;
         }
         this.#isSent = this.#missingBytes === 0;
-        const { nowMs, answerTimeoutMs } = this.#options;
+        const { nowMs, responseTimeoutMs } = this.#options;
         if (this.#connection !== null) {
           connection.deadlineMs = this.#isSent
-            ? nowMs() + answerTimeoutMs
+            ? nowMs() + responseTimeoutMs
             : Number.POSITIVE_INFINITY;
         }
         resolve();
@@ -155,7 +155,7 @@ export class HttpShardWriter implements ShardWriter {
 
   #succeed(): void {
     if (!this.#isSent && this.#missingBytes > 0) {
-      this.#fail(unavailable('the node answered before the end of the shard'));
+      this.#fail(unavailable('the node responded before the end of the shard'));
       return;
     }
     const connection = this.#connection;

@@ -21,7 +21,7 @@ import type { ShardSumRequest } from './shard-sum';
  * is the server name.
  *
  * PUT and GET of a shard may add `&sender=`: see {@link ShardAddress.sender}. GET may add
- * `&unchecked`: see {@link ShardRange.isUnchecked}. The answer then has no checksums.
+ * `&unchecked`: see {@link ShardRange.isUnchecked}. The response then has no checksums.
  *
  * Errors carry `x-azimuth-error: <StoreErrorCode>`. Requests carry `x-azimuth-session`,
  * `x-azimuth-expires` and `x-azimuth-mac` = HMAC-SHA-256 under the session key over `method \n
@@ -36,7 +36,7 @@ export interface ShardAddress {
   readonly diskId: DiskId;
   readonly blobId: BlobId;
   readonly shardIndex: number;
-  /** Whose share of the node's memory a transfer uses. Absent for work of the cluster itself. */
+  /** The account whose share of the node's memory is charged. Absent for internal work. */
   readonly sender?: string | undefined;
 }
 
@@ -52,37 +52,31 @@ export interface ShardAttributes {
 }
 
 /**
- * Ends a PUT that is under way. The node stores the bytes that were sent as the shard of a shorter
- * blob, and closes the connection of the PUT.
+ * A request to truncate a shard PUT in flight. The node stores the bytes received so far as the
+ * shard of a shorter blob, and closes the PUT's connection.
  */
 export interface ShardCut {
   /** The size of the shorter blob: the stripes that were sent. */
   readonly blobSizeBytes: number;
-  /** See `PageChecksums.tableChecksum`. */
+  /** CRC-32 of the page checksum table of the bytes that were sent. */
   readonly tableChecksum: number;
 }
 
-/**
- * Writes one shard. Blocks may be views of a pooled buffer, which is free again when `write`
- * resolves.
- */
+/** Writes one shard. Blocks may be views of a pooled buffer, reusable once `write` resolves. */
 export interface ShardWriter {
   /**
    * Sends the next blocks. Resolves when they may be reused and the connection can take more.
    * Rejects when the shard has failed; all later calls reject with the same error.
    */
   write(...blocks: Uint8Array[]): Promise<void>;
-  /**
-   * Sends the page checksums. Resolves when the storage node has confirmed that the shard is
-   * durable.
-   */
+  /** Resolves when the storage node has confirmed that the complete shard is durable. */
   finish(): Promise<void>;
   /**
    * Ends the shard after the blocks that were written, which must be those of the first
    * `blobSizeBytes` of the blob. Resolves when the node has stored the shard of this shorter blob.
    */
   cut(blobSizeBytes: number): Promise<void>;
-  /** Gives up the shard. The node discards the bytes that it has. Never throws. */
+  /** Aborts the write. The node discards the bytes that it has received. Never throws. */
   abort(): void;
 }
 
@@ -100,21 +94,21 @@ export interface ShardRange {
   /** Must be a multiple of the page size. */
   readonly offsetBytes: number;
   readonly lengthBytes: number;
-  /** Nobody verifies the bytes. Only for a caller that does so itself, from end to end. */
+  /** Skips the page checksums. Only for a caller that verifies the bytes end to end. */
   readonly isUnchecked?: boolean | undefined;
 }
 
 export interface ReadShardOptions {
   /**
-   * Lets a node in this process return its own memory, and leave `target` as it is. It then calls
-   * this, and the caller must call `giveBack` once, also when the read fails afterwards.
+   * Enables zero-copy reads: a node in this process may return its own buffer instead of filling
+   * `target`. It then calls this, and the caller must call `giveBack` once, even if the read fails.
    */
   readonly onLent?: ((giveBack: () => void) => void) | undefined;
   readonly target?: Uint8Array | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Reads sums of shards; see `shard-sum.ts`. */
+/** Reads linear combinations of shards for repair; see `shard-sum.ts`. */
 export interface ShardSumReader {
   /**
    * Reads a range as `StorageClient.readShard`, but of a sum that `node` computes. Errors: the
@@ -129,8 +123,8 @@ export interface ShardSumReader {
 }
 
 /**
- * Errors: SHARD_NOT_FOUND, SHARD_CORRUPT, DISK_FULL, DISK_FENCED, DISK_UNKNOWN, UNAVAILABLE,
- * TIMEOUT.
+ * Reads, writes, lists and deletes shards on storage nodes. Errors: SHARD_NOT_FOUND, SHARD_CORRUPT,
+ * DISK_FULL, DISK_FENCED, DISK_UNKNOWN, UNAVAILABLE, TIMEOUT.
  */
 export interface StorageClient {
   openShard(address: ShardAddress, attributes: ShardAttributes, signal?: AbortSignal): ShardWriter;
@@ -149,7 +143,7 @@ export interface StorageClient {
 
   deleteShard(address: ShardAddress, signal?: AbortSignal): Promise<void>;
 
-  /** Shards of one group on one disk, oldest blob first, that come after `afterBlobId`. */
+  /** Lists one placement group's shards on one disk after `afterBlobId`, oldest blob first. */
   listShards(
     node: StorageNodeEntry,
     query: {

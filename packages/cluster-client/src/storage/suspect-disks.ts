@@ -10,10 +10,9 @@ interface Suspicion {
 }
 
 /**
- * Disks that this process saw fail a short time ago. They are asked last. The cluster map does not
- * tell which processes cannot reach each other, so each process keeps its own list. A disk that
- * fails again soon after its suspicion ended is suspected for twice as long, because behind a cut
- * link each trial delays a client until the read is given up.
+ * Disks that this process recently saw fail. They are tried last. The cluster map does not show
+ * partial partitions, so each process keeps its own list. A disk that fails again soon is suspected
+ * for twice as long, because behind a partition each attempt delays a client.
  */
 export class SuspectDisks {
   readonly #clock: Clock;

@@ -15,12 +15,12 @@ import type { ClusterView } from './cluster-view';
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
 /** The bytes of a change that cost no tokens. Nearly all bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
-/** The entry that ends an upload takes about as long for a part as a change for so many bytes. */
+/** The cost of one part when a multipart upload ends, in equivalent bytes of record changes. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
-/** Large uploads that began together also end together, and each may take over two seconds. */
+/** Longest wait to end an upload. Large ones tend to end together, and may each cost over 2 s. */
 const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
-/** How many changes are in flight at a time. */
+/** Most changes in flight, over all accounts. */
 const CHANGES_MAX = 128;
 const CHANGES_OF_ACCOUNT_MAX = 8;
 
@@ -79,7 +79,7 @@ export class ChangeLimiter {
     command: () => Promise<Result>,
     documentOf: () => unknown,
   ): Promise<Result> {
-    // The command has the old text and the new one.
+    // Charge twice the size: the command carries both the old and the new document.
     const costBytes = (): number => 2 * JSON.stringify(documentOf() ?? null).length;
     return this.#run(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
   }

@@ -7,36 +7,30 @@ import type { BucketRecord, IdentityKind, IdentityRecords } from '@azimuth/recor
  * may be read with a stale view. Writes are refused when `ageMs` is above `WATCH_AGE_MAX_MS`.
  */
 export interface ClusterView {
-  /** Throws StoreError UNAVAILABLE until the first answer of the watch. */
+  /** The cluster map. @throws StoreError UNAVAILABLE until the first watch response */
   map(): ClusterMap;
-  /**
-   * The bucket from the watch. When it is not there, the root leader is asked, so that a new bucket
-   * is found at once.
-   */
+  /** Looks up a bucket. A cache miss queries the root leader, so a new bucket is found at once. */
   bucket(name: string, signal?: AbortSignal): Promise<BucketRecord | null>;
-  /** The bucket in the last answer. It asks nobody. */
+  /** Looks up a bucket in the cache only. */
   knownBucket(name: string): BucketRecord | null;
-  /** All buckets of the last answer. Copy them before an `await`. */
+  /** All cached buckets. The iterator is live, so copy it before an `await`. */
   buckets(): Iterable<BucketRecord>;
   /**
    * The names of the buckets that were made, changed or deleted after a version of the map. Null
    * when that is not known: any bucket may have changed then.
    */
   changedBuckets(sinceVersion: number): Iterable<string> | null;
-  /** The documents of the last answer, by name. A change replaces the map. See `Documents`. */
+  /** The cached root group documents, by name. A change replaces the map. See `Documents`. */
   documents(): ReadonlyMap<string, string>;
-  /** The identities of the last answer. Empty unless the view was made `withIdentities`. */
+  /** The cached IAM identities. Empty unless the view was created `withIdentities`. */
   identities(): IdentitySnapshot;
   /** Milliseconds since the root leader last confirmed this view. */
   ageMs(): number;
-  /** True when the last answer said that the cluster has neither requests nor changes. */
-  readonly isQuiet?: boolean;
+  /** True when the root leader last reported the cluster quiesced: no requests or changes. */
+  readonly isQuiesced?: boolean;
   /** Resolves at the next change, after `timeoutMs`, or when `signal` aborts. */
   waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void>;
-  /**
-   * Reports that this process saw the disk fail (refused, reset, time-out). The disk is avoided for
-   * a short time.
-   */
+  /** Reports a failed request to the disk (refused, reset, timeout). It is avoided for a while. */
   reportDiskFailure(diskId: string): void;
   /** True while a reported failure of the disk is recent. */
   isSuspect(diskId: string): boolean;
@@ -61,14 +55,13 @@ export function requireRecentView(
   if (view.ageMs() > ageMaxMs) throw noQuorum();
 }
 
-/** What a node without a recent view waits for; null when it has one. */
+/** Returns the not-ready reason of a node whose cluster view is stale; null when it is recent. */
 export function awaitedView(view: Pick<ClusterView, 'ageMs'>): string | null {
   return view.ageMs() <= WATCH_AGE_MAX_MS ? null : 'the cluster map, which the leader of root has';
 }
 
 /**
- * A gateway counts as cut off, and requests should go to another gateway, when its view is older
- * than this (it reaches no root leader), or when the leader of a group has been silent for longer.
- * The election of a new leader takes less time than this.
+ * A gateway counts as partitioned, and requests should go elsewhere, when its view is older than
+ * this, or a Raft leader has been unresponsive for longer. An election takes less time.
  */
 export const CUT_OFF_AGE_MS = 3_000;

@@ -5,7 +5,7 @@ import type { MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from './cluster-view';
 
 const ATTEMPTS_MAX = 20;
-/** Three quarters of the limit of `SetDocument`, so that the system can still add to a document. */
+/** Size limit of a tenant's document: 3/4 of `SetDocument`'s, so the system can still add. */
 const ACCOUNT_DOCUMENT_BYTES_MAX = 192 * 1024;
 
 export interface DocumentAccess {
@@ -28,16 +28,16 @@ export class RootDocuments<Value> {
     return this.#prefix + name;
   }
 
-  /** A linearizable read. */
+  /** Fetches a document with a linearizable read; null when it does not exist. */
   async read(name: string): Promise<Value | null> {
     return JSON.parse((await this.#text(name)) ?? 'null') as Value | null;
   }
 
   /**
-   * Replaces a document; null removes it. Calls `change` again when another change came first.
+   * Updates a document by compare-and-swap; null removes it. Repeats `change` after a conflict.
    *
-   * @param payerOf returns the id of the account whose share must have room for the change.
-   *   Without one, the change uses the reserve, so no tenant may be able to repeat its growth.
+   * @param payerOf returns the account whose quota is charged. Without one, the change uses the
+   *   system reserve, so no tenant may be able to repeat its growth.
    * @throws the errors of `change` and of the command `SetDocument`
    */
   async update<Next extends Value | null>(
@@ -76,7 +76,7 @@ export class RootDocuments<Value> {
 /** The documents of one kind in the root group, such as the keys of the keyring. */
 export class Documents<Value> extends RootDocuments<Value> {
   readonly #view: DocumentAccess['view'];
-  /** The documents of the last look, and the texts of all kinds that they came from. */
+  /** The view's raw documents from which the cache `#values` was last parsed. */
   #texts: ReadonlyMap<string, string> = new Map();
   #values: ReadonlyMap<string, Value> = new Map();
 
@@ -93,7 +93,7 @@ export class Documents<Value> extends RootDocuments<Value> {
     const own = [...texts]
       .filter(([name]) => name.startsWith(prefix))
       .sort(([a], [b]) => (a < b ? -1 : 1));
-    // Requests wait for this, so a change of one key must not parse the keys of all accounts.
+    // Reuse unchanged values: parsing all documents after each change would stall requests.
     this.#values = new Map(
       own.map(([fullName, text]) => {
         const name = fullName.slice(prefix.length);
@@ -105,7 +105,7 @@ export class Documents<Value> extends RootDocuments<Value> {
     return this.#values;
   }
 
-  /** Asks the leader when the view lacks the document, so that a new one is found at once. */
+  /** Looks up a document. A cache miss queries the leader, so a new one is found at once. */
   async find(name: string): Promise<Value | null> {
     return this.all().get(name) ?? this.read(name);
   }

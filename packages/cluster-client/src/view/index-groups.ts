@@ -5,14 +5,14 @@ import { indexGroupOfKey } from '@azimuth/records';
 
 import type { ClusterView } from './cluster-view';
 
-/** `root` records a split within a second or two. */
+/** Most waits for the view to show an index split, which `root` records in a second or two. */
 const SPLIT_WAITS_MAX = 20;
 const SPLIT_WAIT_MS = 250;
 
 /**
- * The names of all index groups of a cluster. A group that has taken part in a split has the last
- * one in its name, as in `index-0@3`. When it splits again, it refuses that name with WRONG_GROUP.
- * So nobody takes the answers of an old list for those of all groups.
+ * The names of all index groups. A group that has taken part in a split has its last split in its
+ * name, as in `index-0@3`. When it splits again, it rejects that name with WRONG_GROUP. So nobody
+ * mistakes the results of a stale list for those of all groups.
  */
 export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
   return indexGroupNames(map.settings.indexGroups).map((group) => withLastSplit(group, map));
@@ -39,7 +39,7 @@ export function groupAfterSplit(group: string, split: number): string {
   return `${group}@${split}`;
 }
 
-/** Takes a name of {@link indexGroupsOf} apart. `group` is the name of the Raft group. */
+/** Parses a name such as `index-0@3` into the Raft group name and its last split. */
 export function parseIndexGroup(name: string): { readonly group: string; readonly split?: number } {
   const at = name.indexOf('@');
   return at < 0 ? { group: name } : { group: name.slice(0, at), split: Number(name.slice(at + 1)) };

@@ -7,15 +7,13 @@ import type { NodeAddress } from '../metadata/node-address';
  * after it differs from the first reported one.
  */
 export class SettingsPrecedence {
-  readonly #firstSaid = new Map<string, string>();
+  readonly #firstReported = new Map<string, string>();
 
-  /**
-   * @param isReplayed true when the report is from before the start, as in a log that is replayed.
-   */
+  /** True while the reported address is the first one seen. `isReplayed` resets that baseline. */
   isOlderThanSettings({ nodeId, host, port }: NodeAddress, isReplayed = false): boolean {
     const address = `${host}:${port}`;
-    const first = (isReplayed ? undefined : this.#firstSaid.get(nodeId)) ?? address;
-    this.#firstSaid.set(nodeId, first);
+    const first = (isReplayed ? undefined : this.#firstReported.get(nodeId)) ?? address;
+    this.#firstReported.set(nodeId, first);
     return first === address;
   }
 }

@@ -30,7 +30,7 @@ const BACKOFF = { baseMs: 50, maxMs: 500 };
 
 export interface ClusterViewOptions {
   readonly metadata: WatchingMetadataClient;
-  /** Only gateways may ask for identities. */
+  /** True to also watch the IAM identities, which only gateways may do. */
   readonly withIdentities?: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -48,10 +48,7 @@ export function createClusterView(options: ClusterViewOptions): ClosableClusterV
   return view;
 }
 
-/**
- * The map of the last answer. A new map replaces it and no map is ever changed, so readers may keep
- * them.
- */
+/** A cluster view fed by long polls. Its maps are immutable, so readers may keep them. */
 export class WatchedClusterView implements ClosableClusterView {
   readonly #options: ClusterViewOptions;
   #map: ClusterMap | null = null;
@@ -59,9 +56,9 @@ export class WatchedClusterView implements ClosableClusterView {
   readonly #changes = new WatchLog();
   #identities = IdentityTable.of(0, []);
   #documents: ReadonlyMap<string, string> = new Map();
-  /** When we sent the last question, plus the time that it waited. The view cannot be older. */
+  /** Lower bound on when the leader last confirmed the view: the poll's send time plus its wait. */
   #confirmedMs = -Infinity;
-  #isQuiet = false;
+  #isQuiesced = false;
   #isClosed = false;
   #waiting = new Set<() => void>();
   readonly #suspects: SuspectDisks;
@@ -116,8 +113,8 @@ export class WatchedClusterView implements ClosableClusterView {
     return this.#options.clock.monotonicMs() - this.#confirmedMs;
   }
 
-  get isQuiet(): boolean {
-    return this.#isQuiet;
+  get isQuiesced(): boolean {
+    return this.#isQuiesced;
   }
 
   waitForChange(timeoutMs: number, signal?: AbortSignal): Promise<void> {
@@ -152,17 +149,17 @@ export class WatchedClusterView implements ClosableClusterView {
     const { metadata, clock, random, logger, withIdentities = false } = this.#options;
     let failures = 0;
     while (!this.#isClosed) {
-      const askedMs = clock.monotonicMs();
+      const queriedMs = clock.monotonicMs();
       try {
-        // A view that is missing or old needs an answer at once.
+        // Request an immediate response while the view is missing or stale.
         const waitMs = this.ageMs() < WATCH_WAIT_MS / 4 ? WATCH_WAIT_MS : 0;
         const since = this.#map?.version ?? 0;
         const request = { since, waitMs, withIdentities };
         const result = await metadata.watch(request, { timeoutMs: WATCH_TIMEOUT_MS });
-        this.#take(result, askedMs);
+        this.#take(result, queriedMs);
         failures = 0;
       } catch (error) {
-        // Somebody has closed the client.
+        // CANCELLED means that the metadata client was closed.
         if (hasCode(error, 'CANCELLED')) return;
         if (failures === 0)
           logger.warn({ error }, 'cannot watch the cluster map; using the last one');
@@ -172,16 +169,16 @@ export class WatchedClusterView implements ClosableClusterView {
     }
   }
 
-  #take(result: WatchResult, askedMs: number): void {
+  #take(result: WatchResult, queriedMs: number): void {
     const { waitedMs = 0, isQuiet = false } = result;
-    this.#confirmedMs = Math.min(askedMs + waitedMs, this.#options.clock.monotonicMs());
-    this.#isQuiet = isQuiet && result.kind === 'unchanged';
+    this.#confirmedMs = Math.min(queriedMs + waitedMs, this.#options.clock.monotonicMs());
+    this.#isQuiesced = isQuiet && result.kind === 'unchanged';
     if (result.kind === 'unchanged') return;
     const before = this.#map;
     if (result.kind === 'full') {
       this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
-      // The map of another history may have a version that a reader has seen already.
+      // Invalidate all versions seen so far: after a recovery, the map may reuse one of them.
       this.#changes.restart(Math.max(result.version, (before?.version ?? 0) + 1));
       this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
@@ -190,11 +187,11 @@ export class WatchedClusterView implements ClosableClusterView {
       this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
       this.#changeBuckets(result.map, result.version);
-      // What a reader has derived from a bucket may depend on the index groups.
+      // New settings invalidate all per-bucket caches, which may depend on the index groups.
       if (result.map.settings !== undefined) this.#changes.restart(result.version);
       this.#identities = this.#identities.changed(result.map);
     }
-    this.#forgiveRestarted(result.map.nodes, before);
+    this.#clearSuspicions(result.map.nodes, before);
     for (const finish of [...this.#waiting]) finish();
   }
 
@@ -206,10 +203,10 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   /**
-   * The failures of a process say nothing about its successor. The leader seals the reduced groups
-   * when a node returns, so writes would wait until the suspicion ends.
+   * Clears the suspicion on the disks of restarted nodes. The leader seals the reduced placement
+   * groups when a node returns, so writes would otherwise wait until the suspicion expires.
    */
-  #forgiveRestarted(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
+  #clearSuspicions(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
     for (const { nodeId, incarnation } of nodes) {
       if (before?.nodes.get(nodeId)?.incarnation === incarnation) continue;
       for (const disk of this.map().disks.values()) {
@@ -219,7 +216,7 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 }
 
-/** A whole map is a change to one that has only its settings. */
+/** Applies a delta to a cluster map. A full map is a delta to one that has only settings. */
 function changedMap(
   map: Pick<ClusterMap, 'settings'> & Partial<ClusterMap>,
   delta: Omit<ClusterMapDocument, 'settings'> & Partial<ClusterMapDelta>,
@@ -248,7 +245,7 @@ function changed<Key, Entry>(
   nameOf: (entry: Entry) => Key,
   removed: readonly Key[] = [],
 ): ReadonlyMap<Key, Entry> {
-  // What placement has computed stays valid while the parts of the map keep their identity.
+  // Reuse an unchanged table, because placement caches its results by object identity.
   if (before !== undefined && present.length + removed.length === 0) return before;
   const entries = new Map(before);
   for (const key of removed) entries.delete(key);

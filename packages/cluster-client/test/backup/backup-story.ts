@@ -34,7 +34,7 @@ export class BackupStory {
   /** The names of the files that the last backup has read. */
   readonly readFiles = new Set<string>();
   /** Changes the bytes that the metadata node returns. */
-  rot = (bytes: Buffer): Buffer => bytes;
+  corrupt = (bytes: Buffer): Buffer => bytes;
   readonly #ids: string[] = [];
   #nowMs = 1_700_000_000_000;
 
@@ -70,11 +70,13 @@ export class BackupStory {
           group,
           snapshot: { index: 1, term: 1, configuration, files },
         })),
-        lenders: groups.length,
+        sourceCount: groups.length,
         read: (_, fileId, from) => {
           const { name } = files.find((file) => file.id === fileId)!;
           this.readFiles.add(name);
-          return Promise.resolve(this.rot(this.files.get(name)!.subarray(from, from + 1_000_000)));
+          return Promise.resolve(
+            this.corrupt(this.files.get(name)!.subarray(from, from + 1_000_000)),
+          );
         },
       },
     );
@@ -85,7 +87,7 @@ export class BackupStory {
   /** Returns the files of a backup, as a restore reads them. */
   async restore(stores: readonly BackupStore[], id?: string, keys = [KEY]) {
     const backup = await StoredBackup.open(stores, Buffer.concat(keys), { id, clusterId: CLUSTER });
-    await backup.requireWhole();
+    await backup.requireIntact();
     const files = new Map<string, string>();
     for (const file of backup.manifest.groups[0]!.snapshot.files) {
       const pieces: Buffer[] = [];

@@ -36,7 +36,7 @@ function fullAfter(store: BackupStore, writes: number): BackupStore {
 }
 
 describe('a backup', () => {
-  it('returns each file from each copy, and stores nothing in clear', async () => {
+  it('returns each file from each copy, and stores no plaintext', async () => {
     story.files.set('large', Buffer.alloc(CHUNK_BYTES + 7, 'abc'));
     await story.backUp([story.a, story.b]);
     for (const store of [story.a, story.b])
@@ -70,14 +70,14 @@ describe('a backup', () => {
     expect(await story.restore([story.a])).toEqual(story.content);
   });
 
-  it('writes a chunk once that several lenders have at the same time', async () => {
+  it('writes a chunk once that several sourceCount have at the same time', async () => {
     await story.backUp([fullAfter(story.a, 3)], { groups: ['root', 'index-0', 'index-1'] });
     expect(await story.restore([story.a])).toEqual(story.content);
   });
 
-  it('reads from its lenders side by side, and fails only when no write is under way', async () => {
+  it('reads from several nodes concurrently, and fails only when no write is under way', async () => {
     let reads = 0;
-    story.rot = (bytes) => ((reads += 1) === 1 ? Buffer.alloc(0) : bytes);
+    story.corrupt = (bytes) => ((reads += 1) === 1 ? Buffer.alloc(0) : bytes);
     const groups = ['root', 'index-0'];
     await expect(story.backUp([story.a], { groups })).rejects.toThrow('STATE_CORRUPT');
     expect([reads, pathsIn(story.a).length, await findBackups([story.a])]).toEqual([2, 1, []]);
@@ -96,13 +96,13 @@ describe('a backup', () => {
   it.each([
     ['changed', (bytes: Buffer) => Buffer.alloc(bytes.length)],
     ['cut', () => Buffer.alloc(0)],
-  ])('refuses a snapshot with a file that is %s', async (_, rot) => {
-    story.rot = rot;
+  ])('refuses a snapshot with a file that is %s', async (_, corrupt) => {
+    story.corrupt = corrupt;
     await expect(story.backUp([story.a])).rejects.toThrow('STATE_CORRUPT');
     expect(await findBackups([story.a])).toEqual([]);
   });
 
-  it('writes a suspect chunk again when it has rotted', async () => {
+  it('writes a suspect chunk again when it is corrupt', async () => {
     await story.backUp([story.a]);
     flip(pathsIn(story.a, 'chunk')[0]!);
     await story.backUp([story.a], { isSuspect: true });
@@ -123,7 +123,7 @@ describe('a restore', () => {
   ])('refuses a %s that is %s, unless another copy has it', async (prefix, _, damage) => {
     const { id } = await story.backUp([story.a, story.b]);
     damage(pathsIn(story.a, prefix)[0]!);
-    await expect(story.restore([story.a])).rejects.toThrow(`the backup ${id} is damaged`);
+    await expect(story.restore([story.a])).rejects.toThrow(`the backup ${id} is corrupt`);
     expect(await story.restore([story.a, story.b])).toEqual(story.content);
     const backup = await StoredBackup.open([story.a, story.b], KEY, {});
     expect(await backup.verify(pacing)).toMatchObject({
@@ -137,7 +137,7 @@ describe('a restore', () => {
     await story.backUp([story.a]);
     const [older, newer] = pathsIn(story.a, 'backup');
     copyFileSync(older!, newer!);
-    await expect(story.restore([story.a])).rejects.toThrow('is damaged');
+    await expect(story.restore([story.a])).rejects.toThrow('is corrupt');
   });
 
   it('refuses another cluster, and does not guess among several', async () => {
@@ -148,7 +148,7 @@ describe('a restore', () => {
     await expect(StoredBackup.open([story.a], KEY, {})).rejects.toThrow('2 clusters');
   });
 
-  it('needs each root key that has sealed something in the backup, in any order', async () => {
+  it('needs each root key that has encrypted something in the backup, in any order', async () => {
     await story.backUp([story.a], { keys: [OTHER_KEY, KEY] });
     for (const key of [KEY, OTHER_KEY])
       await expect(story.restore([story.a], undefined, [key])).rejects.toThrow('another root key');

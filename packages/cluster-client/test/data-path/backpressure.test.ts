@@ -18,7 +18,7 @@ let stalled: Promise<unknown>[];
 let stall: Promise<void>;
 
 beforeEach(() => {
-  // Room for 24 stripes of uploads.
+  // This arena leaves memory for 24 upload stripes.
   fixture = makeFixture({ arenaBytes: 64 * STRIPE });
   leaving = new AbortController();
   stall = once(leaving.signal, 'abort').then(() => undefined);
@@ -46,7 +46,7 @@ async function stallClients(run: (signal: AbortSignal) => Promise<unknown>): Pro
 
 const stallUploads = () => stallClients((signal) => upload({ readInto: () => stall }, { signal }));
 
-/** Clients that read nothing take all read-ahead memory. */
+/** Exhausts the read-ahead memory with clients that read nothing. */
 async function stallDownloads(): Promise<void> {
   const body = bodyOf(await fixture.write(BODY));
   await stallClients((signal) => fixture.dataPath.read(body, WHOLE, () => stall, signal));

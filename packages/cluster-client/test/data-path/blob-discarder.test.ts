@@ -27,7 +27,7 @@ describe('discarding a blob that nothing will refer to', () => {
 
   it('deletes a shard too that became durable after its deletion had come by', async () => {
     shards.add(0);
-    discarder.discardCutOff(BLOB);
+    discarder.discardAborted(BLOB);
     await discarder.idle();
     expect(shards.size).toBe(0);
     shards.add(3);

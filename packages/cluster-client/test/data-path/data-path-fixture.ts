@@ -230,10 +230,7 @@ export function makeFixture(
   return { clock, view, storage, codec, dataPath, damaged, settle, write, read };
 }
 
-/**
- * A body in pieces. Each piece is overwritten after the sink has returned it, like a socket's
- * buffer.
- */
+/** A body in pieces. Each is overwritten once the sink has returned, like a socket's buffer. */
 export function sourceOf(body: Buffer, pieceBytes: number): ByteSource {
   return {
     async readInto(sink) {

@@ -37,7 +37,7 @@ describe('R5: disks that are marked down', () => {
     expect(storage.reads).toHaveLength(4);
   });
 
-  it('cost one time-out when they are unreachable, and the next read less', async () => {
+  it('cost one timeout when they are unreachable, and the next read less', async () => {
     const { clock, dataPath, readsBack } = await makeOutage({ a0: DEAD, c0: FROZEN, c1: FROZEN });
     for (const limitMs of [4_500, 2_500]) {
       const startedMs = clock.monotonicMs();

@@ -36,7 +36,7 @@ describe('MD5 in lanes', () => {
         );
         theirs.update(chunk);
         ours.update(chunk);
-        // The caller may use its buffer again.
+        // Overwrite the input, as a caller that reuses its buffer would.
         chunk.fill(0);
         if (step < 500 || random.below(10) > 0) continue;
         if (random.below(4) > 0) expect(ours.finish()).toEqual(theirs.digest());

@@ -12,7 +12,7 @@ import type { Clock, StoreErrorCode } from '@azimuth/common';
 /** The behaviour of a disk. The real client reports each of these faults in the same way. */
 export type DiskFault =
   | { readonly kind: 'refuse'; readonly code: StoreErrorCode }
-  /** Accepts and answers nothing until the client's own time-out. */
+  /** The disk neither accepts data nor responds, until the client times out. */
   | { readonly kind: 'frozen' }
   | { readonly kind: 'slow'; readonly delayMs: number }
   /** A write fails after this many bytes. */
@@ -31,7 +31,7 @@ export class MemoryStorage implements StorageClient {
   readonly reads: { readonly key: string; readonly lengthBytes: number }[] = [];
   /** Blocks given to `write` whose promise has not settled. The caller must not change them. */
   readonly lentBlocks = new Set<Uint8Array>();
-  /** Disks that lend their memory to readers, and what they have not got back. */
+  /** The disks that serve zero-copy reads from their own buffers. */
   readonly lenders = new Set<string>();
   readonly loans = new Set<Buffer>();
   readonly #clock: Clock;

@@ -110,7 +110,7 @@ describe('a read of a body that is all in one zone', () => {
     expect(await codeOf(fixture.read(body, 0, sizeBytes))).toBe('ZONE_OUT');
   });
 
-  it('survives a node, and does not call damage or load the loss of a zone', async () => {
+  it('survives a node, and does not call corruption or load the loss of a zone', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(REPLICA_MAX), ONE_ZONE));
     kill(fixture, 'a0');
@@ -132,7 +132,7 @@ describe('a read of a body that is all in one zone', () => {
     expect(await codeOf(fixture.read(body, 0, REPLICA_MAX))).toBe('TOO_FEW_SHARDS');
   });
 
-  it('does not call time-outs, nor what failed a read before, the loss of a zone', async () => {
+  it('does not call timeouts, nor what failed a read before, the loss of a zone', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(REPLICA_MAX), ONE_ZONE));
     // The first failure makes both disks suspect.
@@ -143,7 +143,7 @@ describe('a read of a body that is all in one zone', () => {
     }
   });
 
-  it('goes by what a disk answered last', async () => {
+  it('goes by what a disk returned last', async () => {
     const fixture = makeFixture({ map: MAP });
     const body = bodyOf(await fixture.write(makeBody(REPLICA_MAX), ONE_ZONE));
     kill(fixture, 'a0');

@@ -30,7 +30,7 @@ function start(arenaBytes = 16 * 1024 * 1024): Fixture {
   return makeFixture({ arenaBytes, map: makeMap([makeGroup(1, { k: 4, m: 2 }, ALL_DISKS)]) });
 }
 
-/** The leader notices the loss, and opens the group 21 in the other zones. */
+/** Fails zone c. The leader then opens placement group 21 in the other zones. */
 function loseZoneC({ storage, clock, view }: Fixture, fault = DEAD): void {
   storage.faults.set('c0', fault).set('c1', fault);
   clock.schedule(300, () => (view.current = withoutZoneC(view.current)));
@@ -56,7 +56,7 @@ function write(fixture: Fixture, source: ByteSource, more: Partial<WriteOptions>
   return fixture.settle(fixture.dataPath.write(source, options));
 }
 
-/** Only the shards of these blobs are left on the disks that answer, and no memory is held. */
+/** Expects that the responsive disks hold only these blobs' shards, and no memory is in use. */
 async function expectTidy(fixture: Fixture, blobs: VersionBody['blobs'] = []): Promise<void> {
   await fixture.settle(fixture.dataPath.idle());
   const left = [...fixture.storage.shards.keys()].filter(
@@ -66,7 +66,7 @@ async function expectTidy(fixture: Fixture, blobs: VersionBody['blobs'] = []): P
   expect(fixture.dataPath.memoryBytes()).toEqual({ writing: 0, reading: 0 });
 }
 
-/** M1: the body is whole after the loss of one more zone. */
+/** Expects the body to survive the loss of one more zone (M1 of `StreamedWrite`). */
 async function expectSafe(fixture: Fixture, written: WrittenBody, pgId = 21): Promise<void> {
   expect(written.data).toMatchObject({ blobs: [{ pgId, sizeBytes: BODY.length }], missing: [] });
   expect(written.digests.get('MD5')?.toString('hex')).toBe(md5(BODY));
@@ -92,7 +92,7 @@ describe('a streamed body that loses a zone', () => {
     const fixture = start();
     const source = sourceWith({
       [STRIPE]: () => loseZoneC(fixture),
-      // A rolling restart: c returns, and b goes.
+      // A rolling restart: zone c returns, and zone b goes down.
       [4 * STRIPE]: () => {
         fixture.storage.faults.clear();
         fixture.storage.faults.set('b0', DEAD).set('b1', DEAD);
@@ -151,7 +151,7 @@ describe('a streamed body that loses a zone', () => {
     const target = encryptedDataPath(fixture.dataPath, keys);
     loseZoneC(fixture, { kind: 'die-after', bytes: 2 * BLOCK_BYTES });
     const options = { sizeBytes: text.length, indexSlot: 3, isCompressed: true, target };
-    // It reads the copy back, and compares it.
+    // `rewriteBody` reads the copy back and compares it with the original.
     const copy = await fixture.settle(rewriteBody(fixture.dataPath, stored, options));
     expect(copy).toMatchObject({ blobs: [{ pgId: 21 }], streams: [{ plainBytes: text.length }] });
   });

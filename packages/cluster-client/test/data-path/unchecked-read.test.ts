@@ -13,7 +13,7 @@ const SIZES = [
   ['an erasure code', PLAIN.length],
 ] as const;
 
-/** An encrypted object on disks that all lend their memory. */
+/** Stores an encrypted object on disks that all serve zero-copy reads. */
 async function stored(sizeBytes: number) {
   const fixture = makeFixture();
   const { storage, view } = fixture;
@@ -41,7 +41,7 @@ it.each(SIZES)('reads %s without page checksums, and gives all memory back', asy
   expect([storage.loans.size, dataPath.memoryBytes().reading]).toEqual([0, 0]);
 });
 
-it.each(SIZES)('P4: reports rot in %s, and decodes around it', async (_, size) => {
+it.each(SIZES)('P4: reports corruption in %s, and decodes around it', async (_, size) => {
   const { storage, slots, blobId, damaged, plain, pushed, read } = await stored(size);
   const shardIndex = slots.findIndex((diskId) => diskId.startsWith('a'));
   storage.faults.set(slots[shardIndex]!, { kind: 'corrupt' });
@@ -50,7 +50,7 @@ it.each(SIZES)('P4: reports rot in %s, and decodes around it', async (_, size) =
   expect(new Set(damaged)).toEqual(new Set([`${blobId}/${shardIndex}`]));
 });
 
-it('P4: goes on where it was when it meets rot in the middle of an answer', async () => {
+it('P4: resumes after corruption in the middle of a response', async () => {
   const { storage, slots, blobId, damaged, plain, pushed, read } = await stored(PLAIN.length);
   await read(7, (chunk) => {
     storage.faults.set(slots[1]!, { kind: 'corrupt' });
@@ -60,7 +60,7 @@ it('P4: goes on where it was when it meets rot in the middle of an answer', asyn
   expect(damaged).toContain(`${blobId}/1`);
 });
 
-it('P4: reports the rotten copy also when the second read takes another', async () => {
+it('P4: reports the corrupt copy also when the second read takes another', async () => {
   const { storage, view, slots, blobId, damaged, read } = await stored(100_000);
   const shardIndex = slots.findIndex((diskId) => diskId.startsWith('a'));
   storage.faults.set(slots[shardIndex]!, { kind: 'corrupt' });
@@ -71,7 +71,7 @@ it('P4: reports the rotten copy also when the second read takes another', async 
   expect(damaged).toEqual([`${blobId}/${shardIndex}`]);
 });
 
-it.each(SIZES)('P4: pushes nothing of %s when all disks have rot', async (_, size) => {
+it.each(SIZES)('P4: pushes nothing of %s when all disks are corrupt', async (_, size) => {
   const { storage, slots, pushed, read } = await stored(size);
   for (const diskId of slots) storage.faults.set(diskId, { kind: 'corrupt' });
   await expect(read()).rejects.toMatchObject({ code: 'TOO_FEW_SHARDS' });

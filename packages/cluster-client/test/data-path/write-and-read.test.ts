@@ -148,7 +148,7 @@ describe('a body comes back as it was written', () => {
     expect(fixture.dataPath.memoryBytes().reading).toBe(0);
   });
 
-  it('a damaged shard is reported, once each', async () => {
+  it('a missing or corrupt shard is reported, once each', async () => {
     const fixture = makeFixture();
     const written = await fixture.write(makeBody(STRIPE));
     const blob = written.data.blobs[0]!;
@@ -229,7 +229,7 @@ describe('the acknowledgement rule', () => {
     expect(fixture.view.reported.length).toBeGreaterThan(0);
   });
 
-  it('a straggler is waited for half a second, not until its time-out', async () => {
+  it('a straggler is waited for half a second, not until its timeout', async () => {
     const fixture = makeFixture();
     fixture.storage.faults.set('c0', { kind: 'slow', delayMs: 2_900 });
     fixture.storage.faults.set('c1', { kind: 'slow', delayMs: 2_900 });
@@ -246,7 +246,7 @@ describe('the acknowledgement rule', () => {
     const startedMs = fixture.clock.monotonicMs();
     const buffered = fixture.write(makeBody(2 * STRIPE - 100));
     expect((await buffered).data.blobs[0]).toMatchObject({ pgId: 21, isReduced: true });
-    // Less than the client's time-out of three seconds.
+    // Less than the client's timeout of three seconds.
     expect(fixture.clock.monotonicMs() - startedMs).toBeLessThan(2_000);
   });
 
@@ -510,7 +510,7 @@ describe('nothing is left behind', () => {
 });
 
 describe('slow and frozen nodes', () => {
-  it('a frozen zone delays reads by less than a second, without a time-out', async () => {
+  it('a frozen zone delays reads by less than a second, without a timeout', async () => {
     const fixture = makeFixture();
     const body = makeBody(STRIPE);
     const written = await fixture.write(body);
@@ -538,12 +538,12 @@ describe('slow and frozen nodes', () => {
     }
   });
 
-  it('R4: a shard that is silent is not read a second time into the same memory', async () => {
+  it('R4: a stalled shard is not read a second time into the same memory', async () => {
     const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 1)) });
     const { faults, reads } = fixture.storage;
     const body = makeBody(STRIPE);
     const written = await fixture.write(body);
-    // In the first round too few disks answer, while two reads are still in progress.
+    // In the first round too few disks respond, while two reads are still in progress.
     for (const disk of ['b0', 'b1']) faults.set(disk, { kind: 'frozen' });
     for (const disk of ['a0', 'a1', 'c0']) {
       faults.set(disk, { kind: 'refuse', code: 'UNAVAILABLE' });
@@ -559,7 +559,7 @@ describe('slow and frozen nodes', () => {
     const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 1)) });
     const body = makeBody(REPLICA_MAX + 9_000);
     const written = await fixture.write(body);
-    // Start more reads than stalls may hedge in advance.
+    // Start more stalled reads than the hedge budget's overdraft covers.
     fixture.storage.faults.set('b0', { kind: 'frozen' });
     fixture.clock.schedule(3_000, () => {
       const { current } = fixture.view;
@@ -589,7 +589,7 @@ describe('slow and frozen nodes', () => {
     expect(fixture.storage.reads.length).toBeLessThanOrEqual(200 * 1.05 + 40);
   });
 
-  it('damage on a disk that reads go around is found by its probe', async () => {
+  it('corruption on a disk that reads go around is found by its probe', async () => {
     const fixture = makeFixture({ map: makeMap(makeGroups().slice(0, 1)) });
     const { faults } = fixture.storage;
     const body = makeBody(STRIPE);

@@ -6,13 +6,13 @@ const KEY = Buffer.alloc(32, 7);
 
 async function withKnownKey() {
   const world = { nowMs: 0, calls: 0, failure: null as Error | null };
-  const answer = <Value>(value: Value): Promise<Value> => {
+  const response = <Value>(value: Value): Promise<Value> => {
     world.calls += 1;
     return world.failure === null ? Promise.resolve(value) : Promise.reject(world.failure);
   };
   const server = {
-    generate: () => answer({ plaintext: KEY, wrapped: KEY }),
-    unwrap: () => answer(KEY),
+    generate: () => response({ plaintext: KEY, wrapped: KEY }),
+    unwrap: () => response(KEY),
   };
   const driver = new CachedDriver(server, 300_000, {
     ...systemClock,

@@ -45,9 +45,9 @@ it.each([
   ['aws', 400, { __type: 'com.amazonaws.kms#NotFoundException' }, 'KMS_KEY_NOT_FOUND'],
   ['aws', 400, { __type: 'AccessDeniedException' }, 'KMS_KEY_DISABLED'],
   ['aws', 400, { __type: 'ThrottlingException' }, 'KMS_UNAVAILABLE'],
-] as const)('%s answers %d with %j: %s', async (driver, status, answer, code) => {
+] as const)('%s returns %d with %j: %s', async (driver, status, body, code) => {
   const host = await serve((_, response) => {
-    response.writeHead(status, { location: '/again' }).end(JSON.stringify(answer));
+    response.writeHead(status, { location: '/again' }).end(JSON.stringify(body));
   });
 
   await expect(unwrapAt(driver, host)).rejects.toMatchObject({ code });

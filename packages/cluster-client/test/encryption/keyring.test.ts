@@ -95,7 +95,7 @@ it('destroys a key and its aliases at its date, and not before', async () => {
     deletionMs: 100,
   }));
   expect(await kms.keyring.maintain(99, noLock)).toEqual([]);
-  // A recovery window of eight days is a day longer than the shortest wait.
+  // An eight-day recovery window delays key deletion by one day beyond the minimum of seven.
   expect(await kms.keyring.maintain(100, noLock, 8 * 86_400_000)).toEqual([]);
   expect(await kms.keyring.maintain(100, noLock)).toEqual([key.keyId]);
   expect(kms.keyring.aliases.all().size).toBe(0);
@@ -120,14 +120,14 @@ it('rotates a key once in its period, and still decrypts', async () => {
   expect(await kms.decrypt(ciphertext, {})).toEqual(SECRET);
 });
 
-it('E-11: another root key opens and adds nothing, until the keyring is resealed', async () => {
+it('E-11: another root key unwraps and adds nothing, until the keyring is rewrapped', async () => {
   const { node } = await openCluster();
   const key = await node(OLD).kms.keyring.create(NEW_KEY);
   const ciphertext = await node(OLD).kms.encrypt(key, SECRET, {});
   await expect(node(NEW).kms.decrypt(ciphertext, {})).rejects.toThrow('root key');
   await expect(node(NEW).kms.keyring.create(NEW_KEY)).rejects.toThrow('root key');
   const { keyring } = node(NEW, OLD).kms;
-  await keyring.change(key.keyId, (each) => keyring.resealed(each));
+  await keyring.change(key.keyId, (each) => keyring.rewrapped(each));
   expect(await node(NEW).kms.decrypt(ciphertext, {})).toEqual(SECRET);
   await expect(node(OLD).kms.decrypt(ciphertext, {})).rejects.toThrow('root key');
 });
@@ -143,7 +143,7 @@ it('many changes to one key at once never conflict with each other', async () =>
   expect(commands).toHaveBeenCalledTimes(50);
 });
 
-it('the new bucket keys of a large bucket are paced, and a write can go without one', async () => {
+it('the new bucket keys of a large bucket are rate-limited, and a write can go without one', async () => {
   const { metadata, node, object } = await openCluster();
   const { name, bucketId } = object.bucket;
   const document = JSON.stringify('x'.repeat(250_000));

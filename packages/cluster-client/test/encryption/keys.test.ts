@@ -13,8 +13,8 @@ function rootKeyOf(held: Names, needed: readonly string[] | null): RootKey {
   );
 }
 
-const sealingOf = (held: Names, needed: Names | null): Buffer =>
-  rootKeyOf(held, needed && rootKeyOf(needed, null).held).sealing();
+const encryptionKeysOf = (held: Names, needed: Names | null): Buffer =>
+  rootKeyOf(held, needed && rootKeyOf(needed, null).held).encryptionKeys();
 
 it.each<[Names, Names | null, Names]>([
   [['new', 'old'], ['old'], ['old']],
@@ -24,16 +24,16 @@ it.each<[Names, Names | null, Names]>([
     ['new', 'old'],
   ],
   [['new'], null, ['new']],
-])('R1: a node with %j, in a cluster that needs %j, seals with %j', (held, needed, sealing) => {
-  expect(sealingOf(held, needed)).toEqual(Buffer.concat(sealing.map((name) => KEYS[name])));
+])('R1: a node with %j, in a cluster that needs %j, encrypts with %j', (held, needed, expected) => {
+  expect(encryptionKeysOf(held, needed)).toEqual(Buffer.concat(expected.map((name) => KEYS[name])));
 });
 
 it.each<[Names, Names | null]>([
   [['new'], ['old']],
   [['new'], ['new', 'old']],
   [[], null],
-])('R2: a node with %j, in a cluster that needs %j, seals nothing', (held, needed) => {
-  expect(() => sealingOf(held, needed)).toThrow('KMS_UNAVAILABLE');
+])('R2: a node with %j, in a cluster that needs %j, encrypts nothing', (held, needed) => {
+  expect(() => encryptionKeysOf(held, needed)).toThrow('KMS_UNAVAILABLE');
 });
 
 it.each(['SSE-KMS', 'DSSE-KMS'] as const)('E-5: an opaque ETag of %s hides the MD5', (mode) => {

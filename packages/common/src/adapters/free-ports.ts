@@ -6,8 +6,8 @@ import { StoreError } from '../store-error';
 import { listenOn } from './system-network';
 
 /**
- * Below the ephemeral port range of Linux, so that outgoing connections cannot take these ports.
- * Blocks do not begin at round numbers, because people choose those.
+ * Start of the searched ports. They lie below Linux's ephemeral range, so outgoing connections
+ * cannot take them. Blocks do not begin at round numbers, because people choose those.
  */
 const PORT_MIN = 10_037;
 const BLOCK_PORTS = 100;
@@ -22,8 +22,7 @@ export interface PortSearch {
 
 /**
  * Finds `count` free ports in adjacent blocks of 100, in ascending order. This process listens on
- * the first port of each block until it ends. So no other search takes the ports, even while their
- * user is stopped.
+ * each block's first port until it exits, so no other search takes the ports while they are unused.
  *
  * @throws StoreError OVERLOADED when there are not enough free ports.
  */
@@ -36,7 +35,7 @@ export async function findFreePorts(count: number, search: PortSearch): Promise<
   throw new StoreError('OVERLOADED', { reason: `cannot find ${count} free ports` });
 }
 
-/** Returns null when one of the ports is taken. */
+/** Claims `count` ports in the blocks starting at `first`; null when one of them is taken. */
 async function claim(first: number, count: number, search: PortSearch): Promise<number[] | null> {
   const guards: Server[] = [];
   const ports: number[] = [];

@@ -6,7 +6,7 @@ import * as zlib from 'node:zlib';
 /** Compresses `plain` into one gzip member. */
 export const gzip: (plain: Buffer | string) => Promise<Buffer> = promisify(zlib.gzip);
 
-/** Rejects for corrupt input, and when the result would exceed `maxOutputLength` bytes. */
+/** Decompresses gzip. Rejects for corrupt input, or a result above `maxOutputLength` bytes. */
 export const gunzip: (packed: Buffer, limits: { maxOutputLength: number }) => Promise<Buffer> =
   promisify(zlib.gunzip);
 

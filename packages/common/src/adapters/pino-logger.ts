@@ -10,7 +10,7 @@ const UNWRITTEN_BYTES_MAX = 256 * 1024;
  * full, log lines are lost, but the process continues.
  */
 export function createLogger(level: LogLevel, fields: LogFields): Logger {
-  // Synchronous, because an asynchronous destination retries the rest at exit until there is room.
+  // Log synchronously: on a full disk, an asynchronous destination retries forever at exit.
   const output = pino.destination({ dest: 1, sync: true, maxLength: UNWRITTEN_BYTES_MAX });
   output.on('error', () => undefined);
   return pino(

@@ -1,8 +1,6 @@
 import { randomBytes, randomFillSync } from 'node:crypto';
 
-/**
- * A call to the operating system costs 10 µs for any size, so one call fills a pool for many ids.
- */
+/** Size of the random byte pool. A system call costs 10 µs for any size, so it is amortized. */
 const POOL_BYTES = 4096;
 const POOLED_BYTES_MAX = 64;
 const pool = Buffer.allocUnsafeSlow(POOL_BYTES);

@@ -5,7 +5,7 @@ import type { FileStats, FileSystem, OpenFile, OpenMode } from '../files/file-sy
 import { DIRECT_ALIGNMENT_BYTES, isSystemError } from '../files/file-system';
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
-/** Undefined on systems without this flag. */
+/** The flag for direct I/O; undefined on systems without it. */
 const { O_DIRECT } = fs.constants as { readonly O_DIRECT?: number };
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
@@ -65,8 +65,8 @@ export const systemFiles: FileSystem = {
 };
 
 /**
- * Uses plain descriptors and callbacks. A FileHandle costs an extra object and promise for each
- * call, which is measurable because each run of shard pages needs a call.
+ * An open file on a raw descriptor, with callbacks. A FileHandle would cost an extra object and
+ * promise per call, which is measurable because each run of shard pages needs a call.
  */
 class SystemFile implements OpenFile {
   readonly #descriptor: number;
@@ -155,7 +155,7 @@ class SystemFile implements OpenFile {
     await closeDescriptor(this.#descriptor);
   }
 
-  /** A call after `close` would hit whichever file or socket has the descriptor's number by then. */
+  /** Throws EBADF after `close`, since another file or socket may reuse the descriptor number. */
   #requireOpen(): void {
     if (this.#closed !== null) throw Object.assign(new Error('file closed'), { code: 'EBADF' });
   }
@@ -168,7 +168,7 @@ class SystemFile implements OpenFile {
         if (error == null) resolve(result as Result);
         else reject(error);
       });
-      // Counted afterwards, because `start` throws for invalid arguments.
+      // Count the call only now, because `start` throws for invalid arguments.
       this.#pendingCount++;
     });
   }
@@ -185,7 +185,7 @@ function statsOf(stats: fs.BigIntStats): FileStats {
   };
 }
 
-/** Writes random bytes: holes would occupy nothing, and a file system may compress other bytes. */
+/** Resizes a file, padding with random bytes: holes and compressible data reserve no space. */
 function allocate(descriptor: number, sizeBytes: number): void {
   let at = fs.fstatSync(descriptor).size;
   if (at > sizeBytes) fs.ftruncateSync(descriptor, sizeBytes);
@@ -233,8 +233,8 @@ function call<Result = void>(start: (callback: Callback<Result>) => void): Promi
 }
 
 /**
- * Checks offsets and lengths. Only the offset of a buffer within its memory is known here;
- * the caller guarantees that the memory itself starts at a page boundary.
+ * True when offsets and lengths are aligned for direct I/O. Memory addresses are not visible here,
+ * so the caller guarantees that each underlying buffer starts at a page boundary.
  */
 function isAligned(buffers: readonly Uint8Array[], position: number): boolean {
   const isMultiple = (value: number): boolean => value % DIRECT_ALIGNMENT_BYTES === 0;

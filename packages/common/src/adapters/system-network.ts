@@ -51,7 +51,7 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
   // Without a host, Node binds `::`, or `0.0.0.0` on a machine without IPv6.
   const address = host === ALL_ADDRESSES ? { port } : { host, port };
   return new Promise((resolve, reject) => {
-    // It stays, because a failed accept (EMFILE) must not crash the process.
+    // This listener is never removed, so that a failed accept (EMFILE) cannot crash the process.
     server.on('error', reject);
     server.listen(path === undefined ? { ...address, backlog: BACKLOG } : { path }, resolve);
   });

@@ -9,7 +9,7 @@ import { isResourceExhaustion } from '../process/resource-exhaustion';
 import { createLogger } from './pino-logger';
 import { descriptorLimit, usableMachine } from './usable-machine';
 
-/** Enough to reopen a disk, or a small metadata node. */
+/** Free file descriptors needed to reopen a disk, or a small metadata node. */
 const SPARE_DESCRIPTORS = 32;
 /**
  * How often the delay of the event loop is sampled. Each sample wakes the process: at the default

@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 
 import type { Machine } from '../process/process';
 
-/** What this process may use. Node 20 does not count the CPU limit of a container. */
+/** Returns the usable CPU and memory, with cgroup limits: Node 20 ignores the CPU limit. */
 export function usableMachine(): Machine {
   const limits = cgroupLimits(readOrEmpty);
   return {
@@ -13,7 +13,7 @@ export function usableMachine(): Machine {
   };
 }
 
-/** The lowest hard limit of the supported systems that have no `/proc`: `OPEN_MAX` of macOS. */
+/** The descriptor limit assumed without `/proc`: macOS's `OPEN_MAX`, the lowest supported. */
 const ASSUMED_DESCRIPTOR_LIMIT = 10_240;
 
 /**
@@ -43,7 +43,7 @@ export function cgroupLimits(read: (path: string) => string): Machine {
     const limits = directories.map((directory) =>
       limitIn((name) => read(posix.join(directory, name)).split(' ').map(Number)),
     );
-    // No limit reads as `max` or -1.
+    // Skip unlimited cgroups, whose files contain `max` or -1.
     return Math.min(...limits.filter((limit): limit is number => limit !== undefined && limit > 0));
   };
   const ratio = ([quota = 0, period = 0]: readonly number[]): number => quota / period;

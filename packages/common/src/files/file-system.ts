@@ -8,7 +8,7 @@
  * Methods that end in `Sync` block the thread. They are for startup and for small state files.
  */
 export interface FileSystem {
-  /** @param permissions of a new file. Default: 0o600. */
+  /** Opens a file. `permissions` apply to a new file; default 0o600. */
   open(path: string, mode: OpenMode, permissions?: number): Promise<OpenFile>;
   readFile(path: string): Promise<Buffer>;
   readFileSync(path: string): Buffer;
@@ -25,7 +25,7 @@ export interface FileSystem {
 
   stat(path: string): Promise<FileStats>;
   statSync(path: string): FileStats;
-  /** False also when the path cannot be examined. */
+  /** True when the path exists; false also when it cannot be examined. */
   existsSync(path: string): boolean;
   realpath(path: string): Promise<string>;
   readlink(path: string): Promise<string>;
@@ -48,7 +48,7 @@ export interface FileSystem {
   rmdir(path: string): Promise<void>;
   rm(path: string, options?: RmOptions): Promise<void>;
   rmSync(path: string, options?: RmOptions): void;
-  /** Makes the names in a directory durable. An error with `syscall: 'open'` has lost nothing. */
+  /** Fsyncs a directory. An error with `syscall: 'open'` is not a failed sync: nothing is lost. */
   syncDirectory(path: string): Promise<void>;
   /** Makes the content of a file, or the names in a directory, durable. */
   fsyncSync(path: string): void;

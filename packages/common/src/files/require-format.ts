@@ -1,8 +1,8 @@
 import { StoreError } from '../store-error';
 
 /**
- * Refuses stored data whose format this build cannot read. Call it only after the checksum of the
- * data has passed, so that damage is not taken for another format.
+ * Rejects stored data whose format this build cannot read. Verify the data's checksum first, so
+ * that corruption is not mistaken for another format.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -16,7 +16,7 @@ export function requireFormat(what: string, found: unknown, expected: number): v
   });
 }
 
-/** The refusal of data that only a later release may use. `how` says how that shows. */
+/** Returns the error for data from a newer release. `how` names the evidence, such as a format. */
 export function newerRelease(what: string, how: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', {
     reason: `${what} is from a newer release of Azimuth: it has ${how}`,

@@ -11,5 +11,5 @@ export function dropHttpConnection(socket: Socket): void {
   socket.destroy();
 }
 
-/** The result of a callback with which llhttp gives up. */
+/** The callback result that makes llhttp, Node's HTTP parser, abort. */
 const LLHTTP_ERROR = -1;

@@ -5,7 +5,7 @@ import type { Clock } from '../clock';
 import { offAbort, onAbort } from '../on-abort';
 import { StoreError } from '../store-error';
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: Buffer;
@@ -18,42 +18,42 @@ export interface StreamedBody {
 }
 
 export interface HttpLimits {
-  /** For the whole exchange, from the connection to the last byte of the answer. */
+  /** Timeout of the entire exchange, from connecting to the last byte of the response. */
   readonly timeoutMs: number;
   /**
-   * Counts only the time in which the peer neither takes nor sends a byte, as a frozen process
-   * whose kernel keeps the connection open. For bodies that may take any time.
+   * True to apply `timeoutMs` only to periods in which the peer neither reads nor sends a byte,
+   * like a frozen process whose connection stays open. For bodies that may take any time.
    */
   readonly isIdleTimeout?: boolean;
-  /** Default: 64 MiB. */
-  readonly answerBytesMax?: number | undefined;
-  /** Resolves at the status line, with an empty body. The rest gets a moment to arrive. */
-  readonly ignoresAnswerBody?: boolean;
-  /** Takes the body of an answer below 300 as it arrives, whatever its size. Its errors end it. */
-  readonly answerSink?: ByteSink | undefined;
-  /** Gets the head of such an answer before `answerSink` gets a byte. It must not throw. */
-  readonly onAnswer?: ((head: Omit<HttpAnswer, 'body'>) => void) | undefined;
+  /** Size limit of a buffered response body. Default: 64 MiB. */
+  readonly responseBytesMax?: number | undefined;
+  /** True to resolve at the response head, with an empty body. The body is drained briefly. */
+  readonly ignoresResponseBody?: boolean;
+  /** Streams the body of a 2xx response, of any size. A sink error fails the exchange. */
+  readonly responseSink?: ByteSink | undefined;
+  /** Receives a 2xx response's head before `responseSink` gets a byte. Must not throw. */
+  readonly onResponse?: ((head: Omit<HttpResponse, 'body'>) => void) | undefined;
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
 }
 
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
-/** The caller has gone on, so a peer that is slow to end its answers would collect sockets. */
+const RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
+/** How long an ignored response body may drain, so that a slow peer cannot pile up sockets. */
 const IGNORED_BODY_MS_MAX = 100;
 
 /**
- * Sends the body of a request that was opened, and receives the answer. An answer that comes before
- * the end of the body, such as a refusal, ends the request. Errors: those of `sendHttp`.
+ * Sends the body of an opened HTTP request, and receives the response. An early response, such as a
+ * rejection, ends the request. Errors: those of `sendHttp`.
  */
 export class Exchange {
   readonly #request: ClientRequest;
   readonly #limits: HttpLimits;
   readonly #clock: Clock;
-  readonly #answer: Promise<HttpAnswer>;
-  /** Null when the exchange has ended. */
-  #settle: { resolve(answer: HttpAnswer): void; reject(error: unknown): void } | null = null;
+  readonly #response: Promise<HttpResponse>;
+  /** Settles the response promise; null once the exchange has ended. */
+  #settle: { resolve(response: HttpResponse): void; reject(error: unknown): void } | null = null;
   #isBodySent = false;
-  #isAnswering = false;
+  #hasResponseBegun = false;
   #stopSource: ((reason: Error) => void) | null = null;
   /** The start of the time that counts for the timeout. Null while the peer waits for us. */
   #sinceMs: number | null;
@@ -63,12 +63,12 @@ export class Exchange {
     this.#request = request;
     this.#limits = limits;
     this.#clock = limits.clock;
-    this.#answer = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
+    this.#response = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     this.#sinceMs = this.#clock.monotonicMs();
     this.#cancelTimer = this.#clock.schedule(limits.timeoutMs, this.#checkTime);
     onAbort(limits.signal, this.#cancel);
-    // Afterwards, the response says whether it is complete.
-    request.on('error', (error) => this.#isAnswering || this.#fail(connectionError(error)));
+    // Ignore request errors once the response has begun: it reports its own truncation.
+    request.on('error', (error) => this.#hasResponseBegun || this.#fail(connectionError(error)));
     request.on('response', (response) => {
       try {
         this.#receive(response);
@@ -78,14 +78,16 @@ export class Exchange {
     });
   }
 
-  run(body: Buffer | StreamedBody | undefined): Promise<HttpAnswer> {
+  run(body: Buffer | StreamedBody | undefined): Promise<HttpResponse> {
     if (body === undefined || Buffer.isBuffer(body)) {
       this.#isBodySent = true;
       this.#request.end(body);
     } else {
-      void this.#stream(body).catch((error: unknown) => this.#isAnswering || this.#fail(error));
+      void this.#stream(body).catch(
+        (error: unknown) => this.#hasResponseBegun || this.#fail(error),
+      );
     }
-    return this.#answer;
+    return this.#response;
   }
 
   async #stream({ sizeBytes, source }: StreamedBody): Promise<void> {
@@ -103,11 +105,11 @@ export class Exchange {
     this.#request.end();
   }
 
-  /** Resolves when the system has taken the bytes, because the source uses the memory again. */
+  /** Writes a chunk. Resolves once the kernel has it, because the source reuses the buffer. */
   #write(chunk: Uint8Array): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#stopSource = reject;
-      if (this.#settle === null || this.#isAnswering) {
+      if (this.#settle === null || this.#hasResponseBegun) {
         this.#stop();
         return;
       }
@@ -121,47 +123,47 @@ export class Exchange {
   }
 
   #receive(response: IncomingMessage): void {
-    this.#isAnswering = true;
+    this.#hasResponseBegun = true;
     this.#stop();
     this.#waitFor('peer');
-    const { answerBytesMax = ANSWER_BYTES_MAX, ignoresAnswerBody = false } = this.#limits;
+    const { responseBytesMax = RESPONSE_BYTES_MAX, ignoresResponseBody = false } = this.#limits;
     const { statusCode: status = 0, headers } = response;
-    if (ignoresAnswerBody) {
+    if (ignoresResponseBody) {
       this.#settle?.resolve({ status, headers, body: Buffer.alloc(0) });
       this.#cancelTimer();
       this.#cancelTimer = this.#clock.schedule(IGNORED_BODY_MS_MAX, this.#cancel);
     }
-    const sink = status < 300 ? this.#limits.answerSink : undefined;
-    if (sink !== undefined) this.#limits.onAnswer?.({ status, headers });
+    const sink = status < 300 ? this.#limits.responseSink : undefined;
+    if (sink !== undefined) this.#limits.onResponse?.({ status, headers });
     const chunks: Buffer[] = [];
     let bytes = 0;
     let taking: Promise<void> | undefined;
     response.on('data', (chunk: Buffer) => {
       this.#waitFor('peer');
       if (sink !== undefined) {
-        taking = this.#hand(chunk, sink, response);
+        taking = this.#forward(chunk, sink, response);
         return;
       }
       bytes += chunk.length;
-      if (bytes > answerBytesMax) {
-        this.#fail(new StoreError('OVERLOADED', { reason: 'the answer is too long' }));
+      if (bytes > responseBytesMax) {
+        this.#fail(new StoreError('OVERLOADED', { reason: 'the response is too long' }));
       } else {
         chunks.push(chunk);
       }
     });
     response.on('error', (error) => this.#fail(connectionError(error)));
-    response.on('aborted', () => this.#fail(unavailable('the answer was cut short')));
+    response.on('aborted', () => this.#fail(unavailable('the response was truncated')));
     const finish = (): void => {
       this.#settle?.resolve({ status, headers, body: Buffer.concat(chunks) });
       this.#end();
-      // The connection cannot be used again, because the rest of the body would follow.
+      // A connection with an unfinished request body cannot be reused.
       if (!this.#isBodySent) this.#request.destroy();
     };
     response.on('end', () => (taking === undefined ? finish() : void taking.then(finish)));
   }
 
-  /** Stops the peer until the sink has taken the chunk. Never rejects. */
-  async #hand(chunk: Buffer, sink: ByteSink, response: IncomingMessage): Promise<void> {
+  /** Passes a chunk to the sink, pausing the response until it is consumed. Never rejects. */
+  async #forward(chunk: Buffer, sink: ByteSink, response: IncomingMessage): Promise<void> {
     try {
       const taken = sink(chunk);
       if (taken === undefined) return;
@@ -203,7 +205,7 @@ export class Exchange {
     this.#stop();
   }
 
-  /** Ends the wait of the source of the body, if it still waits. */
+  /** Rejects the request body's pending write, if any, so that its source stops. */
   #stop(): void {
     this.#stopSource?.(unavailable('the request has ended'));
   }
@@ -213,7 +215,7 @@ function unavailable(reason: string, cause?: Error): StoreError {
   return new StoreError('UNAVAILABLE', { reason }, cause);
 }
 
-/** When all addresses of a name refuse, Node's error has a code but no message. */
+/** Wraps a socket error. When all addresses of a name refuse, it has a code but no message. */
 function connectionError(error: NodeJS.ErrnoException): StoreError {
   return unavailable(error.message || String(error.code), error);
 }

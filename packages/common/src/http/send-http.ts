@@ -2,12 +2,12 @@ import type { RequestOptions } from 'node:https';
 
 import type { Network } from '../network';
 import { Exchange } from './exchange';
-import type { HttpAnswer, HttpLimits, StreamedBody } from './exchange';
+import type { HttpResponse, HttpLimits, StreamedBody } from './exchange';
 
-/** `path` replaces the path and query of the URL, and is sent as it is. */
+/** The options of `sendHttp`. `path` replaces the URL's path and query, and is sent verbatim. */
 export interface HttpRequest extends HttpLimits, Pick<RequestOptions, 'method' | 'path'> {
   readonly network: Network;
-  /** With lowercase names. */
+  /** Request headers, with lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | StreamedBody;
   /** How to connect: the pool (`agent`), the trusted certificates (`ca`), the DNS `lookup`. */
@@ -15,14 +15,14 @@ export interface HttpRequest extends HttpLimits, Pick<RequestOptions, 'method' |
 }
 
 /**
- * The client for all outgoing HTTP except shards. It sends a request once and follows no redirect,
- * which could lead to an address that the caller would not ask. Resolves for every status.
+ * The client for all outgoing HTTP except shards. It neither retries nor follows redirects, which
+ * could lead to an address that the caller has not vetted. Resolves for every status.
  *
- * @throws StoreError UNAVAILABLE when the connection is refused, reset or cut short, with Node's
- *   error as its cause; TIMEOUT; OVERLOADED when the answer is too long; CANCELLED when `signal`
- *   aborts. Errors of the source of the body are thrown unchanged.
+ * @throws StoreError UNAVAILABLE when the connection is refused, reset or truncated, with Node's
+ *   error as its cause; TIMEOUT; OVERLOADED when the response is too long; CANCELLED when `signal`
+ *   aborts. Errors of the body's source are thrown unchanged.
  */
-export async function sendHttp(target: URL | string, request: HttpRequest): Promise<HttpAnswer> {
+export async function sendHttp(target: URL | string, request: HttpRequest): Promise<HttpResponse> {
   const url = typeof target === 'string' ? new URL(target) : target;
   const { method, path = url.pathname + url.search, body, connection } = request;
   const headers = {

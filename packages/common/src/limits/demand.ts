@@ -14,7 +14,7 @@ export class Demand {
   readonly #clock: Clock;
   readonly #index: number;
   readonly #topic: Topic<readonly [key: string, index: number], void>;
-  /** By key and worker: its last announcement. */
+  /** When each worker last announced that it uses a rate, by key and worker index. */
   readonly #announcedMs = new Map<string, Map<number, number>>();
 
   constructor(

@@ -10,7 +10,7 @@ export interface FairSemaphoreOptions {
   /** Names the limit in the errors of `acquireOrThrow` and `requireAny`. */
   readonly name?: string;
   readonly permits: number;
-  /** The part of the permits that others leave which one account may hold. Default: a half. */
+  /** The fraction of the permits not held by others that one account may hold. Default: 1/2. */
   readonly share?: number | ((account: string) => number);
   /**
    * How many callers of one holder may wait; twice as many for all members of an account together.
@@ -46,11 +46,11 @@ interface Waiter {
   readonly begin: () => void;
 }
 
-/** The waiting callers of one holder and of its members. */
+/** The waiting callers of one account or member (such as an access key), with its subqueues. */
 class Queue {
-  /** Those of the holder itself, in order. */
+  /** The callers that wait at this level rather than in a subqueue, oldest first. */
   readonly waiters = new Set<Waiter>();
-  /** The member whose last turn is longest ago is first. No queue is empty. */
+  /** The non-empty subqueues by member, least recently served first. */
   readonly members = new Map<string, Queue>();
   size = 0;
   /** Monotonic time at which a caller with a timeout last got its permits. */
@@ -63,15 +63,15 @@ class Queue {
     else getOrAdd(this.members, level, () => new Queue()).add(waiter, rest);
   }
 
-  delete(waiter: Waiter, [level, ...rest]: readonly string[], hadTurn: boolean): void {
+  delete(waiter: Waiter, [level, ...rest]: readonly string[], wasServed: boolean): void {
     this.size -= 1;
     if (level === undefined) {
       this.waiters.delete(waiter);
       return;
     }
     const member = required(this.members.get(level), 'queue');
-    member.delete(waiter, rest, hadTurn);
-    if (hadTurn || member.size === 0) this.members.delete(level);
+    member.delete(waiter, rest, wasServed);
+    if (wasServed || member.size === 0) this.members.delete(level);
     if (member.size > 0) this.members.set(level, member);
   }
 
@@ -81,10 +81,10 @@ class Queue {
 }
 
 /**
- * A counting semaphore at which accounts take turns. See docs/operations/shared-limits.md.
+ * A counting semaphore with fair queuing among accounts. See docs/operations/shared-limits.md.
  *
- * F1 The next permits go to the waiting account that holds the fewest, and among equals to the one
- *    whose last turn is longest ago. The callers of one holder keep their order.
+ * F1 The next permits go to the waiting account that holds the fewest, and among equals to the
+ *    least recently served. The callers of one holder keep their order.
  * F2 An account that holds permits gets more only within its share. So work that never ends leaves
  *    permits for other accounts.
  * F3 Both rules also hold among the members of an account. See {@link ShareTree}.
@@ -101,7 +101,6 @@ export class FairSemaphore {
     this.#held = new ShareTree(permits, (account) => (account === SYSTEM ? 1 : shareOf(account)));
   }
 
-  /** The number of callers that wait. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
@@ -239,7 +238,7 @@ export class FairSemaphore {
 
   #beginNext(): void {
     for (let next = this.#next(); next !== null; next = this.#next()) {
-      // Nobody overtakes, or small callers would starve a large one.
+      // Do not skip a waiter that does not fit, or small requests would starve a large one.
       if (this.#held.total + next.permits > this.#options.permits) return;
       this.#waiting.delete(next, levelsOf(next.holder), true);
       this.#held.add(next.holder, next.permits);
@@ -247,7 +246,7 @@ export class FairSemaphore {
     }
   }
 
-  /** F1. */
+  /** Returns the next waiter to serve: that of the eligible holder with the fewest permits (F1). */
   #next({ waiters: [first], members } = this.#waiting): Waiter | null {
     if (first !== undefined) return first;
     let next: Waiter | null = null;
@@ -262,7 +261,7 @@ export class FairSemaphore {
     return next;
   }
 
-  /** F2. */
+  /** True when `wanted` more permits fit the holder's share, or it holds none yet (F2). */
   #isInShare(holder: string, wanted: number): boolean {
     const held = this.#held.of(holder);
     return held === 0 || held + wanted <= this.#held.limitOf(holder);

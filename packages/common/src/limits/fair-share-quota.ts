@@ -8,7 +8,7 @@ import { Tally } from '../tally';
  */
 export type Claim = 'share' | 'overhead' | 'reserve';
 
-/** Parts of the capacity. */
+/** The limits R1 to R4 of `FairShareQuota`, as fractions of its capacity. */
 const SHARE_MAX = 1 / 4;
 const SHARE_MIN = 1 / 1024;
 const SHARED = 3 / 4;

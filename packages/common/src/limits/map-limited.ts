@@ -11,7 +11,7 @@ export async function mapLimited<T, R>(
   const results = new Array<R>(items.length);
   const failures: unknown[] = [];
   let next = 0;
-  const worker = async (): Promise<void> => {
+  const runTasks = async (): Promise<void> => {
     while (next < items.length && failures.length === 0) {
       const index = next;
       next += 1;
@@ -22,7 +22,7 @@ export async function mapLimited<T, R>(
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(limit, items.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(limit, items.length) }, runTasks));
   if (failures.length > 0) throw failures[0];
   return results;
 }

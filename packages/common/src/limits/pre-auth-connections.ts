@@ -19,7 +19,7 @@ export function preAuthLimit(port: 'control' | 'shards', descriptors: number): n
  */
 export class PreAuthConnections {
   readonly #queue: PreAuthQueue;
-  /** By endpoints, because Node does not link a TLS socket to the TCP socket below it. */
+  /** Dequeue callbacks, keyed by endpoints: Node does not link a TLS socket to its TCP socket. */
   readonly #releases = new Map<string, () => void>();
 
   constructor(limit: number, clock: Clock) {

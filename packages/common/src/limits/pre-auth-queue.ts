@@ -15,7 +15,7 @@ export interface PreAuthQueueOptions {
  */
 export class PreAuthQueue {
   readonly #options: PreAuthQueueOptions;
-  /** The oldest is first. */
+  /** The unauthenticated clients, oldest first. */
   readonly #waiting = new Set<{ readonly address: string; readonly evict: () => void }>();
 
   constructor(options: PreAuthQueueOptions) {

@@ -5,7 +5,7 @@
 import { Tally } from '../tally';
 
 const SEPARATOR = '\t';
-/** A member holds at most this part of what its siblings leave. */
+/** The fraction of its parent's remaining limit that a member, such as an access key, may hold. */
 const MEMBER_SHARE = 15 / 16;
 
 /** The name of a holder within the share of `parent`, which is an account or another member. */
@@ -13,7 +13,7 @@ export function memberOf(parent: string, member: string): string {
   return parent + SEPARATOR + member;
 }
 
-/** The top level of a holder's name. */
+/** Returns the account of a hierarchical holder name: its first component. */
 export function accountOf(holder: string): string {
   const end = holder.indexOf(SEPARATOR);
   return end < 0 ? holder : holder.slice(0, end);
@@ -25,14 +25,14 @@ export function levelsOf(holder: string): string[] {
   return end < 0 ? [holder] : [...levelsOf(holder.slice(0, end)), holder];
 }
 
-/** The amounts that the holders of a capacity have, at each level. */
+/** Tracks how much of a capacity each account and each of its members holds. */
 export class ShareTree {
   readonly #capacity: number;
   readonly #shareOf: (account: string) => number;
   readonly #held = new Tally();
   #total = 0;
 
-  /** @param shareOf the part of what other accounts leave that an account may hold */
+  /** @param shareOf the fraction of the capacity not held by others that an account may hold */
   constructor(capacity: number, shareOf: (account: string) => number) {
     this.#capacity = capacity;
     this.#shareOf = shareOf;
@@ -42,12 +42,12 @@ export class ShareTree {
     return this.#total;
   }
 
-  /** The amount of a holder, with those of its members. */
+  /** Returns the amount that a holder and its members hold. */
   of(holder: string): number {
     return this.#held.of(holder);
   }
 
-  /** A negative amount releases. */
+  /** Charges `amount` to a holder and all its ancestors. A negative amount releases. */
   add(holder: string, amount: number): void {
     for (const level of levelsOf(holder)) this.#held.add(level, amount);
     this.#total += amount;

@@ -2,7 +2,7 @@ import type { Clock } from '../clock';
 
 const BUSY_UTILIZATION_MIN = 0.9;
 
-/** Measures how much of its time this thread works. It has no timer: only a question takes a sample. */
+/** Measures this thread's event loop utilization. Samples on demand, without a timer. */
 export class ThreadLoad {
   readonly #clock: Clock;
   readonly #sampleMs: number;
@@ -10,7 +10,7 @@ export class ThreadLoad {
   #sample: { readonly atMs: number; readonly idleMs: number; readonly isBusy: boolean };
 
   /**
-   * @param sampleMs the shortest time that an answer describes
+   * @param sampleMs the minimum sampling window
    * @param idleMs how long the event loop has waited for events since its start
    */
   constructor(clock: Clock, sampleMs: number, idleMs = (): number => clock.idleMs()) {
@@ -20,7 +20,7 @@ export class ThreadLoad {
     this.#sample = { atMs: clock.monotonicMs(), idleMs: idleMs(), isBusy: false };
   }
 
-  /** True when the thread had almost no time to spare of late. */
+  /** True when the event loop was nearly saturated in the last sampling window. */
   isBusy(nowMs = this.#clock.monotonicMs()): boolean {
     const last = this.#sample;
     if (nowMs - last.atMs >= this.#sampleMs) {

@@ -1,19 +1,19 @@
 import type { Clock } from '../clock';
 import { addTo, getOrAdd } from '../collections';
 
-/** The duration from which a round of the event loop starts no further slice (T1). */
+/** An event loop iteration that has run this long starts no further time slice (T1). */
 const ROUND_MS_MAX = 20;
-/** Most slices in a round, so that a round costs the same however many callers wait. */
+/** Most time slices per event loop iteration, which bounds its cost however many callers wait. */
 const SLICES_PER_ROUND_MAX = 256;
-/** The shortest slice that pauses its flow (T2). A garbage collection seldom takes this long. */
+/** A time slice this long pauses its flow (T2). A garbage collection seldom takes this long. */
 const LONG_SLICE_MS_MIN = 5;
-/** The longest pause of a flow, however long it has run. */
+/** The longest pause that the scheduler imposes on a flow, however long it has run. */
 const PAUSE_MS_MAX = 1_000;
 /** The CPU time after which background work pauses (T4). */
 const BACKGROUND_SLICE_MS = 4;
 /** The pause of background work, as a multiple of its CPU time (T4). */
 const BACKGROUND_PAUSE_FACTOR = 2;
-/** The yield budget of a flow (T5). A step takes at most one or two milliseconds. */
+/** Most steps (work units of 1 to 2 ms at most) per flow and event loop iteration (T5). */
 const STEPS_PER_ROUND_MAX = 8;
 
 /** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
@@ -52,22 +52,22 @@ export class ThreadScheduler {
   readonly #clock: Clock;
   /** The callers that wait for a slice. The flow that ran least recently is first. */
   readonly #runQueue = new Map<Flow, Set<() => void>>();
-  /** The callers that wait for a step in a later round. */
+  /** Callers over their step budget that wait for a later event loop iteration, by flow. */
   readonly #stepQueue = new Map<Flow, (() => void)[]>();
   readonly #paused = new Set<Flow>();
-  /** The CPU time of each background flow since its last pause. Only an operator adds accounts. */
+  /** Each background flow's CPU time since its last pause. Bounded by the number of accounts. */
   readonly #backgroundMs = new Map<Flow, number>();
   /** The callers in the run queue whose flow is not paused. */
   #runnableCount = 0;
   #scheduledCount = 0;
-  /** What the current round has used. Its time counts from its first slice. */
+  /** Usage in the current event loop iteration: when its first slice began, and steps by flow. */
   #round: { startMs: number | null; readonly steps: Map<Flow, number> } | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Resolves when the next slice of the flow begins. */
+  /** Yields the thread, and resolves when the flow's next time slice begins. */
   yield(flow: Flow): Promise<void> {
     return new Promise((resolve) => {
       getOrAdd(this.#runQueue, flow, () => new Set()).add(resolve);
@@ -93,7 +93,7 @@ export class ThreadScheduler {
     return undefined;
   }
 
-  /** Returns a task in the background flow of an account. Its requests are another flow. */
+  /** Returns a background task of an account, scheduled separately from its requests. */
   background(account: string, signal?: AbortSignal): BackgroundTask {
     const flow = `background ${account}`;
     const run = async <T>(piece: () => T): Promise<T> => {
@@ -121,7 +121,7 @@ export class ThreadScheduler {
     while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
       this.#scheduledCount += 1;
       let [flow, startMs]: [Flow | null, number] = [null, 0];
-      // Node runs all continuations of a promise between two immediates, and nothing else.
+      // Two immediates time the slice: between them Node runs only its promise continuations.
       this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];
@@ -133,7 +133,7 @@ export class ThreadScheduler {
     }
   }
 
-  /** Returns the flow whose slice begins. After null, the end of a round or a pause tries again. */
+  /** Resumes the next runnable caller, and returns its flow; null when none may run now. */
   #beginSlice(): Flow | null {
     for (const [flow, queue] of this.#runQueue) {
       const [resume] = queue;

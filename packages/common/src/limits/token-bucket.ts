@@ -1,7 +1,7 @@
 import type { Clock } from '../clock';
 import { StoreError } from '../store-error';
 
-/** The capacity of a bucket, as the time in which it fills. */
+/** A token bucket's burst capacity, expressed as the time in which it fills. */
 const BURST_MS = 1_000;
 /** How many callers may wait at one `RateLimiter`. */
 const WAITING_MAX = 1_024;

@@ -8,7 +8,7 @@ import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections
 import type { NetworkContext } from '../network';
 import type { Process } from './process';
 
-/** What a process answers on its admin port. */
+/** What a process serves on its admin port. */
 export interface AdminEndpoints {
   readonly registry: Pick<Registry, 'metrics' | 'contentType'>;
   /** False asks the supervisor to restart the process. Default: always true. */
@@ -40,7 +40,7 @@ export async function startAdminServer(
     '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
-  // Monitors never authenticate, so their connections always count.
+  // Monitors never authenticate, so they always count against the pre-authentication limit.
   const connections = new PreAuthConnections(
     preAuthLimit('control', process.descriptorLimit()),
     clock,
@@ -51,7 +51,7 @@ export async function startAdminServer(
     const document = lookUp(endpoints.documents, path);
     const condition = lookUp(conditions, path);
     if (response.socket === null) {
-      // It is pipelined, which no monitor does. One read could ask for the metrics 2,000 times.
+      // Drop pipelining clients: no monitor pipelines, and one read could hold 2,000 scrapes.
       dropHttpConnection(request.socket);
     } else if (request.method !== 'GET') {
       response.writeHead(405).end();
@@ -63,9 +63,9 @@ export async function startAdminServer(
         () => response.writeHead(500).end(),
       );
     } else if (condition !== undefined) {
-      const waitsFor = condition();
-      response.writeHead(waitsFor === null ? 200 : 503, { 'content-type': 'text/plain' });
-      response.end(waitsFor === null ? 'ok\n' : `waits for ${waitsFor}\n`);
+      const notReadyReason = condition();
+      response.writeHead(notReadyReason === null ? 200 : 503, { 'content-type': 'text/plain' });
+      response.end(notReadyReason === null ? 'ok\n' : `waits for ${notReadyReason}\n`);
     } else if (document !== undefined) {
       response.writeHead(200, { 'content-type': 'application/json' });
       response.end(JSON.stringify(document()));
@@ -73,7 +73,7 @@ export async function startAdminServer(
       response.writeHead(404).end();
     }
   };
-  // Node would itself answer requests without a host or with an unknown expectation, of any number.
+  // Handle a missing Host and an unknown Expect here, or Node's responses bypass our limits.
   const server = network.createHttpServer({ requireHostHeader: false });
   server.on('request', serve).on('checkExpectation', serve);
   server.on('connection', (socket) => connections.add(socket));

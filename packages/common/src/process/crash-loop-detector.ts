@@ -6,11 +6,11 @@ import type { Logger } from '../logger';
 import type { Process } from './process';
 
 /**
- * After this many early crashes in a row, the next start discards the store. The rebuild of a large
- * one takes long, so a few kills in a row must not cause it.
+ * After this many consecutive early crashes, the next startup discards the store. Rebuilding a
+ * large one takes long, so a few kills in a row must not trigger it.
  */
 export const CRASHES_MAX = 5;
-/** Damage that LevelDB finds after the start, mostly in compaction, shows within this time. */
+/** Uptime that resets the crash count. LevelDB finds corruption sooner, mostly in compaction. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
@@ -21,30 +21,27 @@ export interface CrashLoopDetectorOptions {
 }
 
 /**
- * Counts the starts of a process that ended without an error or a request to stop. A store that
- * finds damage may abort the whole process by an assertion, and would do so again at every start.
- * The process cannot catch this, but the next start can know of it from the count. Use this only
- * for data that can be rebuilt.
+ * Counts consecutive startups that crashed without an error or a stop request. A store that finds
+ * corruption may abort the process by an assertion, at every startup. The process cannot catch
+ * this, but the next startup can infer it from the count. Only for data that can be rebuilt.
  *
- * U1 A start counts from before it opens anything until it has run for STABLE_MS, or has ended by
- *    an error or on request. A process that ends in one of these ways was not aborted.
- * U2 Nothing is discarded while another counted process is alive, because it may have the store
- *    open.
- * U3 After a discard the count starts again at one, so the rebuilt store gets as many starts as
- *    before.
+ * U1 A startup counts from before it opens anything until it has run for STABLE_MS, or has exited
+ *    with an error or on request.
+ * U2 Nothing is discarded while another counted process is alive: it may have the store open.
+ * U3 After a discard the count restarts at one, so the rebuilt store gets as many attempts.
  */
 export class CrashLoopDetector {
   readonly #path: string;
   readonly #options: CrashLoopDetectorOptions;
   #cancel: (() => void) | null = null;
 
-  /** `path` names a file with one line for each start: its process id. */
+  /** @param path a file with one line for each counted startup: its process id */
   constructor(path: string, options: CrashLoopDetectorOptions) {
     this.#path = path;
     this.#options = options;
   }
 
-  /** Counts a start that runs `open`. With `isDue`, that must discard the store first. */
+  /** Runs `start` as a counted startup. When `isDue` is true, it must discard the store first. */
   async guard<Opened>(start: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
       const opened = await start(await this.begin());
@@ -56,21 +53,21 @@ export class CrashLoopDetector {
     }
   }
 
-  /** Counts this start durably. True when the caller must discard the store before it opens it. */
+  /** Counts this startup durably. True when the caller must discard the store before opening it. */
   async begin(): Promise<boolean> {
     const earlier = await this.#read();
     const { process } = this.#options;
-    // In a container every start may have the same process id, so our own id proves nothing.
+    // In a container every startup may have the same process id, so our own id proves nothing.
     const isOtherAlive = (pid: number): boolean =>
       Number.isSafeInteger(pid) && pid > 0 && pid !== process.pid && process.isRunning(pid);
     const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
-    // A full disk must not stop a node. In that case this start is not counted.
+    // A full disk must not stop a node. This startup is then not counted.
     await this.#write(starts).catch((error: unknown) => this.#warn(error));
     return isDue;
   }
 
-  /** Call this once, when everything is open: the count ends after STABLE_MS. Never rejects. */
+  /** Resets the crash count after STABLE_MS. Call once, when everything is open. Never rejects. */
   async resetWhenStable(): Promise<void> {
     await new Promise<void>((resolve) => {
       this.#cancel = this.#options.clock.schedule(STABLE_MS, resolve);
@@ -78,7 +75,7 @@ export class CrashLoopDetector {
     await this.end();
   }
 
-  /** Ends the count. Safe to call twice. Never rejects, and does not block on a disk that hangs. */
+  /** Resets the crash count. Idempotent. Never rejects, and a hung disk blocks no event loop. */
   async end(): Promise<void> {
     this.#cancel?.();
     await this.#options.files
@@ -86,7 +83,7 @@ export class CrashLoopDetector {
       .catch((error: unknown) => this.#warn(error));
   }
 
-  /** Like `end`, for a process that is about to exit. */
+  /** Resets the crash count synchronously, for a process that is about to exit. */
   reset(): void {
     this.#cancel?.();
     try {
@@ -112,6 +109,6 @@ export class CrashLoopDetector {
 
   #warn(error: unknown): void {
     const { logger } = this.#options;
-    logger.warn({ path: this.#path, error }, 'cannot update the record of recent starts');
+    logger.warn({ path: this.#path, error }, 'cannot update the record of recent startups');
   }
 }

@@ -1,4 +1,4 @@
-/** The most that each use may take of the descriptors of a process. Transfers get what is left. */
+/** The fraction of a process's file descriptors that each use may take. Transfers get the rest. */
 const SHARES = {
   clientConnections: 3 / 8,
   /** LevelDB's own cap for the whole process, beyond 1,000 mapped tables (`env_posix.cc`). */

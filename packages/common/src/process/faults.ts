@@ -74,16 +74,13 @@ export function openFaults(
   return { current: () => faults, close: () => cancel() };
 }
 
-/**
- * A clock whose wall time is shifted by `wallOffsetMs` of the faults. Without faults it is `clock`
- * itself.
- */
+/** Returns `clock` with its wall time shifted by the injected `wallOffsetMs`, if any. */
 export function steppedClock(clock: Clock, faults: FaultSource | null): Clock {
   if (faults === null) return clock;
   return { ...clock, wallMs: () => clock.wallMs() + faults.current().wallOffsetMs };
 }
 
-/** A full disk still allows `sync`, which needs no space. A failed sync means lost writes. */
+/** The kinds of disk I/O for fault injection. `sync` needs no space, so a full disk allows it. */
 export type DiskAccess = 'read' | 'write' | 'sync';
 
 export interface DiskFaultOptions {
@@ -115,7 +112,7 @@ function parseFaults(text: string, logger: Logger): Faults {
   try {
     return faultsSchema.parse(JSON.parse(text));
   } catch (error) {
-    logger.error({ error }, 'faults file is invalid; keeping the current faults');
+    logger.error({ error }, 'faults file is invalid; injecting no faults');
     return NO_FAULTS;
   }
 }

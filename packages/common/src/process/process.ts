@@ -26,6 +26,6 @@ export interface Process {
   createLogger(level: LogLevel, fields: LogFields): Logger;
   /** Adds the metrics of the runtime: CPU, memory, garbage collection and event loop delay. */
   collectMetrics(registry: Registry): void;
-  /** Ends the process without cleanup. Nothing that the caller does afterwards has an effect. */
+  /** Exits the process without cleanup. Nothing that the caller does afterwards has an effect. */
   exit(code: number): void;
 }

@@ -1,24 +1,27 @@
 /** Messages on one subject, between the workers of one role in one server. */
-export interface Topic<Message, Answer> {
-  /** Sends to all other workers. A worker that is away misses it. */
+export interface Topic<Message, Response> {
+  /** Broadcasts to all other workers. A worker that is down misses the message. */
   tell(message: Message): void;
-  /** Asks all workers, also this one. Answers are in their order; null for one that is away. */
-  askAll(message: Message): Promise<readonly (Answer | null)[]>;
+  /** Queries all workers, this one included. Responses are in worker order; null if one is down. */
+  askAll(message: Message): Promise<readonly (Response | null)[]>;
 }
 
 /** The workers that share the work and the limits of one node. */
 export interface Siblings {
-  /** The place of this worker among them. */
+  /** This worker's index among the node's workers. */
   readonly index: number;
-  /** `hear` gets the messages of the topic. Messages and answers must be plain data. */
-  topic<Message, Answer>(name: string, hear: (message: Message) => Answer): Topic<Message, Answer>;
+  /** Subscribes `onMessage` to a topic. Messages and responses must be plain data. */
+  topic<Message, Response>(
+    name: string,
+    onMessage: (message: Message) => Response,
+  ): Topic<Message, Response>;
 }
 
 /** For a node that runs in one process. */
 export const NO_SIBLINGS: Siblings = {
   index: 0,
-  topic: (_name, hear) => ({
+  topic: (_name, onMessage) => ({
     tell: () => undefined,
-    askAll: (message) => Promise.resolve([hear(message)]),
+    askAll: (message) => Promise.resolve([onMessage(message)]),
   }),
 };

@@ -21,7 +21,7 @@ export async function admin<Name extends OperationName>(name: Name, input: Input
   return ((await (await post(name, input)).json()) as { result: ResultOf<Name> }).result;
 }
 
-/** Yields the lines of an operation's answer. Leaving the loop cancels the operation. */
+/** Yields the NDJSON lines of an admin operation. Leaving the loop cancels the operation. */
 async function* linesOf<Name extends OperationName>(
   name: Name,
   input: InputOf<Name>,
@@ -51,7 +51,7 @@ async function* linesOf<Name extends OperationName>(
   }
 }
 
-/** The first steps of an operation. It is cancelled when there are more. */
+/** Returns an admin operation's first `count` progress steps, and cancels it if there are more. */
 export async function firstSteps<Name extends OperationName>(
   name: Name,
   input: InputOf<Name>,
@@ -63,7 +63,7 @@ export async function firstSteps<Name extends OperationName>(
   return { steps: steps.slice(0, count), hasMore: steps.length > count };
 }
 
-/** Runs an operation to its end, and keeps its first steps. */
+/** Runs an admin operation. Returns its result and its first `count` progress steps. */
 export async function stepsAndResult<Name extends OperationName>(
   name: Name,
   input: InputOf<Name>,
@@ -83,7 +83,7 @@ export function useAdmin<Name extends OperationName>(name: Name, input: InputOf<
   return useQuery({ queryKey: ['admin', name, input], queryFn: () => admin(name, input) });
 }
 
-/** The state of the cluster, kept up to date. Null for somebody who may not see it. */
+/** Polls the cluster overview. The data is null if the user lacks permission. */
 export function useOverview(pollMs?: number) {
   const { mayBeOperator } = useUser();
   const read = (): Promise<Overview | null> =>
@@ -101,7 +101,7 @@ export function useOverview(pollMs?: number) {
   });
 }
 
-/** Only the leader of `root` marks servers as down. Without one, the map says what once was. */
+/** Whether node states are current: only the root Raft group's leader marks nodes as down. */
 export function isMapCurrent({ metadata }: Overview): boolean {
   return metadata.some(({ leads }) => leads.includes('root'));
 }

@@ -1,10 +1,10 @@
-/** All requests of the page. It never has a key: the gateway acts for the session in the cookie. */
+/** The console's HTTP client. It holds no keys: the gateway authenticates the session cookie. */
 
 const BROWSER_ITEM = 'azimuth-browser';
-/** Tells the page that the session is over. */
+/** The window event that is dispatched when the gateway responds with 401. */
 export const SESSION_ENDED = 'session-ended';
 
-/** What to do after an error of S3, IAM or KMS, by its code. */
+/** Remediation hints by S3, IAM or KMS error code. */
 const HINTS = new Map([
   ['AccessDenied', 'Ask an administrator of your account for this permission.'],
   ['BucketAlreadyExists', 'Another account has this name. Choose a different one.'],
@@ -18,7 +18,7 @@ const HINTS = new Map([
   ['SlowDown', 'The cluster is busy. Try again in a moment.'],
 ]);
 
-/** A refusal: what happened, and how to mend it. */
+/** An error to show to the user, with an optional remediation hint. */
 export class Refusal extends Error {
   readonly code: string;
   readonly hint: string | undefined;
@@ -31,10 +31,10 @@ export class Refusal extends Error {
 }
 
 export function unreachable(): Refusal {
-  return new Refusal('Unreachable', 'The gateway does not answer.', 'Try again in a moment.');
+  return new Refusal('Unreachable', 'The gateway does not respond.', 'Try again in a moment.');
 }
 
-/** For a dialog that would undo a change which its user has not seen. */
+/** Throws unless `isUnchanged`, so that a stale dialog cannot overwrite a concurrent change. */
 export function requireUnchanged(what: string, isUnchanged: boolean): void {
   if (isUnchanged) return;
   throw new Refusal(
@@ -48,7 +48,7 @@ export function hasCode(error: unknown, pattern: RegExp): boolean {
   return error instanceof Refusal && pattern.test(error.code);
 }
 
-/** Binds the cookie to this origin. Neither is of any use without the other. */
+/** Returns the browser id header, which binds the session cookie to this origin. */
 export function browserHeader(): Record<string, string> {
   const id = localStorage.getItem(BROWSER_ITEM) ?? randomHex(16);
   localStorage.setItem(BROWSER_ITEM, id);
@@ -103,7 +103,7 @@ export function refusalOfWire({ code, detail }: WireError): Refusal {
   return new Refusal(code, sentence(reason), detail.hint && sentence(detail.hint));
 }
 
-/** Reads the error formats of all the services. */
+/** Parses an error response from S3, IAM, KMS, the admin API or the console. */
 export function refusalOf(status: number, body: string): Refusal {
   if (status === 401) dispatchEvent(new Event(SESSION_ENDED));
   if (body.startsWith('{')) {
@@ -117,17 +117,17 @@ export function refusalOf(status: number, body: string): Refusal {
   );
   if (code !== undefined && why !== undefined) return new Refusal(code, message ?? '', why);
   const byStatus = status === 403 ? 'AccessDenied' : `Status${status}`;
-  const plain = status === 404 ? 'It does not exist.' : `The gateway answers with ${status}.`;
+  const plain = status === 404 ? 'It does not exist.' : `The gateway responded with ${status}.`;
   return new Refusal(code ?? byStatus, message ?? plain);
 }
 
-/** Begins a text of the server with a capital, unless it begins with a name. */
+/** Adds a final period to a server message, and capitalizes it if it starts with a plain word. */
 export function sentence(text: string): string {
   const begun = /^[a-z]+ /.test(`${text} `) ? text.charAt(0).toUpperCase() + text.slice(1) : text;
   return begun.endsWith('.') ? begun : `${begun}.`;
 }
 
-/** S3 sends characters that XML 1.0 forbids. They travel through the parser in a private plane. */
+/** The private-use plane that carries control characters, illegal in XML 1.0, past the parser. */
 const PRIVATE_PLANE = 0xf0000;
 
 export function parseXml(text: string): Element {

@@ -9,7 +9,7 @@ export async function iam(action: string, parameters: Record<string, string> = {
   return elementsAt(parseXml(await response.text()), `${action}Result`)[0];
 }
 
-/** All members of a list of IAM, over all its pages. */
+/** Calls a paginated IAM list action, and returns the members from all pages. */
 export async function listIam(
   action: string,
   list: string,

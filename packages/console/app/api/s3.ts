@@ -28,14 +28,14 @@ export function s3(method: string, address: Address, query: Query = {}, sent: Se
   return callGateway(targetOf(address, query), { ...sent, method });
 }
 
-/** As `s3`, for an answer in XML. Some operations put their error in an answer with status 200. */
+/** Sends an S3 request and parses the XML response. Also throws for an error inside a 200. */
 export async function s3Xml(...call: Parameters<typeof s3>): Promise<Element> {
   const root = parseXml(await (await s3(...call)).text());
   if (root.localName === 'Error') throw new Refusal(textAt(root, 'Code'), textAt(root, 'Message'));
   return root;
 }
 
-/** The headers of an object. An answer to HEAD has no body, so a GET asks for the reason of a 400. */
+/** Returns an object's headers. After a 400, a GET fetches the error body that HEAD lacks. */
 export async function headersOf(address: Address): Promise<Record<string, string>> {
   const { headers } = await s3('HEAD', address).catch(async (error: unknown) => {
     if (hasCode(error, /^Status400$/))
@@ -50,7 +50,7 @@ export function crc32Of(bytes: Uint8Array): string {
   return btoa(String.fromCharCode(...[24, 16, 8, 0].map((shift) => (sum >>> shift) & 255)));
 }
 
-/** A body with the checksum that S3 wants for documents. */
+/** Builds a request body with the CRC32 header that S3 requires for configuration documents. */
 export function documentOf(text: string, headers: Record<string, string> = {}): Sent {
   const body = new TextEncoder().encode(text);
   return { body, headers: { ...headers, 'x-amz-checksum-crc32': crc32Of(body) } };
@@ -67,7 +67,7 @@ export function readSetting(address: Address, name: string): Promise<string | nu
   );
 }
 
-/** Null removes the setting. */
+/** Writes a subresource such as `lifecycle`, or deletes it if `text` is null. */
 export function writeSetting(address: Address, name: string, text: string | null, headers = {}) {
   const query = { [name]: '' };
   return text === null
@@ -75,7 +75,7 @@ export function writeSetting(address: Address, name: string, text: string | null
     : s3('PUT', address, query, documentOf(text, headers));
 }
 
-/** A folder, an object, or a version. */
+/** One row of a listing: a folder, an object version or a delete marker. */
 export interface Entry {
   readonly kind: 'folder' | 'object' | 'marker';
   readonly key: string;
@@ -104,7 +104,7 @@ const KINDS = new Map<string, Entry['kind']>([
   ['DeleteMarker', 'marker'],
 ]);
 
-/** One page, folders first. Its cost does not depend on the size of the bucket. */
+/** Lists one page of a bucket, folders first. The cost is independent of the bucket size. */
 export async function listPage(
   { bucket, prefix, hasFolders, hasVersions, limit, at }: Listing,
   after: Query,
@@ -152,7 +152,7 @@ export async function listPage(
   };
 }
 
-/** The entry itself, or all objects in a folder. */
+/** Yields all objects under a folder entry, or else the entry itself. */
 export async function* objectsOf(bucket: string, entry: Entry): AsyncGenerator<Entry> {
   if (entry.kind !== 'folder') {
     yield entry;
@@ -180,11 +180,11 @@ export async function listBuckets() {
   }));
 }
 
-/** What a copy loses unless it names it. Above all, the policy of a KMS key must go on counting. */
+/** Headers that CopyObject drops unless repeated. Losing the KMS key would bypass its policy. */
 const KEPT_IN_COPY =
   /^x-amz-(?:server-side-encryption(?:-aws-kms-key-id)?|website-redirect-location)$/;
 
-/** Copies a version as the listing has shown it, with its class and its KMS key. */
+/** Copies a version if its ETag is unchanged, preserving its storage class and KMS key. */
 export async function copyObject(bucket: string, source: Entry, to: Address, mayReplace: boolean) {
   const from = { bucket, key: source.key, versionId: source.versionId };
   const own = Object.entries(await headersOf(from));

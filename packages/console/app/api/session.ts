@@ -6,7 +6,7 @@ export interface User {
   readonly arn: string;
   readonly accountId: string;
   readonly region: string;
-  /** True in the account of the cluster. The policies decide the rest. */
+  /** True if the user is in the cluster's root account. Policies still decide the access. */
   readonly mayBeOperator: boolean;
 }
 
@@ -25,7 +25,7 @@ export function useUser(): User {
   return user;
 }
 
-/** True for somebody who may see the state of the cluster. */
+/** Whether the signed-in user may see the cluster overview. */
 export function useIsOperator(): boolean {
   return use(OperatorContext);
 }

@@ -6,8 +6,8 @@ import { textAt, xml } from './xml';
 const PART_BYTES = 16 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 const ATTEMPTS_MAX = 5;
-/** The retry may reach a gateway in another zone. */
-const PASSING = /^(?:Unreachable|SlowDown|ServiceUnavailable|RequestTimeout)$/;
+/** Error codes that are retried. The retry may reach a gateway in another zone. */
+const RETRYABLE = /^(?:Unreachable|SlowDown|ServiceUnavailable|RequestTimeout)$/;
 
 interface Upload {
   readonly address: Address;
@@ -78,13 +78,13 @@ async function put(
       const all = { ...headers, ...browserHeader(), 'x-amz-checksum-crc32': checksum };
       return { etag: await send(target, bytes, all, signal, onProgress), checksum };
     } catch (error) {
-      if (attempt === ATTEMPTS_MAX || !hasCode(error, PASSING)) throw error;
+      if (attempt === ATTEMPTS_MAX || !hasCode(error, RETRYABLE)) throw error;
       await new Promise((resolve) => setTimeout(resolve, 250 * 2 ** attempt));
     }
   }
 }
 
-/** Returns the ETag. `fetch` cannot tell the progress of a body. */
+/** Sends a PUT and returns the ETag. Uses XHR because `fetch` reports no upload progress. */
 function send(
   target: string,
   bytes: Uint8Array<ArrayBuffer>,

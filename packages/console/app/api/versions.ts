@@ -7,7 +7,7 @@ import { copyObject, listPage, readSetting, s3 } from './s3';
 import type { Entry } from './s3';
 import { textAt } from './xml';
 
-/** The newest versions, newest first. */
+/** Lists up to 1,000 versions of a key, newest first. */
 async function versionsOf(bucket: string, key: string): Promise<Entry[]> {
   const listing = { bucket, prefix: key, hasFolders: false, hasVersions: true, limit: 1_000 };
   return (await listPage(listing, {})).entries.filter((entry) => entry.key === key);

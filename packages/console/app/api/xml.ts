@@ -20,7 +20,7 @@ export function serialize(element: Element): string {
   return withControls(new XMLSerializer().serializeToString(element), (code) => `&#${code};`);
 }
 
-/** An element with a text, or with the elements that `xml` has made. Nothing for an empty text. */
+/** Serializes an element from text (escaped) or serialized children. Empty text yields ''. */
 export function xml(name: string, content: string | number | readonly string[]): string {
   if (content === '') return '';
   const inner =

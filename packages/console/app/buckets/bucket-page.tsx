@@ -8,7 +8,7 @@ import { useIsOperator } from '../api/session';
 import { HistoryTab } from '../history/history-tab';
 import { RecoveryWindow } from '../history/recovery-window';
 import { ObjectBrowser } from '../objects/object-browser';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { Loaded, Page, Section } from '../parts/layout';
 import { Notice, Sentence } from '../parts/text';
 import { Encryption, ObjectLock, Policy, Quota, Versioning } from './protection-settings';
@@ -58,8 +58,8 @@ export function BucketPage({
               title="Deletion"
               about="Only an empty bucket can be deleted."
               actions={
-                <AskButton
-                  question={{
+                <DialogButton
+                  dialog={{
                     title: 'Delete the bucket',
                     text: `The settings of ${bucket} are lost, and another account can take its name.`,
                     action: 'Delete',
@@ -90,7 +90,7 @@ function Audit({ bucket }: { readonly bucket: string }) {
         {([audited]) => (
           <>
             {audited?.findings.length === 0 && (
-              <Notice tone="good" title="The audit finds nothing to mend." />
+              <Notice tone="good" title="The audit finds nothing to fix." />
             )}
             {audited?.findings.map(({ check, severity, problem, mend }) => (
               <Notice

@@ -7,7 +7,7 @@ import { useLocation } from 'wouter';
 import { listBuckets, s3 } from '../api/s3';
 import { useIsOperator } from '../api/session';
 import { DeletedBuckets } from '../history/recovery-window';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { time } from '../parts/format';
 import { Empty, Loaded, Page, Rows } from '../parts/layout';
 import { PageLink } from '../parts/text';
@@ -22,8 +22,8 @@ export function BucketsPage() {
   const query = useQuery({ queryKey: ['buckets'], queryFn: listBuckets });
   const actions = (
     <>
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Open a bucket by its name',
           text: 'The list has only the buckets of your account, and only if you may list them.',
           fields: { name: { label: 'Name' } },
@@ -35,11 +35,11 @@ export function BucketsPage() {
         }}
       >
         Open by name
-      </AskButton>
-      <AskButton
+      </DialogButton>
+      <DialogButton
         isPrimary
         icon={<Plus size={16} aria-hidden />}
-        question={{
+        dialog={{
           title: 'Create a bucket',
           fields: {
             name: { label: 'Name', about: '3 to 63 small letters, digits, dots or hyphens' },

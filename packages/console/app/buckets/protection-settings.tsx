@@ -6,7 +6,7 @@ import { requireUnchanged } from '../api/call';
 import { readSetting, writeSetting } from '../api/s3';
 import { useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { bytes, counted } from '../parts/format';
 import { Empty, Loaded, Section } from '../parts/layout';
 import { policyOf } from '../parts/policy-editor';
@@ -37,8 +37,8 @@ export function Versioning({ bucket }: OfBucket) {
   const status = textAt(query.data, 'Status');
   const isOn = status === 'Enabled';
   const button = query.isSuccess && (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: isOn ? 'Suspend versioning' : 'Enable versioning',
         text: isOn
           ? 'The versions so far stay. What is written from now on is lost when it is overwritten or deleted.'
@@ -58,7 +58,7 @@ export function Versioning({ bucket }: OfBucket) {
   );
 }
 
-/** A period keeps its unit, because a year is not always 365 days. */
+/** Reads a retention period with its unit, because a year is not always 365 days. */
 function periodAt(root: Element | null | undefined, path: string) {
   const unit = textAt(root, `${path}/Years`) ? 'Years' : 'Days';
   const count = textAt(root, `${path}/${unit}`);
@@ -71,8 +71,8 @@ export function ObjectLock({ bucket }: OfBucket) {
   const period = periodAt(query.data, 'Rule/DefaultRetention');
   const hold = periodAt(query.data, 'Rule/DefaultRetention/DefaultEventHold');
   const button = query.isSuccess && (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Set Object Lock',
         text: 'Object Lock needs versioning, and cannot be turned off again. A default applies to new versions.',
         fields: {
@@ -146,8 +146,8 @@ export function Encryption({ bucket }: OfBucket) {
     .flatMap((rule) => [...rule.children])
     .filter(({ localName }) => !localName.startsWith('Apply'));
   const button = query.isSuccess && (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Set encryption',
         fields: {
           algorithm: { label: 'New objects are encrypted', choices: kinds, initial: algorithm },
@@ -194,8 +194,8 @@ export function Quota({ bucket }: OfBucket) {
   const query = useAdmin('AuditBuckets', { names: [bucket] });
   const { bytes: sizeMax, versions: versionsMax } = query.data?.[0]?.quota ?? {};
   const button = query.isSuccess && (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Set the quota',
         text: 'Leave both empty to remove the quota.',
         fields: {
@@ -263,8 +263,8 @@ export function Policy({ bucket }: OfBucket) {
   };
   const buttons = query.isSuccess && (
     <>
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Edit the policy',
           fields: {
             policy: { label: 'Bucket policy', type: 'policy', initial: text ?? example, bucket },
@@ -274,8 +274,8 @@ export function Policy({ bucket }: OfBucket) {
         }}
       />
       {text && (
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: 'Remove the policy',
             text: 'What it allows and what it denies both end.',
             action: 'Remove',

@@ -1,4 +1,4 @@
-/** The settings that are lists of rules. A change keeps all that the console does not know. */
+/** Editors for lifecycle, replication and notification rules. Edits preserve unknown elements. */
 import { Group, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
@@ -8,7 +8,7 @@ import { parseXml, randomHex, requireUnchanged } from '../api/call';
 import { readSetting, s3, writeSetting } from '../api/s3';
 import { useIsOperator, useUser } from '../api/session';
 import { elementsAt, serialize, textAt, xml } from '../api/xml';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { Empty, Loaded, Rows, Section } from '../parts/layout';
 import { Name, State } from '../parts/text';
 import type { OfBucket } from './protection-settings';
@@ -27,7 +27,7 @@ const CLASSES = [
   'GLACIER',
   'DEEP_ARCHIVE',
 ];
-/** This part of a lifecycle configuration is a header. */
+/** The header that carries a lifecycle configuration's minimum object size for transitions. */
 const MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
 const PREVIEW_LINES = 100;
 const PREFIX = { label: 'Only keys that begin with', isOptional: true };
@@ -38,7 +38,7 @@ function rulesOf(root: Element | null): Element[] {
   return [...(root?.children ?? [])].filter(({ localName }) => localName !== 'Role');
 }
 
-/** Changes the rules as they are now, so that a page from yesterday undoes nobody's work. */
+/** Rereads the rules before applying `change`, so that a stale page overwrites no other edit. */
 async function changeRules(
   bucket: string,
   setting: Setting,
@@ -60,7 +60,7 @@ async function changeRules(
   );
 }
 
-/** `Filter (prefix: logs/) · Expiration (days: 30)`: every part of a rule, whatever wrote it. */
+/** Summarizes any XML rule, for example as `Filter (prefix: logs/) · Expiration (days: 30)`. */
 function describe(rule: Element): string {
   const partOf = (parent: Element, part: Element): string => {
     const name = part.localName.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase();
@@ -77,7 +77,7 @@ function describe(rule: Element): string {
 interface RuleListProps extends OfBucket {
   readonly setting: Setting;
   readonly empty: string;
-  /** What happens when somebody enables a rule. */
+  /** Warning shown in the dialog that enables a rule. */
   readonly warning?: ReactNode;
 }
 
@@ -95,8 +95,8 @@ function RuleList({ bucket, setting, empty, warning }: RuleListProps) {
     return (
       <Group gap="xs" justify="end">
         {status !== '' && (
-          <AskButton
-            question={{
+          <DialogButton
+            dialog={{
               title: `${verb} the rule`,
               text: verb === 'Enable' ? warning : undefined,
               action: verb,
@@ -104,10 +104,10 @@ function RuleList({ bucket, setting, empty, warning }: RuleListProps) {
             }}
           >
             {verb}
-          </AskButton>
+          </DialogButton>
         )}
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: 'Remove the rule',
             text: <Name>{describe(rule)}</Name>,
             action: 'Remove',
@@ -116,7 +116,7 @@ function RuleList({ bucket, setting, empty, warning }: RuleListProps) {
           }}
         >
           Remove
-        </AskButton>
+        </DialogButton>
       </Group>
     );
   };
@@ -160,9 +160,9 @@ export function Lifecycle({ bucket }: OfBucket) {
   const days = { type: 'number', isOptional: true } as const;
   const buttons = (
     <>
-      {preview && <AskButton question={{ title: 'Preview', text: preview }} />}
-      <AskButton
-        question={{
+      {preview && <DialogButton dialog={{ title: 'Preview', text: preview }} />}
+      <DialogButton
+        dialog={{
           title: 'Add a lifecycle rule',
           text: 'A new rule is disabled, so that you can look at it before it acts. Fill in what it should do.',
           fields: {
@@ -190,7 +190,7 @@ export function Lifecycle({ bucket }: OfBucket) {
         }}
       >
         Add a rule
-      </AskButton>
+      </DialogButton>
     </>
   );
   const warning = (
@@ -249,8 +249,8 @@ export function Replication({ bucket }: OfBucket) {
   const buttons = (
     <>
       {isOperator && (
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: 'Add a replication target',
             text: 'A target is a bucket in another region, with the key of a replication user there.',
             fields: {
@@ -277,10 +277,10 @@ export function Replication({ bucket }: OfBucket) {
           }}
         >
           Add a target
-        </AskButton>
+        </DialogButton>
       )}
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Add a replication rule',
           text: 'Both buckets need versioning, and an operator must have added the other one as a target.',
           fields: {
@@ -314,7 +314,7 @@ export function Replication({ bucket }: OfBucket) {
         }}
       >
         Add a rule
-      </AskButton>
+      </DialogButton>
     </>
   );
   return (
@@ -329,8 +329,8 @@ export function Notifications({ bucket }: OfBucket) {
   const buttons = (
     <>
       {isOperator && (
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: 'Add a notification target',
             text: 'All buckets of your account can use it. A target with the same name is replaced.',
             fields: {
@@ -342,10 +342,10 @@ export function Notifications({ bucket }: OfBucket) {
           }}
         >
           Add a target
-        </AskButton>
+        </DialogButton>
       )}
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Add a notification',
           fields: {
             target: {
@@ -385,7 +385,7 @@ export function Notifications({ bucket }: OfBucket) {
         }}
       >
         Add a rule
-      </AskButton>
+      </DialogButton>
     </>
   );
   return (

@@ -12,9 +12,9 @@ import type { Tone } from '../parts/text';
 
 type Node = Overview['storage'][number];
 
-/** With more disks, a server is one row and a disk is a square. */
-const ROOMY_DISKS_MAX = 36;
-/** Trouble does not show by colour alone. */
+/** Above this many disks, the map turns compact: one row per server, one square per disk. */
+const DETAILED_DISKS_MAX = 36;
+/** A symbol for each disk status, so that faults are not shown by colour alone. */
 const MARKS: Readonly<Record<Tone, string>> = { good: '', muted: '', warn: '!', bad: '×' };
 
 interface ServerProps {
@@ -24,23 +24,23 @@ interface ServerProps {
 
 interface ClusterMapProps {
   readonly overview: Overview;
-  /** What a page adds below a zone. */
+  /** Renders extra controls below a zone. */
   readonly zoneActions?: (zone: Overview['zones'][number]) => ReactNode;
 }
 
-/** Zones with their servers and disks. Each of them opens the preview of its loss. */
+/** Draws zones, servers and disks. Clicking one previews the effect of its failure. */
 export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
   const { zones, storage, metadata } = overview;
   const isKnown = isMapCurrent(overview);
   const open = useOpen();
-  const isCompact = sum(storage, ({ disks }) => disks.length) > ROOMY_DISKS_MAX;
+  const isCompact = sum(storage, ({ disks }) => disks.length) > DETAILED_DISKS_MAX;
   const ServerView = isCompact ? ServerRow : ServerBox;
   return (
     <SimpleGrid cols={{ base: 1, md: Math.min(3, zones.length) }}>
       {zones.map((each) => {
         const { zone, state, intent, storageNodes, storageNodesUp } = each;
-        const isWhole = storageNodesUp === storageNodes && intent === null;
-        const known: Tone = state === 'down' ? 'bad' : isWhole ? 'good' : 'warn';
+        const isHealthy = storageNodesUp === storageNodes && intent === null;
+        const known: Tone = state === 'down' ? 'bad' : isHealthy ? 'good' : 'warn';
         const tone = isKnown ? known : 'muted';
         return (
           <Stack
@@ -77,7 +77,7 @@ export function ClusterMap({ overview, zoneActions }: ClusterMapProps) {
                     {leads.length > 0 && `leads ${leads.join(', ')}`}
                   </Text>
                   <State tone={isReachable ? 'good' : 'bad'}>
-                    {isReachable ? 'up' : 'no answer'}
+                    {isReachable ? 'up' : 'unreachable'}
                   </State>
                 </Group>
               ))}

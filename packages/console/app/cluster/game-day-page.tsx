@@ -6,7 +6,7 @@ import type { Overview } from '../api/admin';
 import { hasCode, randomHex } from '../api/call';
 import { s3 } from '../api/s3';
 import { Chart } from '../parts/chart';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { counted, sum } from '../parts/format';
 import { Empty, Loaded, Page, Section } from '../parts/layout';
 import { Sentence } from '../parts/text';
@@ -16,7 +16,7 @@ import { WhatIf } from './what-if';
 
 const bucket = 'console-game-day';
 const PROBE = { keys: 20, pauseMs: 200, attempts: 3, timeoutMs: 5_000 };
-/** Large enough to be erasure-coded. */
+/** Repetitions of the random pattern in a probe object: enough for it to be erasure-coded. */
 const BODY_REPEATS = 8_192;
 const SECONDS_SHOWN = 90;
 
@@ -96,11 +96,11 @@ function ZoneButton({ zone, isUp }: { readonly zone: string; readonly isUp: bool
   const verb = isUp ? 'Kill' : 'Start';
   return (
     <Group mt="auto" grow>
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: `${verb} zone ${zone}`,
           text: isUp
-            ? 'All its processes end at once, as with kill -9. Its data stays on its disks.'
+            ? 'All its processes crash at once, as with kill -9. Its data stays on its disks.'
             : 'Its processes start again, and the repair begins.',
           action: verb,
           isDangerous: isUp,
@@ -111,7 +111,7 @@ function ZoneButton({ zone, isUp }: { readonly zone: string; readonly isUp: bool
   );
 }
 
-/** Keeps requests going while the page is open, and counts their outcomes by the second. */
+/** Runs probe requests while the page is open, and counts their outcomes per second. */
 function useProbes() {
   const none = (): Second => ({ done: 0, retried: 0, failed: 0 });
   const [seconds, setSeconds] = useState(() => Array.from({ length: SECONDS_SHOWN }, none));
@@ -132,7 +132,7 @@ function useProbes() {
   return { seconds, startMs: Date.now() - 1_000 * SECONDS_SHOWN };
 }
 
-/** Like an SDK, it tries a request again when its connection breaks. Wrong bytes always fail. */
+/** Writes and reads back objects until `stop`. Retries errors, but wrong data always fails. */
 async function keepProbing(count: (outcome: Outcome) => void, stop: AbortSignal): Promise<void> {
   const page = randomHex(2);
   for (let round = 0, attempt = 1; !stop.aborted; round += 1) {

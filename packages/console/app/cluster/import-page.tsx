@@ -3,7 +3,7 @@ import { Group, ScrollArea, Stack, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 
 import { admin, stepsAndResult } from '../api/admin';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { bytes, counted, sum, time } from '../parts/format';
 import { Empty, Loaded, Page, Rows, Section } from '../parts/layout';
 import type { Column } from '../parts/layout';
@@ -78,7 +78,7 @@ function Progress({ status }: { readonly status: Status }) {
       <Section title="Buckets" about={`From ${endpoint}${limit}.`}>
         <Rows rows={buckets} columns={COLUMNS} empty="No bucket is being imported." />
       </Section>
-      <Section title="What has not come along">
+      <Section title="What was not imported">
         <Notes notes={[...notes, ...problems]} hasMore={hasMoreProblems} />
       </Section>
     </>
@@ -92,8 +92,8 @@ function sourceOf(values: Record<keyof typeof SOURCE_FIELDS, string>): InputOf<'
 function Begin() {
   return (
     <Group gap="xs">
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Plan',
           text: 'This lists the whole source, and changes nothing.',
           fields: SOURCE_FIELDS,
@@ -116,9 +116,9 @@ function Begin() {
           },
         }}
       />
-      <AskButton
+      <DialogButton
         isPrimary
-        question={{
+        dialog={{
           title: 'Start an import',
           text: 'The buckets must not exist here. The source is only read.',
           fields: {
@@ -140,8 +140,8 @@ function Begin() {
 function End() {
   return (
     <Group gap="xs">
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Verify',
           text: 'This compares each version on both sides. It goes on when you close this.',
           fields: { bytes: { label: 'Also compare byte for byte', type: 'checkbox' } },
@@ -155,10 +155,10 @@ function End() {
           },
         }}
       />
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Finish',
-          text: 'This verifies, and then lets go of the source for good. Stop its clients first.',
+          text: 'This verifies, and then detaches the source permanently. Stop its clients first.',
           fields: { force: { label: 'Also when the sides differ', type: 'checkbox' } },
           action: 'Finish',
           isDangerous: true,

@@ -14,7 +14,7 @@ import { WhatIf } from './what-if';
 export const TONES = { healthy: 'good', degraded: 'warn', unavailable: 'bad' } as const;
 
 export function OverviewPage() {
-  // The shell polls for this page.
+  // A slow poll is enough: `Shell` polls the same query faster while this page is open.
   const query = useOverview(60_000);
   return (
     <Page title="Overview">
@@ -143,7 +143,7 @@ export function RepairFigure({ repair }: Pick<Overview, 'repair'>) {
   const { shardsMissing, secondsLeft, blobsToRestripe, slotsMoving } = repair;
   const work = [
     shardsMissing === null
-      ? 'a part of the cluster does not answer'
+      ? 'a part of the cluster does not respond'
       : `${counted(shardsMissing, 'shard')} missing`,
     ...(blobsToRestripe > 0 ? [`${counted(blobsToRestripe, 'blob')} to re-stripe`] : []),
     ...(slotsMoving > 0 ? [`${counted(slotsMoving, 'slot')} moving`] : []),
@@ -161,11 +161,12 @@ const STEPS_SHOWN_MIN = 30;
 function Activity({ activity }: Pick<Overview, 'activity'>) {
   const { silentGateways } = activity;
   const rate = (value: number): string => `${Number(value.toPrecision(3))}/s`;
-  // The first minutes of a cluster would be a thin line at the edge of an empty hour.
+  // Skip leading idle steps, or a new cluster's data would be squeezed against the edge.
   const { requestsPerSecond: requests } = activity;
   const first = requests.findIndex((value) => value > 0);
   const skipped = Math.max(0, Math.min(first - 1, requests.length - STEPS_SHOWN_MIN));
-  const missing = silentGateways.length === 0 ? '' : ` No news from ${silentGateways.join(', ')}.`;
+  const missing =
+    silentGateways.length === 0 ? '' : ` No response from ${silentGateways.join(', ')}.`;
   return (
     <Section title="The last hour" about={`S3 requests of all gateways.${missing}`}>
       <SimpleGrid cols={{ base: 1, md: 3 }}>

@@ -6,12 +6,12 @@ import { admin, useAdmin } from '../api/admin';
 import type { Overview } from '../api/admin';
 import { sentence } from '../api/call';
 import { useParameters } from '../parts/address';
-import { AskButton, useRefused } from '../parts/dialog';
+import { DialogButton, useRefused } from '../parts/dialog';
 import { bytes, counted, sum } from '../parts/format';
 import { Facts, Loaded, Section } from '../parts/layout';
 import { Notice, Sentence, visible } from '../parts/text';
 
-type Place = InputOf<'PreviewLoss'>;
+type FailureDomain = InputOf<'PreviewLoss'>;
 type Change = InputOf<'PreviewTopologyChange'>;
 
 const SCOPES = ['zone', 'node', 'disk'] as const;
@@ -30,7 +30,7 @@ const CHANGES: readonly (readonly [Change['kind'], label: string, about: string]
   [null, 'Return to service', 'It takes new data again.'],
 ];
 
-/** The panel for the zone, server or disk that the address names. */
+/** The failure preview panel for the zone, server or disk in the URL query. */
 export function WhatIf({ overview }: { readonly overview: Overview }) {
   const [path, navigate] = useLocation();
   const parameters = useParameters();
@@ -38,32 +38,32 @@ export function WhatIf({ overview }: { readonly overview: Overview }) {
     SCOPES.find((each) => each === parameters.get('scope')),
     parameters.get('name') ?? '',
   ];
-  const place = scope && { scope, name };
+  const domain = scope && { scope, name };
   return (
     <Drawer
-      opened={place !== undefined}
+      opened={domain !== undefined}
       onClose={() => navigate(path)}
       position="right"
       size="lg"
-      title={place && visible(`What if ${labelOf(place)} is lost?`)}
+      title={domain && visible(`What if ${labelOf(domain)} is lost?`)}
     >
-      {place !== undefined && (
+      {domain !== undefined && (
         <Stack>
-          <Loss place={place} />
+          <Loss domain={domain} />
           <Section title="Planned work" about="Each shows its preview first.">
             <Group gap="xs">
-              {changesOf(place, overview).map(([kind, label, about]) => (
-                <AskButton
+              {changesOf(domain, overview).map(([kind, label, about]) => (
+                <DialogButton
                   key={label}
-                  question={{
-                    title: `${label}: ${labelOf(place)}`,
-                    text: <Forecast change={{ ...place, kind }} about={about} />,
+                  dialog={{
+                    title: `${label}: ${labelOf(domain)}`,
+                    text: <Forecast change={{ ...domain, kind }} about={about} />,
                     action: label,
-                    run: () => admin('ChangeTopology', { ...place, kind }),
+                    run: () => admin('ChangeTopology', { ...domain, kind }),
                   }}
                 >
                   {label}
-                </AskButton>
+                </DialogButton>
               ))}
             </Group>
           </Section>
@@ -73,13 +73,13 @@ export function WhatIf({ overview }: { readonly overview: Overview }) {
   );
 }
 
-function labelOf({ scope, name }: Place): string {
+function labelOf({ scope, name }: FailureDomain): string {
   return scope === 'disk'
     ? `disk ${name.slice(0, 8)}`
     : `${scope === 'node' ? 'server' : scope} ${name}`;
 }
 
-function changesOf({ scope, name }: Place, { zones, storage }: Overview) {
+function changesOf({ scope, name }: FailureDomain, { zones, storage }: Overview) {
   const disks = storage.flatMap(({ nodeId, disks: own }) =>
     own.filter(({ diskId }) => name === (scope === 'node' ? nodeId : diskId)),
   );
@@ -90,9 +90,9 @@ function changesOf({ scope, name }: Place, { zones, storage }: Overview) {
   );
 }
 
-function Loss({ place }: { readonly place: Place }) {
+function Loss({ domain }: { readonly domain: FailureDomain }) {
   return (
-    <Loaded query={useAdmin('PreviewLoss', place)}>
+    <Loaded query={useAdmin('PreviewLoss', domain)}>
       {(loss) => (
         <>
           <Outcome loss={loss} />
@@ -183,7 +183,7 @@ function Forecast({ change, about }: { readonly change: Change; readonly about: 
           <Text size="sm" fw={600}>
             If it were switched off right now:
           </Text>
-          <Loss place={{ scope, name }} />
+          <Loss domain={{ scope, name }} />
         </>
       )}
     </Stack>

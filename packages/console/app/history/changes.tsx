@@ -6,7 +6,7 @@ import { Rows } from '../parts/layout';
 import { Name } from '../parts/text';
 import type { History } from './period';
 
-/** The chart of a new bucket begins before it, or its one step would fill the width. */
+/** Minimum number of time steps in the chart, so that one bar never fills the whole width. */
 const STEPS_MIN = 20;
 const KINDS = [
   { count: 'overwrites', label: 'Overwrites', color: 'accent' },
@@ -25,7 +25,7 @@ interface ChangesProps {
 export function Changes({ history, atMs, choose }: ChangesProps) {
   const { fromMs, stepMs, steps, changes, authors } = history;
   const before = Math.max(0, STEPS_MIN - steps);
-  // One more value ends the last step.
+  // One extra data point marks where the last time step ends.
   const byStep = Array.from({ length: before + steps + 1 }, (_, at) =>
     changes.filter(({ step }) => step === at - before),
   );

@@ -1,4 +1,4 @@
-/** See docs/operations/rewind.md. */
+/** The bucket tab for point-in-time browsing and rewinds. See docs/operations/rewind.md. */
 import { NativeSelect, SimpleGrid, Stack, Text } from '@mantine/core';
 import { useLocation } from 'wouter';
 
@@ -7,7 +7,7 @@ import { addressOf, useParameters } from '../parts/address';
 import { Loaded, Section } from '../parts/layout';
 import { Notice, PageLink } from '../parts/text';
 import { Changes } from './changes';
-import { PastObjects } from './past-objects';
+import { ObjectsAtTime } from './objects-at-time';
 import { PERIODS, usePeriod } from './period';
 import { Rewind } from './rewind';
 import { TimeSlider } from './time-slider';
@@ -38,7 +38,7 @@ export function HistoryTab({ bucket }: { readonly bucket: string }) {
     <Loaded query={usePeriod(bucket, Number(hours ?? 24))}>
       {(period) =>
         period === null ? (
-          <NoPast bucket={bucket} />
+          <NoHistory bucket={bucket} />
         ) : (
           <Stack>
             {period.history !== null && (
@@ -58,7 +58,7 @@ export function HistoryTab({ bucket }: { readonly bucket: string }) {
               <TimeSlider period={period} atMs={atMs} choose={choose} />
             </Section>
             <SimpleGrid cols={{ base: 1, md: isOperator ? 2 : 1 }} style={{ alignItems: 'start' }}>
-              <PastObjects bucket={bucket} folder={folder} at={at} addressWith={addressWith} />
+              <ObjectsAtTime bucket={bucket} folder={folder} at={at} addressWith={addressWith} />
               {isOperator && <Rewind bucket={bucket} folder={folder} at={at} choose={choose} />}
             </SimpleGrid>
           </Stack>
@@ -72,7 +72,7 @@ function isoOf(timeMs: number | null): string | undefined {
   return timeMs === null ? undefined : new Date(timeMs).toISOString();
 }
 
-function NoPast({ bucket }: { readonly bucket: string }) {
+function NoHistory({ bucket }: { readonly bucket: string }) {
   const window = useIsOperator()
     ? 'set a recovery window'
     : 'ask an operator for a recovery window';

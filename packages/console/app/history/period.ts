@@ -6,10 +6,10 @@ import { listPage } from '../api/s3';
 import { useIsOperator } from '../api/session';
 
 const HOUR_MS = 3_600_000;
-const NO_PAST = /neither versioning nor a recovery window/;
+const NO_HISTORY = /neither versioning nor a recovery window/;
 const CREATION = /before the creation of the bucket, at (\S+Z)/;
 
-/** By their hours. */
+/** The selectable history periods. Each value is a number of hours. */
 export const PERIODS = [
   { value: '1', label: 'The last hour' },
   { value: '24', label: 'The last 24 hours' },
@@ -22,11 +22,11 @@ export type History = ResultOf<'GetBucketHistory'>;
 export interface Period {
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Only operators see it. */
+  /** The bucket's overwrite and delete statistics. Null unless the user is an operator. */
   readonly history: History | null;
 }
 
-/** The last hours, as far as the bucket existed. Null for a bucket that keeps no past. */
+/** Queries the last `hours`, clipped to the bucket's lifetime. Null if it keeps no history. */
 export function usePeriod(bucket: string, hours: number) {
   const isOperator = useIsOperator();
   const read = async (): Promise<Period> => {
@@ -40,14 +40,17 @@ export function usePeriod(bucket: string, hours: number) {
     queryKey: ['period', bucket, hours, isOperator],
     queryFn: () =>
       read().catch((error: unknown) => {
-        if (NO_PAST.test(String(error))) return null;
+        if (NO_HISTORY.test(String(error))) return null;
         throw error;
       }),
     placeholderData: keepPreviousData,
   });
 }
 
-/** S3 shows no recovery window, and not everybody may list buckets. But a refusal tells both. */
+/**
+ * Returns the later of `at` and the bucket's creation time, in epoch ms. Probes with a
+ * point-in-time listing, because S3 does not expose recovery windows and ListBuckets may be denied.
+ */
 function firstTime(bucket: string, at: string): Promise<number> {
   const listing = { bucket, at, prefix: '', hasFolders: false, hasVersions: false, limit: 1 };
   return listPage(listing, {}).then(

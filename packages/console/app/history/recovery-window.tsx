@@ -3,8 +3,8 @@ import { useEffect } from 'react';
 import { useLocation } from 'wouter';
 
 import { admin, useAdmin } from '../api/admin';
-import { AskButton, useAsk } from '../parts/dialog';
-import type { Question } from '../parts/dialog';
+import { DialogButton, useOpenDialog } from '../parts/dialog';
+import type { DialogSpec } from '../parts/dialog';
 import { bytes, counted, time } from '../parts/format';
 import { Loaded, PagedRows, Section } from '../parts/layout';
 import { Name, Problem, State } from '../parts/text';
@@ -19,22 +19,22 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
     const set = (yes: boolean) => admin('SetRecoveryWindow', { bucket, days: wanted, yes });
     const after = wanted ?? defaultDays;
     if (after >= days) return set(false);
-    const question = {
+    const dialog = {
       title: 'Shorten the recovery window',
       text: `The window goes from ${days} to ${counted(after, 'day')}. This takes effect in ${counted(days, 'day')}, and can be cancelled until then. Older removed versions are then destroyed.`,
       action: 'Shorten',
       isDangerous: true,
       run: () => set(true),
     };
-    return <NextQuestion question={question} />;
+    return <NextDialog dialog={dialog} />;
   };
   const cancel = () =>
     own?.pending
       ? admin('CancelRecoveryWindowChanges', { bucket })
       : admin('SetDefaultRecoveryWindow', { days: defaultDays });
   const button = query.isSuccess && (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Set the window',
         text: 'For so many days, a rewind can bring back what was deleted for good, even the bucket. What the window keeps counts against quotas.',
         fields: {
@@ -86,26 +86,26 @@ function PendingChange({ days, dueMs, cancel }: PendingChangeProps) {
       <State tone="warn">
         {days === 0 ? 'Off' : counted(days, 'day')} from {time(dueMs)}
       </State>
-      <AskButton question={{ title: 'Keep the window', text, action: 'Keep', run: cancel }} />
+      <DialogButton dialog={{ title: 'Keep the window', text, action: 'Keep', run: cancel }} />
     </>
   );
 }
 
-/** Takes the place of the open dialog. */
-function NextQuestion({ question }: { readonly question: Question }) {
-  const ask = useAsk();
-  useEffect(() => ask(question), [ask, question]);
+/** Replaces the open dialog with a follow-up dialog. */
+function NextDialog({ dialog }: { readonly dialog: DialogSpec }) {
+  const openDialog = useOpenDialog();
+  useEffect(() => openDialog(dialog), [openDialog, dialog]);
   return null;
 }
 
-/** Shows nothing while no window keeps a bucket. */
+/** Lists the deleted buckets that a recovery window still retains, if there are any. */
 export function DeletedBuckets() {
   const [, navigate] = useLocation();
   const { data, error } = useAdmin('ListRecoveryWindows', {});
   const deleted = data?.buckets.filter(({ deletedMs }) => deletedMs !== null) ?? [];
   if (error !== null) return <Problem error={error} />;
   if (deleted.length === 0) return null;
-  const undelete = (bucket: string, id: string): Question<'name'> => ({
+  const undelete = (bucket: string, id: string): DialogSpec<'name'> => ({
     title: 'Undelete',
     text: 'The bucket comes back empty, and a rewind then fills it. Check its settings: whoever deleted it may have changed them.',
     fields: { name: { label: 'Name', about: 'Change it if it is taken.', initial: bucket } },
@@ -129,7 +129,7 @@ export function DeletedBuckets() {
           {
             title: 'Actions',
             kind: 'controls',
-            cell: ({ bucket, id }) => <AskButton question={undelete(bucket, id)} />,
+            cell: ({ bucket, id }) => <DialogButton dialog={undelete(bucket, id)} />,
           },
         ]}
       />

@@ -4,7 +4,7 @@ import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useEffect } from 'react';
 
 import { admin } from '../api/admin';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { bytes, counted, exactTime, time } from '../parts/format';
 import { Empty, Facts, Section } from '../parts/layout';
 import { Name, Notice, Problem, State } from '../parts/text';
@@ -55,7 +55,7 @@ export function Rewind({ bucket, folder, at, choose }: RewindProps) {
 }
 
 function Preview({ bucket, folder, to }: Record<'bucket' | 'folder' | 'to', string>) {
-  // It reads every key, so it runs only when somebody asks.
+  // The preview scans every key, so it runs only on demand.
   const preview = useMutation({
     mutationFn: (prefix: string) => admin('PreviewRewind', { bucket, to, prefix }),
   });
@@ -100,9 +100,9 @@ function Preview({ bucket, folder, to }: Record<'bucket' | 'folder' | 'to', stri
           {data.restore + data.remove === 0 ? (
             <Empty>It would change nothing.</Empty>
           ) : (
-            <AskButton
+            <DialogButton
               isPrimary
-              question={{
+              dialog={{
                 title: 'Rewind',
                 text: (
                   <>
@@ -131,8 +131,8 @@ function Report({ job, choose }: { readonly job: Job; readonly choose: RewindPro
   const running = isPaused ? 'Paused' : 'Running';
   const ended = stopped === undefined ? 'Done' : STOPS[stopped];
   const button = isRunning ? (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Stop the rewind',
         text: 'The keys that were rewound stay so.',
         action: 'Stop',

@@ -10,7 +10,7 @@ const CHOOSE_AFTER_MS = 200;
 
 interface TimeSliderProps {
   readonly period: Period;
-  /** Null is the present, which needs no agreement between the clocks of browser and cluster. */
+  /** The selected time. Null means now, which is immune to browser clock skew. */
   readonly atMs: number | null;
   readonly choose: (timeMs: number | null) => void;
 }
@@ -51,7 +51,7 @@ export function TimeSlider({ period: { fromMs, untilMs }, atMs, choose }: TimeSl
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          // When summer time ends, one text stands for two times. So only an edit counts.
+          // Local time is ambiguous when daylight saving ends, so parse the field only if edited.
           if (shownMs === null || typed !== localText(shownMs)) choose(Date.parse(typed) || null);
         }}
       >
@@ -72,7 +72,7 @@ export function TimeSlider({ period: { fromMs, untilMs }, atMs, choose }: TimeSl
   );
 }
 
-/** In the zone of the browser, as the field wants it. */
+/** Formats a time in the browser's time zone, for a `datetime-local` input. */
 function localText(timeMs: number): string {
   const offsetMs = 60_000 * new Date(timeMs).getTimezoneOffset();
   return new Date(timeMs - offsetMs).toISOString().slice(0, -1);

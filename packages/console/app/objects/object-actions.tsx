@@ -4,26 +4,26 @@ import { callConsole, Refusal } from '../api/call';
 import { copyObject, deleteObject, objectsOf } from '../api/s3';
 import type { Address, Entry } from '../api/s3';
 import { deleteVersion, makeCurrent, undelete } from '../api/versions';
-import { AskButton } from '../parts/dialog';
-import type { Question, Work } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
+import type { DialogSpec, Work } from '../parts/dialog';
 import { counted, time } from '../parts/format';
 import { Name } from '../parts/text';
 
-const AT_A_TIME = 4;
+const CONCURRENCY = 4;
 const NAMES_SHOWN_MAX = 5;
 
 export async function download(address: Address & { readonly at?: string }): Promise<void> {
-  // An error then fails the download, and does not replace the page.
+  // With the `download` attribute, an error response does not replace the page.
   const link = Object.assign(document.createElement('a'), { download: '' });
   link.href = await callConsole<string>('POST', 'download', address);
   link.click();
 }
 
-export function shareQuestion(address: Address): Question<'seconds'> {
+export function shareDialog(address: Address): DialogSpec<'seconds'> {
   const periods = Object.entries({ '1 hour': 3_600, '1 day': 86_400, '7 days': 604_800 });
   return {
     title: 'Share',
-    text: 'Anybody with the link can read the object, for as long as you may. Only disabling your key ends a link early.',
+    text: 'The link is a presigned URL: anybody who has it can read the object for as long as you may. Only disabling your key revokes it.',
     fields: {
       seconds: {
         label: 'The link works for',
@@ -61,7 +61,7 @@ async function forEachObject(
   let count = 0;
   for (const entry of entries) {
     const objects = objectsOf(bucket, entry);
-    const worker = async (): Promise<void> => {
+    const consume = async (): Promise<void> => {
       for await (const object of objects) {
         signal.throwIfAborted();
         await work(object).catch((error: unknown) => {
@@ -75,19 +75,19 @@ async function forEachObject(
         report(`${counted(count, 'object')} done`);
       }
     };
-    await Promise.all(Array.from({ length: AT_A_TIME }, worker));
+    await Promise.all(Array.from({ length: CONCURRENCY }, consume));
   }
 }
 
 interface ActionsProps {
   readonly bucket: string;
-  /** The folder that shows the entries. Their names below it stay in a copy. */
+  /** The entries' parent folder. Copies keep their names relative to it. */
   readonly folder: string;
   readonly entries: readonly Entry[];
   readonly onDone: () => void;
 }
 
-/** Copy, move and delete, for current objects and whole folders. */
+/** Copy, Move and Delete buttons for the selected objects and folders. */
 export function ObjectActions(props: ActionsProps) {
   const { bucket, entries, onDone } = props;
   const names = entries.slice(0, NAMES_SHOWN_MAX).map(({ key, kind }) => (
@@ -98,10 +98,10 @@ export function ObjectActions(props: ActionsProps) {
   ));
   return (
     <Group gap="xs">
-      <AskButton question={copyQuestion('Copy', props)} />
-      <AskButton question={copyQuestion('Move', props)} />
-      <AskButton
-        question={{
+      <DialogButton dialog={copyDialog('Copy', props)} />
+      <DialogButton dialog={copyDialog('Move', props)} />
+      <DialogButton
+        dialog={{
           title: 'Delete',
           text: (
             <>
@@ -126,16 +126,16 @@ export function ObjectActions(props: ActionsProps) {
   );
 }
 
-function copyQuestion(
+function copyDialog(
   verb: 'Copy' | 'Move',
   { bucket, folder, entries, onDone }: ActionsProps,
-): Question<'to' | 'path' | 'replace'> {
+): DialogSpec<'to' | 'path' | 'replace'> {
   const only = entries.length === 1 ? entries[0] : undefined;
   const from = only?.key ?? folder;
   const isFolder = only?.kind !== 'object';
   return {
     title: verb,
-    text: 'Metadata, tags, the storage class and a KMS key come along. ACLs and locks do not. Objects above 5 GiB need an S3 client.',
+    text: 'Metadata, tags, the storage class and a KMS key are copied. ACLs and locks are not. Objects above 5 GiB need an S3 client.',
     fields: {
       to: { label: 'To the bucket', initial: bucket },
       path: {
@@ -149,7 +149,7 @@ function copyQuestion(
     run: async ({ to, path, replace }, work) => {
       const start = isFolder && path !== '' && !path.endsWith('/') ? `${path}/` : path;
       const keyOf = ({ key }: Entry): string => start + key.slice(from.length);
-      // A copy could otherwise replace an object that has not been copied yet, or be copied again.
+      // With an overlap, a copy could overwrite a source not yet copied, or be copied again.
       const requireNoOverlap = (source: Entry): void => {
         const key = keyOf(source);
         const isSource = (entry: Entry): boolean =>
@@ -164,7 +164,7 @@ function copyQuestion(
       entries.forEach(requireNoOverlap);
       await forEachObject(bucket, entries, work, async (object) => {
         requireNoOverlap(object);
-        // The top of a bucket needs no marker for a folder. One that has bytes stays where it is.
+        // A folder marker that maps to the bucket root is not copied, nor deleted if non-empty.
         if (keyOf(object) !== '')
           await copyObject(bucket, object, { bucket: to, key: keyOf(object) }, replace !== '');
         else if (object.sizeBytes > 0) return;
@@ -175,7 +175,7 @@ function copyQuestion(
   };
 }
 
-/** What somebody can do with one version, or with a delete marker. */
+/** The action buttons for one object version or delete marker. */
 export function VersionActions({
   bucket,
   entry,
@@ -188,8 +188,8 @@ export function VersionActions({
   if (kind === 'folder') return null;
   if (kind === 'marker' && isLatest)
     return (
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Undelete',
           text: <>The last version of {name} becomes current again.</>,
           action: 'Undelete',
@@ -200,8 +200,8 @@ export function VersionActions({
   return (
     <Group gap="xs" wrap="nowrap" justify="end">
       {kind === 'object' && !isLatest && (
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: 'Make current',
             text: (
               <>A copy of this version becomes the current version of {name}. Nothing is lost.</>
@@ -211,8 +211,8 @@ export function VersionActions({
           }}
         />
       )}
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Delete this version for good',
           text: <>Only a recovery window, if the bucket has one, keeps this version of {name}.</>,
           action: 'Delete for good',
@@ -221,7 +221,7 @@ export function VersionActions({
         }}
       >
         Delete
-      </AskButton>
+      </DialogButton>
     </Group>
   );
 }

@@ -31,7 +31,7 @@ export const PAGE_ENTRIES = 100;
 const SEARCH_AFTER_MS = 200;
 const ICONS = { folder: Folder, object: FileIcon, marker: FileX };
 
-/** Returns the address of this view with some parameters changed. */
+/** Returns the current view's URL with some query parameters changed. */
 export type AddressWith = (changes: Record<string, string | undefined>) => string;
 
 export function ObjectBrowser({ bucket }: { readonly bucket: string }) {
@@ -144,7 +144,7 @@ export function ObjectBrowser({ bucket }: { readonly bucket: string }) {
   );
 }
 
-/** Without it, the browser ignores the choice of the same file a second time. */
+/** Clears a file input, so that choosing the same file again still fires `change`. */
 function forget({ currentTarget }: { readonly currentTarget: HTMLInputElement }): void {
   currentTarget.value = '';
 }

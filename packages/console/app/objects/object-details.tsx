@@ -9,11 +9,11 @@ import { elementsAt, serialize, textAt, xml } from '../api/xml';
 import { LOCK_MODES } from '../buckets/protection-settings';
 import { useSetting } from '../buckets/use-setting';
 import { addressOf } from '../parts/address';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { bytes, time } from '../parts/format';
 import { Empty, Facts, Loaded, Rows, Section } from '../parts/layout';
 import { Name, PageLink, Problem } from '../parts/text';
-import { download, ObjectActions, shareQuestion, VersionActions } from './object-actions';
+import { download, ObjectActions, shareDialog, VersionActions } from './object-actions';
 import { Preview } from './preview';
 import { Shards } from './shards';
 
@@ -71,7 +71,7 @@ function Details({ address, folder, onClose }: DetailsProps) {
                 <Button size="xs" onClick={() => saving.mutate()}>
                   Download
                 </Button>
-                <AskButton question={shareQuestion(address)} />
+                <DialogButton dialog={shareDialog(address)} />
                 {versionId === undefined && (
                   <ObjectActions
                     bucket={bucket}
@@ -125,7 +125,7 @@ function entryOf(key: string, headers: Record<string, string>): Entry {
 }
 
 function Tags({ address }: { readonly address: Address }) {
-  /** An empty list of replacements removes the tag. */
+  /** Replaces the tag `name` with the given XML elements. With none, it removes the tag. */
   const replace = async (name: string, ...replacements: string[]): Promise<void> => {
     const present = elementsAt(
       parseXml((await readSetting(address, 'tagging')) ?? ''),
@@ -139,8 +139,8 @@ function Tags({ address }: { readonly address: Address }) {
     );
   };
   const button = (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Add a tag',
         fields: { name: { label: 'Name' }, value: { label: 'Value', isOptional: true } },
         action: 'Add',
@@ -150,8 +150,8 @@ function Tags({ address }: { readonly address: Address }) {
     />
   );
   const remove = (name: string) => (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Remove the tag',
         text: <Name>{name}</Name>,
         action: 'Remove',
@@ -160,7 +160,7 @@ function Tags({ address }: { readonly address: Address }) {
       }}
     >
       Remove
-    </AskButton>
+    </DialogButton>
   );
   return (
     <Section title="Tags" actions={button}>
@@ -192,13 +192,13 @@ function Locks({
     headers;
   const isHeld = headers['x-amz-object-lock-legal-hold'] === 'ON';
   const hasEventHold = headers['x-amz-object-lock-event-hold'] === 'ON';
-  // A lock is for the version that is shown, even if a newer one has come since.
+  // Lock the displayed version, even if a newer one has been written since.
   const version = { ...address, versionId: headers['x-amz-version-id'] };
   if (useSetting({ bucket: address.bucket }, 'object-lock').data === null) return null;
   const buttons = (
     <>
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: 'Set the retention',
           text: 'The version cannot be deleted until then. You can extend the time later, but not shorten it.',
           fields: {
@@ -218,8 +218,8 @@ function Locks({
         }}
       />
       {hasEventHold && <ReleaseButton version={version} untilMs={Date.parse(until)} />}
-      <AskButton
-        question={{
+      <DialogButton
+        dialog={{
           title: isHeld ? 'Lift the legal hold' : 'Place a legal hold',
           text: 'A version under a legal hold cannot be deleted.',
           action: isHeld ? 'Lift' : 'Place',
@@ -257,8 +257,8 @@ function ReleaseButton({
   readonly untilMs: number;
 }) {
   return (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Release the event hold',
         text: `The version can then be deleted from ${time(untilMs)} on.`,
         action: 'Release',

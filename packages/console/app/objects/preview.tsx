@@ -1,6 +1,6 @@
 /**
- * Nothing in an object may run in this origin. So HTML and SVG are shown as their text, and a blob
- * gets only one of these types, which have no scripts.
+ * Media types previewed as blobs. None can contain scripts, which must never run in the console's
+ * origin. HTML and SVG are shown as plain text.
  */
 import { Code } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
@@ -28,7 +28,7 @@ export function Preview({ address, entry: { sizeBytes, etag }, type }: PreviewPr
     queryFn: async () => {
       if (sizeBytes === 0) return new ArrayBuffer();
       const headers = { range: `bytes=0-${(isMedia ? MEDIA_BYTES_MAX : TEXT_BYTES_MAX) - 1}` };
-      // The browser would unpack a small object to any size.
+      // Override Content-Encoding, or the browser would inflate a decompression bomb.
       return (
         await s3('GET', address, { 'response-content-encoding': 'identity' }, { headers })
       ).arrayBuffer();

@@ -10,10 +10,10 @@ import { Empty, Loaded, Section } from '../parts/layout';
 import { Notice } from '../parts/text';
 
 const BLOBS_SHOWN_MAX = 3;
-/** The gateway has every shard read from its disk, so a large object waits for a click. */
+/** Largest object whose shards are verified without a click. Verification reads every shard. */
 const CHECKED_AT_ONCE_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Where the shards of an object are, and whether each is intact. */
+/** Shows where an object's shards are stored, and whether each is intact. */
 export function Shards({
   address,
   sizeBytes,
@@ -59,7 +59,7 @@ export function Shards({
                       Array.from({ length: voters }, (_, at) => ({
                         label: 'copy',
                         state: at < live ? 'intact' : 'unreachable',
-                        place: 'metadata',
+                        location: 'metadata',
                       })),
                     ])}
                   />
@@ -93,7 +93,7 @@ function BlobShards({
       .map(({ shardIndex, presence, nodeId }) => ({
         label: labelOf(shardIndex),
         state: presence,
-        place: nodeId,
+        location: nodeId,
       }));
   return (
     <>
@@ -108,7 +108,7 @@ function BlobShards({
 interface Shard {
   readonly label: string;
   readonly state: string;
-  readonly place: string;
+  readonly location: string;
 }
 
 function Zones({
@@ -124,11 +124,11 @@ function Zones({
             Zone {zone}
           </Text>
           <Group gap={6}>
-            {shards.map(({ label, state, place }, at) => (
+            {shards.map(({ label, state, location }, at) => (
               <span key={at} className="shard" data-tone={state === 'intact' ? 'good' : 'bad'}>
                 <b>{label}</b>, {state}
                 <br />
-                {place}
+                {location}
               </span>
             ))}
           </Group>

@@ -1,4 +1,4 @@
-/** The uploads of this page. They go on while the user looks at other views. */
+/** The console's upload queue. Uploads continue while the user navigates to other views. */
 import { Button, Group, Paper, Progress, Stack, Text } from '@mantine/core';
 import { useWindowEvent } from '@mantine/hooks';
 import { useQueryClient } from '@tanstack/react-query';
@@ -6,11 +6,11 @@ import { useEffect, useSyncExternalStore } from 'react';
 
 import { hasCode } from '../api/call';
 import { upload } from '../api/upload';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { bytes, counted, sum } from '../parts/format';
 import { Name } from '../parts/text';
 
-const AT_A_TIME = 3;
+const CONCURRENCY = 3;
 const SHOWN_MAX = 5;
 const DRAW_MS = 100;
 
@@ -46,7 +46,7 @@ function subscribe(listener: () => void): () => void {
 
 function startNext(): void {
   changed();
-  const free = AT_A_TIME - transfers.filter(({ state }) => state === 'running').length;
+  const free = CONCURRENCY - transfers.filter(({ state }) => state === 'running').length;
   for (const transfer of transfers.filter(({ state }) => state === 'waiting').slice(0, free)) {
     const { bucket, key, file, mayReplace } = transfer;
     [transfer.state, transfer.abort] = ['running', new AbortController()];
@@ -73,7 +73,7 @@ function startNext(): void {
   }
 }
 
-/** Uploads files by their paths below a folder. It replaces no object without asking. */
+/** Queues files for upload under `folder`. Overwriting an object needs confirmation. */
 export function uploadFiles(
   bucket: string,
   folder: string,
@@ -91,7 +91,7 @@ export function uploadFiles(
   startNext();
 }
 
-/** The files that were dropped, with those in their folders. */
+/** Returns dragged-and-dropped files with their paths, descending into folders. */
 export async function droppedFiles({ items }: DataTransfer): Promise<(readonly [string, File])[]> {
   const found: (readonly [string, File])[] = [];
   const visit = async (entry: FileSystemEntry): Promise<void> => {
@@ -111,7 +111,7 @@ export async function droppedFiles({ items }: DataTransfer): Promise<(readonly [
       for (const child of some) await visit(child);
     }
   };
-  // The browser empties the list at the first wait.
+  // Copy `items` first: the browser clears the list at the first `await`.
   for (const each of Array.from(items, (item) => item.webkitGetAsEntry() ?? item.getAsFile())) {
     if (each instanceof File) found.push([each.name, each]);
     else if (each !== null) await visit(each);
@@ -186,8 +186,8 @@ export function Transfers() {
         ))}
         <Group justify="end" gap="xs">
           {existing.length > 0 && (
-            <AskButton
-              question={{
+            <DialogButton
+              dialog={{
                 title: `Replace ${counted(existing.length, 'object')}`,
                 text: 'Unless the bucket keeps older versions, their present content is lost.',
                 action: 'Replace',

@@ -1,6 +1,6 @@
 import { useSearch } from 'wouter/use-browser-location';
 
-/** The query of the page's address. Names are there, because a path would lose `..` and `%`. */
+/** Returns the URL query. Names go in the query because a path would mangle `..` and `%`. */
 export function useParameters(): URLSearchParams {
   return new URLSearchParams(useSearch());
 }

@@ -7,7 +7,7 @@ import { sum } from './format';
 
 const HEIGHT = 140;
 const HOUR_MS = 3_600_000;
-/** uPlot declares this enum, but its module has no such value. */
+/** uPlot's "scale value" unit for bars. Its typings declare the enum, but it is not exported. */
 const SCALE_UNIT = 1 as unknown as uPlot.Series.BarsPathBuilderFacet['unit'];
 
 export interface Series {
@@ -22,16 +22,16 @@ interface ChartProps {
   readonly startMs: number;
   readonly stepMs: number;
   readonly series: readonly Series[];
-  /** So many values at the start are not shown. */
+  /** How many leading values of each series are hidden. */
   readonly skipped?: number;
-  /** Each value counts the events of its step. It is then a bar, and the legend has the sums. */
+  /** True if values are event counts per step. They are drawn as bars, and summed in the legend. */
   readonly hasCounts?: boolean;
-  /** A time that gets a dashed line. */
+  /** A time to mark with a dashed vertical line. */
   readonly markMs?: number | null;
   readonly format: (value: number) => string;
 }
 
-/** Lines over time. The legend has the last values, or those under the pointer. */
+/** A time series chart. The legend shows the latest values, or those under the pointer. */
 export function Chart(props: ChartProps) {
   const { title, startMs, stepMs, series, skipped = 0, hasCounts, markMs, format } = props;
   const { ref, width } = useElementSize<HTMLDivElement>();
@@ -113,7 +113,7 @@ function optionsOf(
     ctx.stroke(new Path2D(`M ${x} ${bbox.top} v ${bbox.height}`));
     ctx.restore();
   };
-  // The bars of the series stand side by side in their step.
+  // Each time step is divided among the bars of all series.
   const barSeconds = stepMs / 1_000 / (series.length + 1);
   const barsOf = (at: number) =>
     uPlot.paths.bars?.({

@@ -1,4 +1,4 @@
-/** Every change goes through one dialog: it asks, shows the error, and reloads the page's data. */
+/** The dialog behind every mutation: it takes input, shows errors and refetches the page data. */
 import {
   Button,
   Checkbox,
@@ -19,70 +19,70 @@ import { Problem, visible } from './text';
 
 interface Field {
   readonly label: string;
-  /** Default: text. A checkbox has the value `on`, or is empty. */
+  /** The input type; text by default. A checkbox's value is `on` or empty. */
   readonly type?: 'number' | 'password' | 'checkbox' | 'policy' | 'datetime-local';
-  /** Values, or values with their labels. */
+  /** The options of a drop-down field, with optional labels. */
   readonly choices?: readonly (string | { value: string; label: string })[];
   readonly initial?: string;
   readonly about?: string;
   readonly isOptional?: boolean;
-  /** For a policy: its bucket. Without one, it is a policy of IAM. */
+  /** The bucket that a `policy` field is validated for. Absent for an IAM policy. */
   readonly bucket?: string;
 }
 
-export interface Question<Name extends string = string> {
+export interface DialogSpec<Name extends string = string> {
   readonly title: string;
   readonly text?: ReactNode;
   readonly fields?: Readonly<Record<Name, Field>>;
-  /** The label of the button. Without `run`, the dialog only informs. */
+  /** The submit button's label. A dialog without `run` has no submit button. */
   readonly action?: string;
   readonly isDangerous?: boolean;
-  /** When it returns an element, the dialog shows that instead of closing. */
+  /** Runs on submit. If it returns an element, the dialog shows it instead of closing. */
   readonly run?: (values: Readonly<Record<Name, string>>, work: Work) => Promise<unknown>;
 }
 
-/** For a change of many steps. */
+/** Cancellation and progress reporting for a dialog's long-running action. */
 export interface Work {
   /** Aborts when the dialog closes. */
   readonly signal: AbortSignal;
   readonly report: (progress: string) => void;
 }
 
-const AskContext = createContext<(question: Question) => void>(() => undefined);
+const DialogContext = createContext<(dialog: DialogSpec) => void>(() => undefined);
 
-export function useAsk() {
-  return use(AskContext) as <Name extends string>(question: Question<Name>) => void;
+export function useOpenDialog() {
+  return use(DialogContext) as <Name extends string>(dialog: DialogSpec<Name>) => void;
 }
 
 const RefuseContext = createContext<(isRefused: boolean) => void>(() => undefined);
 
-/** Lets the text of a dialog disable its button. */
+/** Lets a dialog's content disable the submit button. */
 export function useRefused(isRefused: boolean): void {
   const setRefused = use(RefuseContext);
   useEffect(() => setRefused(isRefused), [setRefused, isRefused]);
 }
 
 export function Dialogs({ children }: { readonly children: ReactNode }) {
-  const [question, setQuestion] = useState<Question | null>(null);
-  const close = (): void => setQuestion(null);
+  const [dialog, setDialog] = useState<DialogSpec | null>(null);
+  const close = (): void => setDialog(null);
   return (
-    <AskContext value={setQuestion}>
+    <DialogContext value={setDialog}>
       {children}
       <Modal
-        opened={question !== null}
+        opened={dialog !== null}
         onClose={close}
-        title={visible(question?.title ?? '')}
+        title={visible(dialog?.title ?? '')}
         size="lg"
         zIndex={300}
         closeOnClickOutside={false}
       >
-        {question !== null && <Form key={question.title} question={question} close={close} />}
+        {dialog !== null && <Form key={dialog.title} dialog={dialog} close={close} />}
       </Modal>
-    </AskContext>
+    </DialogContext>
   );
 }
 
-function useChange({ fields = {}, run }: Question, close: () => void) {
+function useChange({ fields = {}, run }: DialogSpec, close: () => void) {
   const client = useQueryClient();
   const [[stop], [progress, report]] = [useState(() => new AbortController()), useState('')];
   useEffect(() => () => stop.abort(), [stop]);
@@ -100,9 +100,9 @@ function useChange({ fields = {}, run }: Question, close: () => void) {
   return { change, progress };
 }
 
-function Form({ question, close }: { readonly question: Question; readonly close: () => void }) {
-  const { text, fields = {}, action, isDangerous = false, run } = question;
-  const { change, progress } = useChange(question, close);
+function Form({ dialog, close }: { readonly dialog: DialogSpec; readonly close: () => void }) {
+  const { text, fields = {}, action, isDangerous = false, run } = dialog;
+  const { change, progress } = useChange(dialog, close);
   const [isRefused, setRefused] = useState(false);
   if (isValidElement(change.data) || run === undefined)
     return (
@@ -183,29 +183,29 @@ function Input({
   );
 }
 
-interface AskButtonProps<Name extends string> {
-  readonly question: Question<Name>;
+interface DialogButtonProps<Name extends string> {
+  readonly dialog: DialogSpec<Name>;
   readonly isPrimary?: boolean;
   readonly icon?: ReactNode;
-  /** Default: the title of the question. */
+  /** The button label. Defaults to the dialog title. */
   readonly children?: ReactNode;
 }
 
-export function AskButton<Name extends string>({
-  question,
+export function DialogButton<Name extends string>({
+  dialog,
   isPrimary = false,
   icon,
   children,
-}: AskButtonProps<Name>) {
-  const ask = useAsk();
+}: DialogButtonProps<Name>) {
+  const openDialog = useOpenDialog();
   return (
     <Button
       variant={isPrimary ? 'filled' : 'default'}
       size={isPrimary ? 'sm' : 'xs'}
       leftSection={icon}
-      onClick={() => ask(question)}
+      onClick={() => openDialog(dialog)}
     >
-      {children ?? question.title}
+      {children ?? dialog.title}
     </Button>
   );
 }

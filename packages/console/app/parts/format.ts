@@ -15,7 +15,7 @@ export function time(timeMs: number): string {
   return new Date(timeMs).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 }
 
-/** With the milliseconds and the zone. */
+/** Formats a time with milliseconds and the time zone. */
 export function exactTime(timeMs: number): string {
   return new Date(timeMs).toLocaleString(undefined, {
     year: 'numeric',

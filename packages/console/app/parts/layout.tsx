@@ -62,7 +62,7 @@ interface LoadedProps<Data> {
   readonly children: (data: Data) => ReactNode;
 }
 
-/** Shows data, the wait for it, or its error. Older data stays below an error. */
+/** Renders a query's data, a spinner or its error. Stale data stays visible below an error. */
 export function Loaded<Data>({ query: { data, error }, children }: LoadedProps<Data>) {
   return (
     <>
@@ -78,7 +78,7 @@ export function Loaded<Data>({ query: { data, error }, children }: LoadedProps<D
   );
 }
 
-/** Says what to do next where there is nothing to show. */
+/** Dimmed text for empty states and hints. */
 export function Empty({ children }: { readonly children: ReactNode }) {
   return (
     <Text c="dimmed" size="sm">
@@ -90,7 +90,7 @@ export function Empty({ children }: { readonly children: ReactNode }) {
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ReactNode;
-  /** `detail` goes on a narrow screen. The others have no visible title, and `buttons` wrap. */
+  /** `detail` is hidden on narrow screens. The other kinds hide their title; `buttons` may wrap. */
   readonly kind?: 'detail' | 'controls' | 'buttons';
 }
 
@@ -141,7 +141,7 @@ export function Rows<Row>({ rows, columns, empty }: RowsProps<Row>) {
 
 const PAGE_ROWS_MAX = 200;
 
-/** As `Rows`, in pages, for a list that tenants can make long enough to freeze the browser. */
+/** A paginated table, for lists that tenants can make long enough to freeze the browser. */
 export function PagedRows<Row>({ rows, ...rest }: RowsProps<Row>) {
   const [wanted, setPage] = useState(1);
   const total = Math.max(1, Math.ceil(rows.length / PAGE_ROWS_MAX));
@@ -156,7 +156,7 @@ export function PagedRows<Row>({ rows, ...rest }: RowsProps<Row>) {
   );
 }
 
-/** Names with their values. */
+/** A two-column table of names and values. */
 export function Facts({ facts }: { readonly facts: readonly (readonly [ReactNode, ReactNode])[] }) {
   return (
     <Table variant="vertical" layout="fixed" withTableBorder>

@@ -15,14 +15,14 @@ interface PolicyEditorProps {
   readonly bucket: string | undefined;
 }
 
-/** Lets the gateway check a policy while somebody types it. */
+/** A policy text area that the gateway validates as the user types. */
 export function PolicyEditor({ name, label, initial, bucket }: PolicyEditorProps) {
   const [text, setText] = useState(initial);
   const [policy] = useDebouncedValue(text, CHECK_AFTER_MS);
   const check = useQuery({
     queryKey: ['check-policy', bucket, policy],
     queryFn: () => {
-      // The browser says where the syntax is wrong.
+      // Parse locally first, because the browser's syntax error includes the position.
       JSON.parse(policy);
       return callConsole('POST', 'check-policy', { policy, bucket });
     },

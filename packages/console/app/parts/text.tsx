@@ -7,10 +7,10 @@ import { Refusal } from '../api/call';
 
 export type Tone = 'good' | 'warn' | 'bad' | 'muted';
 
-/** Controls, and characters that are invisible or turn the text around. */
+/** Matches control, invisible and bidirectional formatting characters. */
 const HIDDEN = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}])/u;
 
-/** Writes the hidden characters as their codes. */
+/** Replaces control and invisible characters with their `U+XXXX` codes. */
 export function visible(text: string): string {
   return text.replace(
     new RegExp(HIDDEN, 'gu'),
@@ -18,7 +18,7 @@ export function visible(text: string): string {
   );
 }
 
-/** A text that somebody else has chosen. It cannot pass for another, or affect what is around it. */
+/** Renders an untrusted name with bidi isolation and visible controls, to prevent spoofing. */
 export function Name({ children }: { readonly children: string }) {
   const parts = children
     .split(HIDDEN)
@@ -26,7 +26,7 @@ export function Name({ children }: { readonly children: string }) {
   return <bdi className="name">{parts}</bdi>;
 }
 
-/** A text of the server, with its `commands`. */
+/** Renders a server message, with backtick-quoted parts as code. */
 export function Sentence({ children }: { readonly children: string }) {
   return children.split('`').map((part, at) => {
     const text = <Name key={at}>{part}</Name>;
@@ -42,7 +42,7 @@ export function PageLink({ to, children }: { readonly to: string; readonly child
   );
 }
 
-/** A word with a coloured dot. */
+/** A status label with a coloured dot. */
 export function State({ tone, children }: { readonly tone: Tone; readonly children: ReactNode }) {
   return (
     <span className="state" data-tone={tone}>
@@ -76,7 +76,7 @@ export function Notice({ tone, title, isLarge = false, role, children }: NoticeP
   );
 }
 
-/** What happened, and how to mend it. */
+/** Shows an error message and its remediation hint. */
 export function Problem({ error }: { readonly error: Error }) {
   const hint = error instanceof Refusal ? error.hint : undefined;
   return (

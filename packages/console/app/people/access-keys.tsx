@@ -6,15 +6,15 @@ import { iam, listIam } from '../api/identity';
 import { useUser } from '../api/session';
 import { textAt } from '../api/xml';
 import { addressOf, useParameters } from '../parts/address';
-import { AskButton } from '../parts/dialog';
-import type { Question } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
+import type { DialogSpec } from '../parts/dialog';
 import { time } from '../parts/format';
 import { Loaded, Page, Rows, Section } from '../parts/layout';
 import { Name, Notice, State } from '../parts/text';
 
 export function AccessKeysPage() {
   const [{ kind }, [, navigate], role] = [useUser(), useLocation(), useParameters().get('role')];
-  const chooseRole: Question<'name'> = {
+  const chooseRole: DialogSpec<'name'> = {
     title: 'Keys of a role',
     fields: { name: { label: 'Role' } },
     action: 'Show',
@@ -29,7 +29,7 @@ export function AccessKeysPage() {
     'assumed-role': 'They may do what you may do, and end after 30 days.',
   };
   return (
-    <Page title="Access keys" actions={<AskButton question={chooseRole} />}>
+    <Page title="Access keys" actions={<DialogButton dialog={chooseRole} />}>
       <AccessKeys UserName="" title="Your keys" about={about[kind]} />
       {role !== null && (
         <AccessKeys
@@ -43,7 +43,7 @@ export function AccessKeysPage() {
 }
 
 interface AccessKeysProps {
-  /** Empty for the keys of the caller. */
+  /** The IAM user whose keys are shown. Empty for the signed-in user. */
   readonly UserName: string;
   readonly title: string;
   readonly about?: string;
@@ -56,8 +56,8 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
   });
   const isOfRole = UserName.startsWith('role:');
   const button = (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Create an access key',
         text: 'You see its secret only once.',
         action: 'Create',
@@ -88,13 +88,13 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
       textAt(key, 'Status') === 'Active',
     ];
     const verb = isActive ? 'Disable' : 'Enable';
-    const stops = `Programs, links and console sessions with ${AccessKeyId} stop working.`;
+    const stops = `Programs, presigned URLs and console sessions with ${AccessKeyId} stop working.`;
     const toggle = () =>
       iam('UpdateAccessKey', { UserName, AccessKeyId, Status: isActive ? 'Inactive' : 'Active' });
     return (
       <Group gap="xs" justify="end">
-        <AskButton
-          question={{
+        <DialogButton
+          dialog={{
             title: `${verb} the key`,
             text: isActive ? stops : undefined,
             action: verb,
@@ -102,9 +102,9 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
           }}
         >
           {verb}
-        </AskButton>
-        <AskButton
-          question={{
+        </DialogButton>
+        <DialogButton
+          dialog={{
             title: 'Delete the key',
             text: stops,
             action: 'Delete',
@@ -113,7 +113,7 @@ export function AccessKeys({ UserName, title, about }: AccessKeysProps) {
           }}
         >
           Delete
-        </AskButton>
+        </DialogButton>
       </Group>
     );
   };

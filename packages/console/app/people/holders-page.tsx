@@ -1,4 +1,4 @@
-/** Users and groups, which both hold policies. */
+/** The pages for IAM users and IAM groups, which both hold policies. */
 import { Drawer, Group, Paper, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
@@ -7,7 +7,7 @@ import { useLocation } from 'wouter';
 import { iam, listIam } from '../api/identity';
 import { textAt } from '../api/xml';
 import { addressOf, useParameters } from '../parts/address';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { time } from '../parts/format';
 import { Empty, Loaded, Page, PagedRows, Section } from '../parts/layout';
 import { Name, PageLink } from '../parts/text';
@@ -34,10 +34,10 @@ export function HoldersPage({ kind }: { readonly kind: Kind }) {
   const [path, navigate] = useLocation();
   const name = useParameters().get('name');
   const button = (
-    <AskButton
+    <DialogButton
       isPrimary
       icon={<Plus size={16} aria-hidden />}
-      question={{
+      dialog={{
         title: `Create a ${kind.toLowerCase()}`,
         fields: { name: { label: 'Name' } },
         action: 'Create',
@@ -90,8 +90,8 @@ export function HoldersPage({ kind }: { readonly kind: Kind }) {
             <Memberships kind={kind} name={name} />
             {kind === 'User' && <AccessKeys UserName={name} title="Access keys" />}
             <Group>
-              <AskButton
-                question={{
+              <DialogButton
+                dialog={{
                   title: `Delete the ${kind.toLowerCase()}`,
                   text: 'Remove its policies, memberships and keys first. This cannot be undone.',
                   action: 'Delete',
@@ -119,8 +119,8 @@ function Policies({ kind, name }: Holder) {
   });
   const choices = usePolicies().data?.map((policy) => ({ value: policy.arn, label: policy.name }));
   const button = (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Attach a policy',
         fields: {
           PolicyArn: {
@@ -135,8 +135,8 @@ function Policies({ kind, name }: Holder) {
     />
   );
   const detach = (PolicyArn: string) => (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'Detach the policy',
         text: <Name>{PolicyArn}</Name>,
         action: 'Detach',
@@ -144,7 +144,7 @@ function Policies({ kind, name }: Holder) {
       }}
     >
       Detach
-    </AskButton>
+    </DialogButton>
   );
   return (
     <Section title="Policies" actions={button}>
@@ -198,8 +198,8 @@ function Memberships({ kind, name }: Holder) {
     iam(action, { ...holder, [`${other}Name`]: chosen });
   const choices = useHolders(other).data?.map(nameOf);
   const button = (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: kind === 'User' ? 'Add to a group' : 'Add a user',
         fields: { chosen: { label: other, choices: choices?.length === 0 ? undefined : choices } },
         action: 'Add',
@@ -208,8 +208,8 @@ function Memberships({ kind, name }: Holder) {
     />
   );
   const remove = (chosen: string) => (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: 'End the membership',
         text: 'The user loses the policies of the group.',
         action: 'Remove',
@@ -217,7 +217,7 @@ function Memberships({ kind, name }: Holder) {
       }}
     >
       Remove
-    </AskButton>
+    </DialogButton>
   );
   return (
     <Section title={`${other}s`} actions={button}>

@@ -4,7 +4,7 @@ import { Plus } from 'lucide-react';
 
 import { hasCode } from '../api/call';
 import { kms } from '../api/identity';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { Loaded, Page, Rows } from '../parts/layout';
 import { Name, State } from '../parts/text';
 
@@ -13,7 +13,7 @@ const DELETION_DAYS = 30;
 interface Key {
   readonly KeyId: string;
   readonly Description?: string;
-  /** Absent for a key that the user may not describe. */
+  /** The KMS key's state, such as `Enabled`. Absent if DescribeKey is denied. */
   readonly KeyState?: string;
   readonly KeyManager?: string;
 }
@@ -34,10 +34,10 @@ async function listKeys(): Promise<Key[]> {
 export function KmsPage() {
   const query = useQuery({ queryKey: ['kms-keys'], queryFn: listKeys });
   const button = (
-    <AskButton
+    <DialogButton
       isPrimary
       icon={<Plus size={16} aria-hidden />}
-      question={{
+      dialog={{
         title: 'Create a KMS key',
         fields: { Description: { label: 'What is it for?' } },
         action: 'Create',
@@ -95,8 +95,8 @@ export function KmsPage() {
 
 function Controls({ KeyId, KeyState }: Key) {
   const button = (label: string, action: string, text: string, isDangerous = false) => (
-    <AskButton
-      question={{
+    <DialogButton
+      dialog={{
         title: `${label}: ${KeyId}`,
         text,
         action: label,
@@ -109,7 +109,7 @@ function Controls({ KeyId, KeyState }: Key) {
       }}
     >
       {label}
-    </AskButton>
+    </DialogButton>
   );
   if (KeyState === 'PendingDeletion')
     return button('Keep', 'CancelKeyDeletion', 'The key stays, but is disabled.');

@@ -8,12 +8,12 @@ import { iam, listIam } from '../api/identity';
 import { textAt } from '../api/xml';
 import { PolicyText } from '../buckets/protection-settings';
 import { addressOf, useParameters } from '../parts/address';
-import { AskButton } from '../parts/dialog';
+import { DialogButton } from '../parts/dialog';
 import { Empty, Loaded, Page, PagedRows } from '../parts/layout';
 import { policyOf } from '../parts/policy-editor';
 import { Name, PageLink } from '../parts/text';
 
-/** IAM keeps no more versions of a policy. */
+/** IAM's limit on the versions of a managed policy. */
 const VERSIONS_MAX = 5;
 const EXAMPLE = policyOf({
   Effect: 'Allow',
@@ -37,10 +37,10 @@ export function PoliciesPage() {
   const [path, navigate] = useLocation();
   const chosen = useParameters().get('arn');
   const button = (
-    <AskButton
+    <DialogButton
       isPrimary
       icon={<Plus size={16} aria-hidden />}
-      question={{
+      dialog={{
         title: 'Create a policy',
         fields: {
           PolicyName: { label: 'Name' },
@@ -116,7 +116,7 @@ function Policy({
     queryKey: ['iam', 'policy', PolicyArn],
     queryFn: () => readPolicy(PolicyArn),
   });
-  /** Deletes the oldest versions that are not the default, and keeps so many of them. */
+  /** Deletes all but the newest `count` non-default policy versions. */
   const keepOlder = async (count: number): Promise<void> => {
     const versions = await listIam('ListPolicyVersions', 'Versions', { PolicyArn });
     const older = versions
@@ -137,8 +137,8 @@ function Policy({
               <Empty>A built-in policy cannot be changed.</Empty>
             ) : (
               <Group gap="xs">
-                <AskButton
-                  question={{
+                <DialogButton
+                  dialog={{
                     title: 'Edit the policy',
                     text: `It applies at once. IAM keeps ${VERSIONS_MAX} versions, so the oldest may go.`,
                     fields: {
@@ -156,8 +156,8 @@ function Policy({
                     },
                   }}
                 />
-                <AskButton
-                  question={{
+                <DialogButton
+                  dialog={{
                     title: 'Delete the policy',
                     text: 'Detach it from all users, groups and roles first. Its versions are deleted too.',
                     action: 'Delete',

@@ -6,31 +6,31 @@ import { createdMsOfBlob } from '@azimuth/records';
 
 import { elapsedMsOf } from './backup-plan';
 
-/** The clocks of the leaders of two groups differ by less than this. */
+/** Upper bound on the clock skew between the leaders of two Raft groups. */
 const LEADER_SKEW_MS = MINUTE_MS;
 
-/** How far the garbage of an index group is known to be kept, so that it is not read again. */
+/** Cursor over an index group's garbage queue, to skip entries already retained for backups. */
 export interface KeptGarbage {
-  /** Each entry up to this one is kept for a backup, or gone. */
+  /** Every garbage entry up to this id is retained for a backup or already deleted. */
   afterId: string | null;
-  /** The size of the shards of these entries. */
+  /** Shard bytes of the retained entries up to `afterId`. */
   settledBytes: number;
-  /** The same, with the kept entries behind one that waits for a disk. */
+  /** `settledBytes` plus the retained entries behind one that waits for an unreachable disk. */
   totalBytes: number;
 }
 
 /**
- * Tells the jobs that delete shards which ones a retained backup may need. Times are the leader's.
+ * Tells deletion jobs which shards a retained backup may need. Times are the metadata leader's.
  *
- * H1 A backup names a blob only if the blob was created before it, and lost its reference after it.
- *    So an object that lives between two backups gives its space back as if there were none.
- * H2 A backup looks for a shard on the disk that had the slot at its time.
- * H3 A time from a wrong clock rules nothing out: the suspect date of a backup, or the time of a
- *    blob which seems to be created after it lost its reference, or was future-dated at the backup.
+ * H1 A backup references only blobs created before it and unreferenced after it. So an object that
+ *    lives between two backups frees its space as usual.
+ * H2 A backup looks for a shard on the disk that held the shard slot at backup time.
+ * H3 A timestamp from a wrong clock rules nothing out: a suspect backup date, or a blob that seems
+ *    created after it was unreferenced, or was future-dated at backup time.
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
-  /** Backups that gave way to a lack of space. The catalog may be unable to record it. */
+  /** Ids of backups whose holds were released to free space. The catalog write may have failed. */
   #released: ReadonlySet<string> = new Set();
   #times = '';
   #garbage = new Map<string, KeptGarbage>();
@@ -41,7 +41,7 @@ export class BackupHolds {
     this.#catalog = new BackupCatalog(access);
   }
 
-  /** The backups that keep shards, oldest first. */
+  /** The backups that retain deleted shards, oldest first. */
   get backups(): readonly BackupEntry[] {
     const backups = this.#catalog.current.backups
       .filter(({ id, keepsShards }) => keepsShards && !this.#released.has(id))
@@ -53,18 +53,18 @@ export class BackupHolds {
     return backups;
   }
 
-  /** The size of the garbage that is kept. It is counted anew after each change of the backups. */
+  /** Bytes of garbage retained for backups. Recounted whenever the set of backups changes. */
   get keptBytes(): number {
     if (this.backups.length === 0) return 0;
     return sumOf([...this.#garbage.values()].map(({ totalBytes }) => totalBytes));
   }
 
-  /** True when a job has spared a shard since there are backups. */
+  /** True if backups exist and a job has skipped a shard deletion because of them. */
   get hasKept(): boolean {
     return this.backups.length > 0 && this.#hasKept;
   }
 
-  /** Returns the test of H1. It takes a time at which the blob had no reference any more. */
+  /** Returns a predicate: may a backup reference a blob unreferenced by the given time? (H1) */
   blobTest(): (blobId: string, unreferencedMs: number) => boolean {
     const { backups } = this;
     return (blobId, unreferencedMs) =>
@@ -73,7 +73,7 @@ export class BackupHolds {
       );
   }
 
-  /** The caller updates the result. It counts only until the backups change. */
+  /** Returns the index group's mutable garbage cursor, which is valid until the backups change. */
   garbageOf(indexGroup: string): KeptGarbage {
     const known = this.backups.length === 0 ? undefined : this.#garbage.get(indexGroup);
     const kept = known ?? { afterId: null, settledBytes: 0, totalBytes: 0 };
@@ -81,12 +81,12 @@ export class BackupHolds {
     return kept;
   }
 
-  /** Has the garbage of all other index groups read and counted again. */
+  /** Resets the garbage cursors of all index groups but `except`, which forces a recount. */
   forgetGarbage(except: readonly string[] = []): void {
     this.#garbage = new Map([...this.#garbage].filter(([name]) => except.includes(name)));
   }
 
-  /** Returns since when this curator has seen the group on its present disks. */
+  /** Returns when this curator first saw the placement group on its current disks. */
   placedSinceMs({ pgId, slots }: Pick<PlacementGroup, 'pgId' | 'slots'>, nowMs: number): number {
     const known = this.#placements.get(pgId);
     if (known?.slots === slots.join() && known.sinceMs <= nowMs) return known.sinceMs;
@@ -94,7 +94,7 @@ export class BackupHolds {
     return nowMs;
   }
 
-  /** The test of H2, for the shards that a group has left on other disks. */
+  /** True if a backup may need the shards that a placement group left on its former disks (H2). */
   keepsStrays(placedSinceMs: number): boolean {
     return this.#note(
       this.backups.some(
@@ -104,7 +104,7 @@ export class BackupHolds {
     );
   }
 
-  /** Lets the jobs delete the shards that only these backups name. */
+  /** Releases the holds of these backups, so jobs may delete shards that only they reference. */
   async release(backups: readonly BackupEntry[]): Promise<void> {
     const listed = this.#catalog.current.backups.filter(({ id }) => this.#released.has(id));
     const released = new Set([...listed, ...backups].map(({ id }) => id));
@@ -122,7 +122,7 @@ export class BackupHolds {
   }
 }
 
-/** H1 and H3 for one backup. */
+/** True if the backup may reference a blob with this lifetime (`BackupHolds`, H1 and H3). */
 function mayName(backup: BackupEntry, createdMs: number, unreferencedMs: number): boolean {
   const { asOfMs, isDateSuspect, futureBlobsFromMs = Infinity } = backup;
   if (isDateSuspect === true) return true;

@@ -1,18 +1,18 @@
-/** When backups are taken and removed. Pure. */
+/** Pure scheduling and retention policy for metadata backups. */
 import { BACKUPS_MAX, MINUTE_MS, newestOnDisks, zonesWithoutCopy } from '@azimuth/cluster-client';
 import type { BackupEntry, Catalog } from '@azimuth/cluster-client';
 import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';
 
-/** The wait before the first backup, after a failure, and when the newest backup is not enough. */
+/** Short backup interval: before the first one, after a failure, or if the newest is deficient. */
 const SOON_MS = 5 * MINUTE_MS;
 const CROWDED_BACKUPS = BACKUPS_MAX - 5;
 
 interface Circumstances {
   readonly map: ClusterMap;
   readonly nowMs: number;
-  /** When this curator began to work. */
+  /** When this curator became the leader. */
   readonly sinceMs: number;
   /** The fingerprints of the root keys that the cluster needs. */
   readonly rootKeys: readonly string[];
@@ -30,10 +30,10 @@ export function isBackupDue(
   const newest = newestOnDisks(catalog);
   if (newest === undefined) return nowMs >= sinceMs + soonMs;
   if (newest.isDateSuspect === true) return true;
-  // After a rotation, the operator is about to discard the key of the newest backup.
+  // After a root key rotation, the operator will discard the key of the newest backup.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const { failure } = catalog;
-  // A disk that stays full must not cause a whole backup every few minutes.
+  // Back off, so that a full disk does not cause a full backup every few minutes.
   if (failure !== null && nowMs >= failure.timeMs + soonMs * 2 ** (failure.retries ?? 0))
     return true;
   const lacking = failure === null ? zonesWithoutCopy(map, newest) : [];
@@ -45,11 +45,11 @@ export function isBackupDue(
 }
 
 /**
- * Returns the backups that stay in the catalog. The newest on the disks always does, but without a
- * schedule its shards are not kept for ever. When backups give up their shards, they come every few
- * minutes. Before they fill the catalog, only one of them stays for each interval.
+ * Returns the backups that stay in the catalog. The newest on-disk backup always stays, but without
+ * a schedule its shard hold expires. While holds are being released, backups run every few minutes,
+ * so a nearly full catalog is thinned to one per interval.
  *
- * Backups age by the elapsed time, so no step of the clock removes one, even if it is accepted.
+ * Backups age by elapsed time, so no clock step removes one, even an accepted step.
  */
 export function retainedBackups(
   catalog: Catalog,
@@ -62,7 +62,7 @@ export function retainedBackups(
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   const isRetained = (each: BackupEntry): boolean => {
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // A server that is mostly down would fill the catalog, so there the oldest goes by its date.
+    // A mostly stopped server gains little elapsed time, so a crowded catalog evicts by date.
     const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
     return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
   };
@@ -80,14 +80,14 @@ export function retainedBackups(
   });
 }
 
-/** Returns the elapsed time of `root` from which the age of a backup counts. */
+/** Returns the backup's creation time on the root Raft group's elapsed-time clock. */
 export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
   return elapsedMs ?? asOfMs;
 }
 
 /**
- * Marks the backups that a step back has left in the future, and clamps the time of a failure. The
- * backups keep their dates, because the step may be the error.
+ * Marks backups that a backward clock step has left future-dated, and clamps the failure time. The
+ * backups keep their dates, because the step itself may be the error.
  */
 export function markSuspectDates(catalog: Catalog, nowMs: number): Catalog {
   const { failure } = catalog;

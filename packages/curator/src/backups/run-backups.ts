@@ -18,14 +18,14 @@ import { isDeletionHeld } from '@azimuth/runtime';
 import type { CuratorContext } from '../curator-context';
 import { isBackupDue, retainedBackups } from './backup-plan';
 
-/** Each round reads back one of this many parts of the newest backup, to find rot. */
+/** Each backup round scrubs one of this many parts of the newest backup, to detect corruption. */
 const SCRUB_PARTS = 24;
 
 /**
- * Takes a backup onto the storage disks when one is due, and removes old ones. One job does both,
- * because a removal would take the chunks of an unfinished backup for unused.
+ * Writes a backup to the storage disks when one is due, and prunes old ones. One job does both,
+ * because concurrent pruning would treat an unfinished backup's chunks as unused.
  *
- * @param sinceMs when this curator began to work
+ * @param sinceMs when this curator became the leader
  */
 export async function runBackups(context: CuratorContext, sinceMs: number): Promise<void> {
   const catalog = new BackupCatalog(context);
@@ -53,7 +53,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   // Unlike `error.reason`, the message names the disk or the group for the operator.
   const reason = String(error?.detail['reason'] ?? error?.message);
   await catalog.change((now) => {
-    // This backup may have reused a chunk whose damage was found meanwhile.
+    // This backup may have reused a chunk that was found corrupt in the meantime.
     const isSuspect = now.isSuspect && (error !== undefined || now.requested > before.requested);
     const earlier = isSuspect ? now.failure : null;
     const retries = now.failure === null ? 0 : (now.failure.retries ?? 0) + 1;
@@ -61,11 +61,11 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
       error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason, retries };
     return { served: before.requested, rounds: now.rounds + 1, isSuspect, failure };
   });
-  // What another failure has left behind lets the next attempt resume.
+  // Prune after success or on full disks. After other failures, the leftovers let a retry resume.
   if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
 }
 
-/** Returns the errors of the disks that got no copy. */
+/** Takes a backup, or re-dates the newest if unchanged. Returns the errors of the failed disks. */
 async function backUp(context: CuratorContext, before: Catalog): Promise<readonly StoreError[]> {
   const { view, logger, signal } = context;
   const backups = backupContext(context);
@@ -74,16 +74,16 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
   const stores = chooseDisks(view.map(), disks, newest?.result.sizeBytes ?? 0);
   const isInPart = (name: string): boolean =>
     Number.parseInt(name.slice(-4), 16) % SCRUB_PARTS === before.rounds % SCRUB_PARTS;
-  const isWhole = newest !== undefined && (await isWholeOn(backups, stores, newest, isInPart));
+  const isIntact = newest !== undefined && (await isIntactOn(backups, stores, newest, isInPart));
   const times = { asOfMs: context.leaderNowMs(), elapsedMs: context.elapsedMs() };
   const isReusable =
-    isWhole && newest.keepsShards && newest.isDateSuspect !== true && !before.isSuspect;
+    isIntact && newest.keepsShards && newest.isDateSuspect !== true && !before.isSuspect;
   if (isReusable && (await stateHashOf(backups)) === newest.result.stateHash) {
     await new BackupCatalog(context).changeEntry(newest.id, times);
     return [];
   }
-  // Damage is rarely alone.
-  const isThorough = before.isSuspect || !isWhole;
+  // Corruption is correlated, so one bad chunk calls for verifying all reused chunks.
+  const isThorough = before.isSuspect || !isIntact;
   const { backup, failures } = await takeBackup(backups, { stores, elsewhere: null, isThorough });
   const { sizeBytes, writtenBytes, places } = backup.result;
   logger.info({ id: backup.id, sizeBytes, writtenBytes, places }, 'took a backup');
@@ -91,7 +91,7 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
 }
 
 /** True when each of the disks has the backup, and the chosen chunks are intact there. */
-async function isWholeOn(
+async function isIntactOn(
   context: BackupContext,
   disks: readonly DiskStore[],
   { id }: CompleteBackup,
@@ -107,7 +107,7 @@ async function isWholeOn(
   }
 }
 
-/** Removes what the catalog does not list. A zone keeps its last copy until it has a listed one. */
+/** Deletes backups that the catalog omits. A zone keeps its last copy until it has a listed one. */
 async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();
@@ -142,6 +142,6 @@ function backupContext(context: CuratorContext): BackupContext {
     ...context,
     metadata,
     throttle: new Throttle(context.clock, tranquility),
-    rootKeys: context.keys.kms.keyring.rootKey.sealing(),
+    rootKeys: context.keys.kms.keyring.rootKey.encryptionKeys(),
   };
 }

@@ -16,20 +16,20 @@ import { isDeletionHeld } from '@azimuth/runtime';
 import type { CuratorContext } from '../curator-context';
 import { elapsedMsOf, markSuspectDates } from './backup-plan';
 
-/** Each change of the catalog goes to all gateways, so a small one is not recorded. */
+/** Smallest relative change of `keptBytes` to record. Each catalog write goes to all gateways. */
 const NOTABLE_SHARE = 0.05;
 
 /**
- * Keeps the deleted shards within their bound, and exports the state of the backups. Above the
- * bound, the oldest backup gives up its shards. When a disk is nearly full, all do.
+ * Bounds the deleted shards retained for backups, and exports the backup metrics. Above the bound,
+ * the oldest backup releases its hold. When a disk is nearly full, all do.
  *
- * @param sinceMs when this curator began to work. Without any backup, the age counts from there.
+ * @param sinceMs when this curator became the leader; the origin of the age if no backup exists
  */
 export async function watchBackups(context: CuratorContext, sinceMs: number): Promise<void> {
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
-  // Here, because the holds depend on it and this job cannot be paused.
+  // This job marks suspect dates, because backup holds depend on them and it cannot be paused.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
@@ -54,7 +54,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   if (keepsNothing || keptBytes > bytesMax) {
     const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);
     const fields = { backups: backups.map(({ id }) => id), keptBytes, bytesMax, isTight };
-    logger.warn(fields, 'backups give up their deleted shards, to make room');
+    logger.warn(fields, 'backups release their deleted shards to free space');
     await holds.release(backups);
   }
   if (Math.abs(keptBytes - current.keptBytes) > NOTABLE_SHARE * current.keptBytes)

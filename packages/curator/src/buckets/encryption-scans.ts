@@ -25,15 +25,15 @@ type Found = NonNullable<IndexQueries['GetVersion']['result']>;
 type Change = Pick<IndexCommands['SetEncryption']['args'], 'encryption' | 'data'>;
 
 interface Conversion {
-  /** Runs before the first version, and again when the first turn is repeated. */
+  /** Runs before the scan's first batch, and again if that batch is retried. */
   begin?(context: CuratorContext, bucket: BucketRecord, scan: BucketScan): Promise<void>;
   concerns(head: VersionHead, bucket: BucketRecord): boolean;
   change(context: CuratorContext, bucket: BucketRecord, version: Found): Promise<Change>;
 }
 
 /**
- * `encrypt` rewrites plain versions with SSE-S3, which changes nobody's access. `rewrap` retires
- * the bucket keys, and wraps each data key with the newest key above it; it reads no body.
+ * Encryption scans. `encrypt` rewrites plaintext versions with SSE-S3, which changes no access.
+ * `rewrap` retires the bucket keys and rewraps each data key with the newest key; it reads no body.
  */
 export const ENCRYPTION_JOBS = {
   encrypt: jobOf({
@@ -90,7 +90,7 @@ function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorCon
   };
 }
 
-/** Returns false when the version is gone, or needs no change any more. */
+/** Applies `conversion` to one version. Returns false if it is deleted or already converted. */
 async function convert(
   context: CuratorContext,
   bucket: BucketRecord,

@@ -7,18 +7,18 @@ import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 const GROUPS_AT_A_TIME = 8;
-/** For each account in one run. A tenant can have thousands of deletions given up. */
+/** Buckets unfenced per account and run. A tenant can have thousands of aborted deletions. */
 export const LIFTS_MAX = 16;
 
 /**
- * Finishes bucket deletions that a gateway has abandoned. Fences every index group again. Then it
- * removes the bucket, or lifts the fences if the bucket still contains a version. Under the fence
- * nothing is added or deleted, so a gateway that is still working comes to the same result.
+ * Finishes bucket deletions that a gateway has abandoned. Fences the bucket in every index group
+ * again, then removes it, or unfences it if it still contains a version. A fenced bucket cannot
+ * change, so a gateway that is still working reaches the same result.
  *
- * Whoever gives a deletion up may fail before it has lifted all fences, which would refuse writes
- * for ever. So each curator lifts them once more, the newest first.
+ * A process that aborts a deletion may crash before it lifts all bucket fences, which would block
+ * writes for ever. So each curator lifts them once more, newest first.
  *
- * @param lifted by bucket id, the mark whose fences this curator has lifted
+ * @param lifted by bucket id, the deletion mark whose fences this curator has lifted
  */
 export async function finishBucketDeletions(
   context: CuratorContext,
@@ -43,7 +43,7 @@ export async function finishBucketDeletions(
   }
 }
 
-/** The mark must be removed by now. The fences of a later mark stay. */
+/** Unfences a bucket whose deletion mark is already cleared. Fences of a later mark stay. */
 function liftFences(context: CuratorContext, bucket: BucketRecord): Promise<void> {
   const { metadata, signal } = context;
   const fence = { bucketId: bucket.bucketId, isFenced: false, mark: bucket.deletionMark };
@@ -68,7 +68,7 @@ async function finishDeletion(context: CuratorContext, bucket: BucketRecord): Pr
     contents.push({ group, ...(await metadata.index(group, 'FenceBucket', fence, { signal })) });
   }
   if (contents.some(({ hasVersions }) => hasVersions)) {
-    // Remove the mark first. Without it, nobody can remove the bucket after a fence is lifted.
+    // Clear the deletion mark first, so that nobody can remove the bucket once it is unfenced.
     const takeBack = { name, bucketId, isDeleting: false as const, mark };
     await metadata.root('MarkBucketDeleting', takeBack, { signal });
     await liftFences(context, bucket);

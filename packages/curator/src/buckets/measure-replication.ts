@@ -15,15 +15,15 @@ import { replicationOf } from '@azimuth/s3-protocol';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** `azimuth status` lists this many needed horizons; `azimuth replication status` has all. */
+/** Most needed replica horizons that `azimuth status` lists; `replication status` shows all. */
 const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Backlogs without pending or failed copies. They stay true until the bucket has a new event. */
+/** Cache of backlogs without pending or failed copies, valid until the bucket's next event. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
-/** Asks only for the buckets with changes, so that idle ones cost almost nothing. */
+/** Reads each bucket's replication backlog. Idle buckets are served from a cache. */
 async function readBacklogs(context: CuratorContext, buckets: readonly BucketRecord[]) {
   const { metadata, signal } = context;
   const groups = buckets.length === 0 ? [] : indexGroups(context);
@@ -53,7 +53,7 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
     const isSettled = backlog.rules.every(
       ({ pendingVersions, failed }) => pendingVersions + sumOf(Object.values(failed)) === 0,
     );
-    // Without a consumer, a change leaves no event.
+    // An event log without a consumer records no changes, so it could not invalidate the cache.
     if (isSettled && !ends.includes(undefined)) settled.set(bucket, { ends: ends.join(), backlog });
     found.push({ bucket: name, backlog });
   }

@@ -22,7 +22,7 @@ export async function bucketOf(
   { bucket: name, bucketId }: BucketScan,
 ): Promise<BucketRecord> {
   const bucket = await metadata.queryRoot('GetBucket', { name }, { signal });
-  // A deleted bucket takes its scans with it, also when a new one has its name.
+  // Deleting a bucket cancels its scans, even if a new bucket reuses the name.
   if (bucket?.bucketId !== bucketId) throw new StoreError('NOT_FOUND', { name });
   return bucket;
 }

@@ -14,12 +14,12 @@ export async function removeEventLogs(context: CuratorContext): Promise<void> {
       logs.push({ ...log, indexGroup });
   }
   if (logs.length === 0) return;
-  // A log begins after its bucket. So list the buckets after the logs, or new buckets look deleted.
+  // A bucket is created before its event log, so list buckets last or new ones would look deleted.
   const bucketIds = new Set<string>();
   for await (const { bucketId } of listBuckets(context)) bucketIds.add(bucketId);
   for (const { indexGroup, bucketId, consumers } of logs) {
     if (bucketIds.has(bucketId)) continue;
-    // After an interrupted removal there may be events and no consumer. Any name removes them.
+    // An interrupted removal can leave events but no consumer. Removing a dummy name clears them.
     for (const name of [...consumers.map((consumer) => consumer.name), 'nobody']) {
       const source = { indexGroups: [indexGroup], bucketId, name };
       await new EventConsumer(metadata, source).remove({ signal });

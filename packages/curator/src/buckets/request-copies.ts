@@ -24,15 +24,15 @@ const KEYS_IN_PARALLEL = 16;
 const PAGE_VERSIONS = 500;
 const WAIT_MS = 1_000;
 /**
- * While a destination has more events to handle in an index group, scans wait. The log of a bucket
- * keeps a hundred times as many, so a scan never makes it drop events.
+ * Consumer lag, per destination and index group, above which replication scans pause. A bucket's
+ * event log retains a hundred times as many, so a scan never makes it drop events.
  */
 const WAITING_EVENTS_MAX = 10_000;
 
 type ReplicationPurpose = (typeof REPLICATION_SCANS)[number];
 type CopyStates = readonly (readonly [destination: string, state: ReplicationState])[];
 
-/** The copies of a version that each kind of scan asks for. */
+/** For each kind of replication scan, selects the destinations to which a version is copied. */
 const CHOICES: Readonly<
   Record<ReplicationPurpose, (bucket: BucketRecord, head: VersionHead) => CopyStates>
 > = {
@@ -51,10 +51,10 @@ const CHOICES: Readonly<
 
 export const COPY_SCAN: ScanJob<ReplicationPurpose, CuratorContext> = {
   add: requestCopies,
-  mayGoOn: areConsumersNear,
+  mayContinue: areConsumersNear,
 };
 
-/** The states of copies that have `status`, as PENDING. */
+/** Returns the version's replication states that have `status`, reset to PENDING. */
 function statesWith(status: ReplicationState['status'], { replication }: VersionHead): CopyStates {
   return Object.entries(replication ?? {})
     .filter(([, state]) => state.status === status)
@@ -62,9 +62,8 @@ function statesWith(status: ReplicationState['status'], { replication }: Version
 }
 
 /**
- * Asks for copies of the versions of a page, and adds them to the result. The workers learn of them
- * from the event log. For a key, the oldest version comes first: a destination that is no Azimuth
- * orders the versions by the time at which they arrive.
+ * Requests replication of a page of versions through the event log, and adds them to `result`. Each
+ * key's oldest version goes first, because non-Azimuth destinations order versions by arrival.
  */
 async function requestCopies(
   result: CopyRequests | null,
@@ -76,7 +75,7 @@ async function requestCopies(
   const task = schedulerOf(context.clock).background(bucket.owner, context.signal);
   const choose = (head: VersionHead) => task.run(() => CHOICES[scan.purpose](bucket, head));
   const job = { context, bucket, choose };
-  // A key with several pages gets its turn at its last page, when its oldest version is known.
+  // A key that spans pages is handled on its last page, when its oldest version is known.
   const byKey = groupBy(page.versions, ({ key }) => key);
   if (!page.isKeyComplete) byKey.delete(page.versions.at(-1)?.key ?? '');
   const sums = await mapLimited([...byKey], KEYS_IN_PARALLEL, ([key, versions]) =>
@@ -95,7 +94,7 @@ interface Job {
   readonly choose: (head: VersionHead) => Promise<CopyStates>;
 }
 
-/** @param versions those of the key in one page, newest first */
+/** Requests replication of one key. `versions` are its entries in one page, newest first. */
 async function requestForKey(
   job: Job,
   key: string,
@@ -128,7 +127,7 @@ async function requestForVersions(
   return sum;
 }
 
-/** Returns false when the version was deleted meanwhile. */
+/** Stores the replication `states` on a version. Returns false if the version was deleted. */
 async function requestCopy(
   context: CuratorContext,
   { bucketId }: BucketRecord,
@@ -177,7 +176,7 @@ async function* pagesOldestFirst(
   }
 }
 
-/** False while a replication worker has many events of the bucket to handle. */
+/** True unless a replication consumer of the bucket lags by more than `WAITING_EVENTS_MAX`. */
 async function areConsumersNear(
   context: CuratorContext,
   { bucketId }: Pick<BucketScan, 'bucketId'>,

@@ -15,11 +15,11 @@ import { PartialDeletions } from './partial-deletions';
 const DELETIONS_IN_PARALLEL = 8;
 
 /**
- * Deletes blobs that commits have left unreferenced, according to the rule for all deletions (R2):
- * a committed entry says that the blob is unreferenced, a grace period has passed by the trusted
- * time, and a linearizable read confirms it just before the deletion. An entry is acknowledged
- * only when every slot of its group has answered. After a crash in between, the deletion is
- * repeated, which is harmless. A blob that a retained backup may name waits for that backup.
+ * Deletes unreferenced blobs under the deletion rule (R2): a committed outbox entry says that the
+ * blob is unreferenced, a grace period has passed in trusted time, and a linearizable read confirms
+ * it just before the deletion. An entry is acknowledged only when every shard slot has responded.
+ * After a crash in between, the idempotent deletion is repeated. A blob that a retained backup may
+ * reference waits for that backup.
  *
  * During an outage the reachable shards are deleted at once, and the entry waits for the others.
  */
@@ -29,7 +29,7 @@ export async function collectGarbage(
   ages = new GarbageAges(),
 ): Promise<void> {
   partial.invalidate(context.view.map());
-  // A group that has split has a new name. Its garbage must not count under both.
+  // A split index group has a new name. Its garbage must not count under both names.
   context.holds.forgetGarbage(indexGroups(context));
   await forEachIndexGroup(context, (indexGroup) =>
     collectGroup(context, indexGroup, partial, ages),
@@ -49,7 +49,7 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // The leader's position waits for the entries of others too, in case these go away.
+    // The leader's cursor also waits for other members' entries, in case those members exit.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );
@@ -57,8 +57,7 @@ async function collectGroup(
     keptBytes += sumOf([...held].map(({ blob }) => shardBytesOf(blob)));
     kept.totalBytes = Math.max(kept.totalBytes, keptBytes);
     if (isSettled) [kept.afterId, kept.settledBytes] = [due.at(-1)?.id ?? kept.afterId, keptBytes];
-    // Entries are sorted by age. After the first entry that is too young, all others are too
-    // young as well.
+    // Entries are sorted by age, so all that follow one within its grace period are too young.
     if (due.length < entries.length) break;
   }
 }
@@ -67,7 +66,7 @@ function shardBytesOf({ sizeBytes, profile: { k, m } }: BlobRef): number {
   return Math.ceil(sizeBytes / k) * (k + m);
 }
 
-/** Returns the number of entries that are done. */
+/** Deletes the blobs of due garbage entries. Returns the number of entries acknowledged. */
 async function collectPage(
   context: CuratorContext,
   indexGroup: string,
@@ -107,25 +106,25 @@ async function collectPage(
 }
 
 /**
- * True when a group that the map lacks is not newer than the map. A lost blob without any shard can
- * outlive its group.
+ * True if a placement group absent from the map was removed, rather than created after the map was
+ * read. A lost blob without any shard can outlive its group.
  */
 function wasRemoved({ groups }: ClusterMap, pgId: number): boolean {
   return [...groups.keys()].some((other) => other > pgId);
 }
 
-/** The disks that must confirm the deletion of the entry's blob, but cannot be asked now. */
+/** The unreachable disks that must still confirm the deletion of the entry's blob. */
 function unreachableDisks(map: ClusterMap, { blob }: OutboxEntry): readonly DiskId[] {
   const group = map.groups.get(blob.pgId);
-  const disks = group === undefined ? [] : disksToAsk(map, group);
+  const disks = group === undefined ? [] : disksToContact(map, group);
   return disks.map(({ diskId }) => diskId).filter((diskId) => !isDiskReadable(map, diskId));
 }
 
 /**
- * Disks that must confirm the deletion of a shard. Excludes lost and fenced disks, and those that
- * an operator has given up. If such a disk returns, its shards are orphans.
+ * Disks that must confirm a blob's deletion. Excludes lost, fenced and operator-abandoned disks. If
+ * such a disk returns, its shards are orphans.
  */
-function disksToAsk(
+function disksToContact(
   map: ClusterMap,
   group: PlacementGroup,
 ): { readonly diskId: string; readonly slot: number }[] {
@@ -145,7 +144,7 @@ export async function deleteEverywhere(
   map = context.view.map(),
 ): Promise<boolean> {
   const results = await Promise.allSettled(
-    disksToAsk(map, group).map(async ({ diskId, slot }) => {
+    disksToContact(map, group).map(async ({ diskId, slot }) => {
       const address = addressOf(map, diskId, blobId, slot);
       if (address !== null) await context.storage.deleteShard(address, context.signal);
     }),

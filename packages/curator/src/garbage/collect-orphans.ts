@@ -17,7 +17,7 @@ const NEW_ORPHANS_INTERVAL_MS = 24 * 3_600_000;
 
 interface Candidate {
   readonly pgId: number;
-  /** The first sighting, on the monotonic clock. */
+  /** When a scan first saw the blob unreferenced, on the monotonic clock. */
   readonly sinceMs: number;
 }
 
@@ -46,8 +46,8 @@ export class OrphanCandidates {
 }
 
 /**
- * Looks at each blob once when it has become old enough to be an orphan. A slow pass over all blobs
- * finds the rest: what a disk brought back later, and the candidates of an earlier curator.
+ * Runs the due orphan scans. An incremental scan checks each blob once it is old enough. A slow
+ * full scan finds the rest: shards on disks that returned later, and a former curator's candidates.
  */
 export async function findOrphans(
   context: CuratorContext,
@@ -68,7 +68,7 @@ export async function findOrphans(
   });
 }
 
-/** Looks again at the candidates that have waited long enough, without listing other blobs. */
+/** Rechecks the orphan candidates whose grace period has passed, without listing other blobs. */
 export async function revisitOrphans(
   context: CuratorContext,
   candidates: OrphanCandidates,
@@ -156,10 +156,12 @@ export async function withWitnesses(
   const proven: ListedBlob[] = [];
   for (const [indexGroup, listed] of byGroup) {
     const blobIds = listed.map(({ blob }) => blob.blobId);
-    const answer = await context.metadata.witnessBlobs(indexGroup, blobIds, {
+    const response = await context.metadata.witnessBlobs(indexGroup, blobIds, {
       signal: context.signal,
     });
-    proven.push(...listed.filter(({ blob }, at) => isWitnessed(context, answer, blob.blobId, at)));
+    proven.push(
+      ...listed.filter(({ blob }, at) => isWitnessed(context, response, blob.blobId, at)),
+    );
   }
   return proven;
 }

@@ -16,19 +16,19 @@ import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
 import type { DiskPage } from '../shards/stray-shards';
 import { withWitnesses } from './collect-orphans';
 
-const ASK_INTERVAL_MS = 3_600_000;
-/** Strays that a visit had to leave are visited again after this time. */
+const POLL_INTERVAL_MS = 3_600_000;
+/** Delay before rechecking stray shards that could not be deleted. */
 const REVISIT_MS = 24 * 3_600_000;
 
 interface Visit {
-  /** A change of this calls for a new visit. */
+  /** Fingerprint of the conditions at the last visit. A change triggers a new visit. */
   readonly state: string;
   readonly nextMs: number;
 }
 
 /**
- * Asks each disk which groups it has shards of: once an hour, and when it has returned. Only groups
- * that have no slot on it are listed. A shorter `orphanIntervalMs` shortens both intervals.
+ * Finds stray shards: those on a disk without a slot in their placement group. Queries each disk
+ * hourly and after its node restarts. A shorter `orphanIntervalMs` shortens all intervals.
  */
 export class StraySearch {
   readonly #disks = new Map<DiskId, Visit & { readonly groups: ReadonlyMap<number, Visit> }>();
@@ -74,11 +74,11 @@ export class StraySearch {
       }
       groups.set(pgId, visit);
     }
-    this.#disks.set(diskId, { state: node.incarnation, nextMs: after(ASK_INTERVAL_MS), groups });
+    this.#disks.set(diskId, { state: node.incarnation, nextMs: after(POLL_INTERVAL_MS), groups });
   }
 }
 
-/** They may be the only shards of their blobs, so they wait like orphans too. */
+/** True if an unknown placement group's shards must stay. Like orphans, they may be the last. */
 function areLeftoversHeld(context: CuratorContext, pgId: number): boolean {
   const { view, clock } = context;
   return areStraysHeld(context, { pgId, slots: [] }) || isPaused(view, 'orphans', clock.wallMs());
@@ -91,16 +91,15 @@ function areStraysHeld(context: CuratorContext, group: GroupSlots): boolean {
 }
 
 /**
- * Deletes shards that moved slots have left on their old disks. No reader finds them, because
- * readers ask the disk of the slot. A shard is deleted only in one of two cases:
- * - A linearizable read finds a reference to the blob, and the disk of the slot has just read the
- *   same shard and found it intact.
+ * Deletes stray shards, which a moved shard slot has left on its old disk. Readers use only the
+ * slot's current disk. A stray is deleted only in one of two cases:
+ * - A linearizable read finds a reference to the blob, and the slot's disk has just verified the
+ *   same shard.
  * - Nothing references the blob, a majority of the replicas confirms this, the blob is too old to
- *   be committed, and the disk of the slot does not have the shard either.
+ *   be committed, and the slot's disk does not have the shard either.
  *
- * If the disk of the slot should have the shard but does not, the shard is copied there. Disks that
- * are leaving are skipped, because they are removed as a whole. Nothing is deleted while a retained
- * backup may be older than the move.
+ * A live shard that the slot's disk lacks is copied there. Disks being removed are skipped. Nothing
+ * is deleted while a retained backup may predate the move.
  */
 export async function collectStrays(
   context: CuratorContext,
@@ -109,16 +108,18 @@ export async function collectStrays(
 ): Promise<void> {
   for await (const all of listGroup(context, group, [diskId])) {
     if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
-    // Nothing is deleted during a hold, so only shards that their slot lacks are worth reading.
-    const page = areStraysHeld(context, group) ? await lackingInPlace(context, group, all) : all;
+    // A hold forbids deletion, so read only the strays that their slot's disk lacks.
+    const page = areStraysHeld(context, group)
+      ? await missingOnSlotDisks(context, group, all)
+      : all;
     await collectPage(context, group, { diskId, page });
   }
 }
 
 /**
- * Deletes the shards of a group that the map lacks. A group is removed when the disks of its slots
- * are empty, and other disks may still have its strays. It may also be of a history that a recovery
- * has given up, or newer than the view. So only the shards of dead blobs go.
+ * Deletes the shards of a placement group that is absent from the cluster map. A group is removed
+ * once its slots' disks are empty, but other disks may still hold its strays. It may also be newer
+ * than the view, or from a history that a recovery discarded, so only dead blobs are deleted.
  */
 async function collectLeftovers(
   context: CuratorContext,
@@ -131,7 +132,7 @@ async function collectLeftovers(
     const resolved = await throttle.run(() => resolveBlobs(context, page), signal);
     for (const { blob, found } of await deadBlobs(context, page, resolved)) {
       if (view.map().groups.has(pgId)) return;
-      // An error, so that the visit is repeated.
+      // Throw instead of returning, so that the disk is visited again.
       if (areLeftoversHeld(context, pgId)) throw new StoreError('UNAVAILABLE', { pgId });
       for (const { shardIndex } of found)
         await deleteStray(context, diskId, blob.blobId, shardIndex);
@@ -139,7 +140,7 @@ async function collectLeftovers(
   }
 }
 
-/** The blobs that are too old to be committed, and that a majority of the replicas does not know. */
+/** Returns the blobs that are too old to be committed and unreferenced on a replica majority. */
 function deadBlobs(
   context: CuratorContext,
   page: readonly ListedBlob[],
@@ -153,8 +154,8 @@ function deadBlobs(
   return withWitnesses(context, old);
 }
 
-/** The blobs of a page with a shard that the disk of its slot does not list. */
-async function lackingInPlace(
+/** Returns the page's blobs that have a stray shard which its slot's current disk lacks. */
+async function missingOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
   page: readonly ListedBlob[],
@@ -165,8 +166,8 @@ async function lackingInPlace(
   const span = { fromMs, untilMs: lastMsOf(page) + 1 };
   const lacking = new Map(page.map((listed) => [listed.blob.blobId, listed]));
   const readable = readableDisks(context.view.map(), disks);
-  for await (const inPlace of listGroup(context, group, readable, span)) {
-    for (const { blob, present } of inPlace) {
+  for await (const onSlots of listGroup(context, group, readable, span)) {
+    for (const { blob, present } of onSlots) {
       const found = lacking.get(blob.blobId)?.found ?? [];
       if (found.every(({ shardIndex }) => present.has(shardIndex))) lacking.delete(blob.blobId);
     }
@@ -179,8 +180,8 @@ async function collectPage(
   group: PlacementGroup,
   { diskId, page }: DiskPage,
 ): Promise<void> {
-  const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
-  // The copying goes on: a restored map may have slots on the disks that they have left since.
+  const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
+  // A hold stops deletion but not copying: a restored map may assign slots to their former disks.
   if (areStraysHeld(context, group)) return;
   const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {
@@ -189,13 +190,13 @@ async function collectPage(
     return found
       .map(({ shardIndex }) => ({ blobId, shardIndex }))
       .filter((shard) => {
-        const verdict = inPlace.get(shardKey(shard));
+        const verdict = slotVerdicts.get(shardKey(shard));
         return (isLive && verdict === 'intact') || (isDead && verdict === 'absent');
       });
   });
   for (const { blobId, shardIndex } of strays) {
-    // The check is valid only for the slots at that time. If a slot of the group moves to this disk
-    // meanwhile, the disk needs its shards again.
+    // The verdicts hold only for the placement that was checked. If a shard slot has moved back to
+    // this disk, the disk needs its shards again.
     if (!isCurrent(context, group)) return;
     await deleteStray(context, diskId, blobId, shardIndex);
   }

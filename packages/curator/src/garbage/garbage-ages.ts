@@ -4,10 +4,10 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** For each index group. Dropping a watermark only makes its entries look younger. */
+/** Watermarks kept per index group. Dropping one only makes its garbage entries look younger. */
 const WATERMARKS_MAX = 32;
 
-/** The entries up to `lastId` existed at these times. */
+/** Records that the garbage entries up to `lastId` already existed at the given times. */
 interface Watermark {
   readonly lastId: string;
   readonly monotonicMs: number;
@@ -15,8 +15,8 @@ interface Watermark {
 }
 
 /**
- * Tells the age of garbage. An entry from a clock that was ahead would block its queue until that
- * time comes, so such entries age by this curator's monotonic clock instead.
+ * Computes the age of garbage entries. A future-dated entry would block its queue until that time,
+ * so such entries age by this curator's monotonic clock instead.
  */
 export class GarbageAges {
   readonly #watermarks = new Map<string, readonly Watermark[]>();

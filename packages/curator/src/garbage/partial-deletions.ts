@@ -2,7 +2,7 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-/** Enough for 50 million consecutive entries, in about 30 MiB. */
+/** Size limit of the partial-deletion cache: 50 million consecutive entries in about 30 MiB. */
 const BITMAPS_MAX = 200_000;
 
 /**
@@ -35,7 +35,7 @@ export class PartialDeletions {
   }
 }
 
-/** An id ends in a hexadecimal serial number. */
+/** Returns the entry's bitmap name and bit. An outbox id ends in a hexadecimal serial number. */
 function positionOf(indexGroup: string, { id }: OutboxEntry) {
   return { name: `${indexGroup}/${id.slice(0, -2)}`, bit: 1n << BigInt(`0x${id.slice(-2)}`) };
 }

@@ -2,7 +2,7 @@ import { findScan } from '@azimuth/cluster-client';
 import { getOrAdd } from '@azimuth/common';
 import { isFutureDated } from '@azimuth/records';
 import type { BucketRecord, BucketScan, LifecycleProgress } from '@azimuth/records';
-import { BucketSchedule, takeTurn } from '@azimuth/runtime';
+import { BucketSchedule, runTimeSlice } from '@azimuth/runtime';
 import type { Partition } from '@azimuth/runtime';
 import {
   dayMsOf,
@@ -16,35 +16,35 @@ import {
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import type { CuratorMetrics } from '../curator-metrics';
-import { LifecycleTurn, rulesDigest } from './lifecycle-turn';
-import type { LifecyclePurpose } from './lifecycle-turn';
+import { LifecycleBatch, rulesDigest } from './lifecycle-batch';
+import type { LifecyclePurpose } from './lifecycle-batch';
 
-/** The least time between two passes on the same day. */
+/** Minimum time between two lifecycle passes of a bucket on the same day. */
 const PAUSE_MS_MIN = 5_000;
-/** Passes beside the daily one take at most this share of the time. */
+/** Maximum fraction of time that a bucket spends in lifecycle passes beyond the daily one. */
 const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
-/** A retry waits for this share of the time since the first pass of the day was due. */
+/** Retry delay of a lifecycle pass, as a fraction of the time since the day's first was due. */
 const RETRY_SHARE = 0.25;
-/** The buckets of an account that get passes beside the daily one. */
+/** Maximum buckets per account that get lifecycle passes beyond the daily one. */
 const TRIALS_MAX = 32;
 
 /**
- * Decides when the lifecycle scans of each bucket run. All their progress is in the root group.
+ * Schedules each bucket's lifecycle scans. Their progress is stored in the root Raft group.
  *
  * L1 New rules get a preview before their first action, so that a mass expiry is announced.
  * L2 A pass begins after the preview and after each midnight.
- * L3 While the rules are young, more passes follow at doubling intervals, for owners who try them
- *    out. Only the newest rules of each account get them, so their cost has a bound.
- * L4 A pass that left actions undone is repeated, at growing intervals.
- * L5 Curators share the buckets. A bucket stays due for all but its owner, for a takeover.
+ * L3 New rules get extra passes at doubling intervals, for owners who try them out. Only each
+ *    account's newest rules get them, which bounds the cost.
+ * L4 A pass that left actions undone is retried with backoff.
+ * L5 Curators partition the buckets. A bucket stays due on the others, ready for a takeover.
  */
 export class LifecyclePasses {
-  /** Only saves queries. */
+  /** Cache of each bucket's next due time. Losing it only costs queries. */
   readonly #schedule: BucketSchedule;
-  /** By account. */
+  /** The buckets that get extra lifecycle passes, by account. */
   readonly #trials = new Map<string, Trials>();
-  /** The buckets whose lag this curator may export. */
+  /** Names of the buckets for which this curator may be exporting a lag gauge. */
   readonly #measured = new Set<string>();
 
   constructor({ lifecycle }: CuratorMetrics) {
@@ -54,16 +54,16 @@ export class LifecyclePasses {
     });
   }
 
-  /** Lists one turn for each bucket with work. */
+  /** Returns one job partition for each bucket of this curator that has lifecycle work due. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
     // During a clock jump, a pass would skip what is due and still count as the pass of its day.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
-    // The owners of 256 parts are cheap to keep, and those of all buckets are not.
+    // Partition by 256 id suffixes, because tracking an owner per bucket would be expensive.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;
-      // Our last value would keep an alert firing.
+      // Another curator owns the bucket now, and our stale gauge would keep an alert firing.
       if (this.#measured.delete(bucket.name))
         metrics.lifecycle.lagSeconds.remove({ bucket: bucket.name });
       return false;
@@ -85,13 +85,13 @@ export class LifecyclePasses {
   }
 }
 
-/** L3: the buckets of one account with the newest rules. */
+/** An account's buckets with the newest lifecycle rules, which get extra passes (L3). */
 class Trials {
   #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
 
   /**
-   * The time from which a bucket may get further passes; Infinity when newer rules have its place.
-   * A newcomer waits a moment, because a new curator has not seen all the newer rules yet.
+   * Returns when a bucket may start extra passes, or Infinity if newer rules have evicted it. A new
+   * entry waits briefly, because a new curator has not yet seen all newer rules.
    */
   fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
     const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;
@@ -103,7 +103,7 @@ class Trials {
   }
 }
 
-/** Takes the next step for a bucket. Returns the time before which no other step is due. */
+/** Runs a bucket's next lifecycle step. Returns the earliest time of the following step. */
 async function advance(
   context: CuratorContext,
   bucket: BucketRecord,
@@ -129,7 +129,7 @@ async function advance(
 }
 
 async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promise<boolean> {
-  // The source applies its own rules, and an import would bring back what ours have expired.
+  // An import source applies its own rules, and the import would restore what ours expire.
   if (isImporting(bucket)) return false;
   if (lifecycleOf(bucket) !== null) return true;
   const { metadata, signal } = context;
@@ -141,7 +141,7 @@ async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promi
   return false;
 }
 
-/** L1. Returns the preview of the present rules; null while it needs more turns. */
+/** Advances the dry run of the bucket's current rules (L1). Returns it once finished, or null. */
 async function previewed(
   context: CuratorContext,
   bucket: BucketRecord,
@@ -172,7 +172,7 @@ function isFinishedFor(bucket: BucketRecord, scan: LifecycleScan | null): scan i
   return scan?.finishedMs != null && scan.result?.rules === rulesDigest(bucket);
 }
 
-/** L2, L3, L4. */
+/** Returns when the next pass is due: the earliest of daily (L2), extra (L3) and retry (L4). */
 function nextPassMs(
   { startedMs, finishedMs, result }: FinishedScan,
   { rulesMs, trialFromMs, dayMs }: Readonly<Record<'rulesMs' | 'trialFromMs' | 'dayMs', number>>,
@@ -195,7 +195,7 @@ function lastScan(
   return findScan(metadata, { bucketId, purpose }, { signal });
 }
 
-/** Gives a turn to the running scan, or to a new one. */
+/** Runs one batch of the bucket's lifecycle scan, starting a scan if none is running. */
 async function continueScan(
   context: CuratorContext,
   bucket: BucketRecord,
@@ -203,5 +203,5 @@ async function continueScan(
 ): Promise<void> {
   const args = { bucket: bucket.name, bucketId: bucket.bucketId, purpose };
   const scan = await context.metadata.root('BeginBucketScan', args, { signal: context.signal });
-  await takeTurn(context, scan as LifecycleScan, new LifecycleTurn(context, bucket));
+  await runTimeSlice(context, scan as LifecycleScan, new LifecycleBatch(context, bucket));
 }

@@ -1,6 +1,6 @@
 import { rewriteBody } from '@azimuth/cluster-client';
 import { getOrAdd, hasCode, mapLimited, StoreError } from '@azimuth/common';
-import { awaitsZones, hasWholeGroup } from '@azimuth/placement';
+import { awaitsZones, hasWritableGroup } from '@azimuth/placement';
 import { indexGroupOfKey, indexSlotOfKey, inlineDigest } from '@azimuth/records';
 import type { IndexQueries } from '@azimuth/records';
 
@@ -8,28 +8,28 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const MOVES_AT_A_TIME = 32;
-/** After a failure, the walk through the old bodies begins anew, but not more often than this. */
+/** Delay after a failed move before the scan of old inline bodies restarts from the beginning. */
 export const REWIND_AFTER_MS = 3_600_000;
-/** For the failures of other curators. It is rare, because it reads all that can never move. */
+/** Interval of unconditional rescans, which cover other curators' failures but are expensive. */
 export const REWIND_ALWAYS_MS = 7 * 24 * 3_600_000;
 
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
 
 /**
- * Moves the oldest inline bodies of index groups to the storage disks, until `inlineBytesKept` are
- * left in each. Each becomes an ordinary blob, which repair, garbage collection and backups know.
+ * Moves each index group's oldest inline bodies to the storage disks until `inlineBytesKept`
+ * remain. Each becomes an ordinary blob, covered by repair, garbage collection and backups.
  *
- * I1 A body leaves the metadata only when all copies of its blob are durable, and it was read back.
- * I2 The blob holds the stored bytes as they are. So no key is needed, and nothing else changes.
+ * I1 A body leaves the metadata only when all copies of its blob are durable and it was read back.
+ * I2 The blob holds the stored bytes unchanged, so no encryption key is needed.
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** By index group, when its walk must begin anew. That waits for the start of a run. */
+  /** When each index group's scan must restart. It takes effect at the start of a run. */
   readonly #rewindMs = new Map<string, number>();
 
   /**
-   * The groups of this curator take turns, page by page, until all are at their end. One that fails
-   * is left until the next run.
+   * Moves bodies from this curator's index groups, round-robin by page, until all are done. A
+   * failed group waits for the next run.
    */
   async move(context: CuratorContext): Promise<void> {
     const failed = new Set<string>();
@@ -37,14 +37,14 @@ export class OldBodies {
     while (await this.#moveRound(context, failed, round)) round += 1;
   }
 
-  /** Returns true when a group has more. */
+  /** Moves one page per index group. Returns true if any group has more. */
   async #moveRound(context: CuratorContext, failed: Set<string>, round: number): Promise<boolean> {
     const { view, share, clock, logger, signal } = context;
     let hasMore = false;
     for (const group of indexGroups(context)) {
       if (failed.has(group) || !share.owns(group)) continue;
       const map = view.map();
-      if (!hasWholeGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return false;
+      if (!hasWritableGroup(map, 'replica', awaitsZones(map) ? 'one-zone' : 'zones')) return false;
       const { isAtEnd, errors } = await this.#movePage(context, group, round).catch(
         (error: unknown) => ({ isAtEnd: true, errors: [error] }),
       );
@@ -85,7 +85,7 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      // A cluster with only its first zone has no other groups than those inside it.
+      // A cluster that has only its first zone has only one-zone placement groups.
       outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,

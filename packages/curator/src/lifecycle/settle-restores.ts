@@ -5,10 +5,10 @@ import type { CuratorContext } from '../curator-context';
 
 const PAGE_VERSIONS = 500;
 const COMMANDS_IN_PARALLEL = 32;
-/** Time for the leader of an index group whose clock is a little behind that of the root leader. */
+/** Pause between pages, in case an index group's clock lags the root Raft group's. */
 const PAGE_PAUSE_MS = 50;
 
-/** Completes the restores whose delay has passed, and ends those whose days are over (S-8). */
+/** Completes archive restores whose delay has passed, and expires restored copies (S-8). */
 export async function settleRestores(context: CuratorContext): Promise<void> {
   const { metadata, clock, signal } = context;
   await forEachIndexGroup(context, async (group) => {

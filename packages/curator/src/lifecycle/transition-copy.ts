@@ -14,8 +14,8 @@ import {
 import type { CuratorContext } from '../curator-context';
 
 /**
- * Writes and verifies the copy that a version needs in another class or access tier. Returns null
- * when its bytes already lie as the target wants them. Inline bytes stay in the metadata.
+ * Writes and verifies a version's copy for another storage class or access tier. Returns null when
+ * its data already has the target layout. Inline data stays in the metadata.
  *
  * @throws StoreError PRECONDITION_FAILED when the version is gone; the errors of `rewriteBody`
  */
@@ -54,7 +54,7 @@ export async function transitionCopy(
   if (body.blobs.every(isInPlace)) return null;
   const options = { ...placement, signal };
   if (encryption === undefined) return rewriteBody(dataPath, body, options);
-  // Only plain bytes compress. The curator uses no key of a client, so other versions stay whole.
+  // Only plaintext compresses, and the curator uses no tenant's key, so only SSE-S3 is decrypted.
   if (encryption.mode === 'SSE-S3' && (isCompressed || hasPackedStream)) {
     return rewriteBody(
       (await keys.open({ bucket, key }, encryption)).over(dataPath),
@@ -67,7 +67,7 @@ export async function transitionCopy(
   return { ...(await rewriteBody(dataPath, ciphertextOf(body), stored)), streams };
 }
 
-/** Where and how the bytes of a version belong. */
+/** Returns the write options for a version's data: storage class, zone spread and compression. */
 export function placementOf(bucket: BucketRecord, head: VersionHead) {
   const storageClass = storageClassOf(head);
   return {

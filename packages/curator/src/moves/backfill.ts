@@ -19,16 +19,15 @@ import { reportUnlistedBlobs } from './unlisted-blobs';
 const REBUILDS_IN_PARALLEL = 8;
 
 /**
- * Moves a slot to another disk. For every referenced blob of the group, the shard of the slot is
- * copied to the target disk, or rebuilt there if the old disk cannot be read. Then it is verified
- * there. Only if a whole scan has verified every shard does the slot change its disk (R3).
- * Otherwise the slot keeps its disk and the move is retried. Shards on the target stay, and the
- * next attempt only verifies them. Returns the number of blobs whose shard the target lacks.
+ * Backfills a shard slot onto another disk. Each referenced blob's shard is copied to the target,
+ * or rebuilt there if the old disk is unreadable, and then verified. The slot switches disks only
+ * after a complete scan has verified every shard (R3). Otherwise the move is retried, and shards
+ * already on the target are only verified. Returns the number of shards still missing.
  *
- * A group with a failed disk does not wait for an unavailable index group. The blobs of that index
- * group all count as referenced, and its fence is deferred.
+ * A placement group with a failed disk does not wait for an unavailable index group. That index
+ * group's blobs all count as referenced, and its placement group fence is deferred.
  *
- * @throws StoreError UNAVAILABLE when too few slots can be listed to know all blobs of the group.
+ * @throws StoreError UNAVAILABLE when too few disks are readable to list all of the group's blobs
  */
 export async function backfillGroup(
   context: CuratorContext,
@@ -71,10 +70,7 @@ export async function backfillGroup(
   return 0;
 }
 
-/**
- * Ensures that the shards of a page are intact on the target. Returns the number of blobs that
- * remain.
- */
+/** Makes a page's shards intact on the backfill target. Returns the number that still are not. */
 async function backfillPage(
   context: CuratorContext,
   group: PlacementGroup,
@@ -110,7 +106,7 @@ async function backfillPage(
       // verifies both.
       const from = present.has(slot) ? (group.slots[slot] ?? null) : null;
       if (from !== null) await copyShard(context, shape, { from, target });
-      // What is left of a lost blob moves along, in case a disk returns with the rest.
+      // A lost blob's surviving shard is copied but not rebuilt. A disk may return with the rest.
       if (lost.has(blob.blobId)) return true;
       return (await rebuildShards(context, shape, group, [target])).has(slot);
     } catch (error) {
@@ -139,7 +135,7 @@ function mayBeDecodable(map: ClusterMap, group: PlacementGroup, { found }: Liste
   return found.length + unreachable.length >= group.profile.k;
 }
 
-/** Returns the blobs whose shard of the slot the target disk has read and found intact. */
+/** Returns the blobs whose shard the backfill target has read and found intact. */
 async function intactOn(
   context: CuratorContext,
   { slot, targetDiskId: diskId }: NonNullable<PlacementGroup['backfill']>,
@@ -158,7 +154,7 @@ async function intactOn(
   return intact;
 }
 
-/** Groups with a slot that must move. */
+/** The placement groups with a backfill in progress. */
 export function groupsToBackfill(context: CuratorContext): readonly PlacementGroup[] {
   return [...context.view.map().groups.values()].filter(({ backfill }) => backfill !== null);
 }

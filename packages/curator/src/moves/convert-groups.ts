@@ -1,6 +1,6 @@
 import {
   conversionObstacle,
-  hasWholeGroup,
+  hasWritableGroup,
   isSuperseded,
   isTooFullToConvert,
   mapOfClass,
@@ -15,20 +15,20 @@ import { ALL_BLOBS, readableDisks } from '../shards/group-listing';
 import type { BlobSpan } from '../shards/group-listing';
 import { moveBlobsOut } from './empty-groups';
 
-/** A group with a blob that cannot move is listed again after this time. */
+/** Delay before retrying a placement group in which a blob could not be converted. */
 const RETRY_MS = 60_000;
-/** An upload that began before its group was sealed may commit hours later. */
+/** Recheck interval for a converted placement group. An old upload may commit hours later. */
 const RECHECK_MS = 3_600_000;
 
 /**
- * Converts stored blobs to the profile that the cluster has now: it copies them out of the groups
- * of former profiles. The map records each finished group, so the next curator goes on with the
- * others. `retireGroups` removes a group when it is empty.
+ * Converts blobs to the cluster's current erasure profile by copying them out of superseded
+ * placement groups. The map records each finished group, so the next curator can resume.
+ * `retireGroups` removes a group when it is empty.
  */
 export class Conversion {
   readonly #unfinished: RetrySchedule;
   readonly #finished: RetrySchedule;
-  /** By group, when a pass began that left no blob in it. */
+  /** By `pgId`, the start time of the last pass that left no referenced blob in the group. */
   readonly #clearedMs = new Map<number, number>();
   #obstacle: string | null = null;
 
@@ -37,7 +37,7 @@ export class Conversion {
     this.#finished = new RetrySchedule(clock, RECHECK_MS);
   }
 
-  /** @param retries the blobs that could not be moved lately */
+  /** Runs one conversion pass. `retries` delays the blobs that recently failed to move. */
   async run(context: CuratorContext, retries: RetrySchedule): Promise<void> {
     const { view, metadata, logger, signal } = context;
     const superseded = [...view.map().groups.values()]
@@ -49,8 +49,8 @@ export class Conversion {
       const { pgId, slots, isConverted = false } = group;
       const id = String(pgId);
       const schedule = isConverted ? this.#finished : this.#unfinished;
-      // In an outage the blobs have nowhere to go, and the operator may have changed back.
-      if (!hasWholeGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
+      // In an outage there is no target group. The operator may also have reverted the profile.
+      if (!hasWritableGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
       if (!schedule.isDue(id) || !isCurrent(context, group) || !ownsGroup(context, group)) continue;
       if (mustWait()) return;
       const readable = readableDisks(view.map(), slots);
@@ -73,7 +73,7 @@ export class Conversion {
     }
   }
 
-  /** Backups may hold the old shards for weeks. Only young blobs can be committed after a pass. */
+  /** The blobs to list: once converted, only recent ones. Backups may hold old shards for weeks. */
   #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
     const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;
     return { ...ALL_BLOBS, fromMs: Math.max(0, Math.floor(clearedMs - settings.sealedAgeMinMs)) };
@@ -82,7 +82,7 @@ export class Conversion {
   #mustWait({ view, logger }: CuratorContext): boolean {
     const reason = conversionObstacle(view.map());
     if (reason !== null && reason !== this.#obstacle)
-      logger.warn({ reason }, 'the conversion waits for room');
+      logger.warn({ reason }, 'the conversion waits for free space');
     this.#obstacle = reason;
     return reason !== null;
   }

@@ -1,7 +1,7 @@
 /**
- * A rebuild does not wait for an index group without a leader. That group misses the fence of the
- * move, so it may later commit a blob that the move has not seen. The fence is therefore recorded
- * as owed. Once it is set, a comparison of the slots turns any such blob into repair work.
+ * Deferred placement group fences. A rebuild does not wait for a leaderless index group, which
+ * therefore misses the fence and may later commit a blob that the backfill never saw. Once the
+ * fence is set, comparing the group's disks turns any such blob into repair work.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
@@ -11,16 +11,16 @@ import type { CuratorContext } from '../curator-context';
 import { findMissingShards } from '../repair/find-missing-shards';
 import { fenceLateWriters } from '../shards/fence-group';
 
-/** By `pgId`: the version of the cluster map at the end of its latest move without a full fence. */
+/** Pending placement group fences by `pgId`, with the map version at the end of the backfill. */
 const DEFERRED_FENCE: DocumentKind<number> = 'deferred-fence';
 
-/** Durably records that the placement group is owed a fence. Call it before the slot switches. */
+/** Persists that the placement group still needs fencing. Call before its shard slot switches. */
 export async function deferFence(context: CuratorContext, pgId: number): Promise<void> {
   const { version } = context.view.map();
   await new Documents(context, DEFERRED_FENCE).update(String(pgId), () => version);
 }
 
-/** Sets the fences that are owed. @throws StoreError while an index group is unavailable */
+/** Sets the deferred placement group fences. @throws StoreError if an index group is down */
 export async function settleDeferredFences(context: CuratorContext): Promise<void> {
   const deferred = new Documents(context, DEFERRED_FENCE);
   for (const [name, version] of deferred.all()) {

@@ -16,9 +16,9 @@ import { reportUnlistedBlobs } from './unlisted-blobs';
 const COPIES_IN_PARALLEL = 8;
 
 /**
- * Copies the blobs of sealed one-zone groups into other groups: first choice is the same zone, then
- * another zone, then groups that are spread over the zones. The slots of such a group cannot leave
- * the zone one by one, so the blobs must move. `retireGroups` removes a group when it is empty.
+ * Evacuates sealed one-zone placement groups, preferring targets in the same zone, then another
+ * zone, then multi-zone groups. Such a group's shard slots cannot leave the zone one by one, so the
+ * blobs must move. `retireGroups` removes a group when it is empty.
  */
 export async function emptyGroups(context: CuratorContext, retries: RetrySchedule): Promise<void> {
   for (const group of context.view.map().groups.values()) {
@@ -40,7 +40,7 @@ export async function emptyGroups(context: CuratorContext, retries: RetrySchedul
 interface Departure {
   readonly readable: readonly DiskId[];
   readonly retries: RetrySchedule;
-  /** Is asked before each page. */
+  /** Checked before each page of blobs. True stops the evacuation for now. */
   readonly mustWait?: () => boolean;
   /** True for a disk that must get no copy. */
   readonly isAvoided?: (diskId: DiskId) => boolean;
@@ -55,7 +55,7 @@ async function emptyGroup(
   if (group.interim !== undefined) await confirmEmptied(context, group, departure.retries);
 }
 
-/** Copies the blobs of a group into other groups. Returns how many may still be in use there. */
+/** Copies a placement group's blobs into other groups. Returns how many may remain referenced. */
 export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,
@@ -64,7 +64,7 @@ export async function moveBlobsOut(
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
   for await (const page of listGroup(context, group, departure.readable, span)) {
-    // A group takes hours, and another curator may have taken it over.
+    // Evacuation takes hours, so another curator may have taken the placement group over.
     if (!ownsGroup(context, group) || departure.mustWait?.() === true) return page.length;
     for (const outcome of await emptyPage(context, group, page, departure))
       addTo(outcomes, outcome);
@@ -78,8 +78,8 @@ export async function moveBlobsOut(
 type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
- * Records that an interim group no longer limits what the cluster survives. The group itself stays
- * until its garbage is collected.
+ * Marks an interim placement group as emptied once no live blob remains, so it no longer limits the
+ * cluster's fault tolerance. The group itself stays until its garbage is collected.
  */
 async function confirmEmptied(
   context: CuratorContext,

@@ -9,9 +9,9 @@ import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
 import type { DiskPage } from '../shards/stray-shards';
 
 /**
- * Checks leaving disks on which no group has a slot any more. Verifies that nothing needs them:
- * every referenced shard on them is intact on its correct disk. This also finds and repairs shards
- * of writes that ran while a slot moved. Only after this check may a disk be removed.
+ * Confirms that draining disks without shard slots are safe to remove: every referenced shard on
+ * them is intact on its correct disk. This also finds and repairs the shards of writes that raced
+ * with a backfill. A disk may be removed only after this check.
  */
 export async function confirmDrainedDisks(context: CuratorContext): Promise<void> {
   for (const { diskId } of vacatedDisks(context.view.map())) {
@@ -21,7 +21,7 @@ export async function confirmDrainedDisks(context: CuratorContext): Promise<void
   }
 }
 
-/** Disks to check: leaving, readable, without a slot, and not confirmed yet. */
+/** The readable draining disks that hold no shard slot and are not yet confirmed as drained. */
 function vacatedDisks(map: ClusterMap): readonly DiskEntry[] {
   const used = new Set([...map.groups.values()].flatMap((group) => disksOfGroup(group)));
   return [...map.disks.values()].filter(
@@ -53,11 +53,11 @@ async function countUnverified(
   group: PlacementGroup,
   { diskId, page }: DiskPage,
 ): Promise<number> {
-  const { resolved, inPlace } = await restoreMisplacedShards(context, group, { diskId, page });
+  const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
   const { leavingAgeMinMs } = context.settings;
   const isYoung = (blobId: string): boolean => {
     const createdMs = createdMsOfBlob(blobId);
-    // An id from a clock that was ahead would keep the disk until that time comes.
+    // A future-dated blob id would otherwise block the disk's removal until that time.
     if (createdMs > context.leaderNowMs() + BLOB_SKEW_MS) return false;
     return context.trustedNowMs() - createdMs < leavingAgeMinMs;
   };
@@ -66,7 +66,7 @@ async function countUnverified(
   const young = unreferenced.filter(({ blob }) => isYoung(blob.blobId));
   const referenced = page.filter(({ blob }) => !isUnreferenced(resolved, blob.blobId));
   const unverified = referenced.filter(({ blob: { blobId }, found }) =>
-    found.some(({ shardIndex }) => inPlace.get(shardKey({ blobId, shardIndex })) !== 'intact'),
+    found.some(({ shardIndex }) => slotVerdicts.get(shardKey({ blobId, shardIndex })) !== 'intact'),
   );
   return young.length + unverified.length;
 }

@@ -3,7 +3,7 @@ import { isTooFullToConvert } from '@azimuth/placement';
 
 import type { CuratorContext } from '../curator-context';
 
-/** Each report goes to all gateways. It waits until a disk changes by this part, or has room again. */
+/** Usage change, as a fraction of disk capacity, that triggers a report to all gateways. */
 const CHANGE_MIN = 0.01;
 
 interface UsageContext {
@@ -13,7 +13,7 @@ interface UsageContext {
   readonly signal: AbortSignal;
 }
 
-/** Tells the map how full the slots and the disks are. Writers and the planner follow it. */
+/** Records disk and shard slot usage in the cluster map, for writers and the rebalancer. */
 export async function reportUsage({
   view,
   control,

@@ -9,10 +9,10 @@ import type { RetrySchedule } from '../schedules/retry-schedule';
 import { moveBlob, targetGroup } from '../shards/move-blob';
 
 const COPIES_IN_PARALLEL = 8;
-/** A cluster may lack a zone for months. Blobs that cannot move are then read at this pace. */
+/** Pause after an outbox page in which no blob could move. A zone may be missing for months. */
 const FRUITLESS_PAGE_PAUSE_MS = 200;
 
-/** Moves blobs that were written during an outage into normal groups. */
+/** Moves blobs that were written during an outage into full-width placement groups. */
 export async function restripeOutbox(
   context: CuratorContext,
   retries: RetrySchedule,

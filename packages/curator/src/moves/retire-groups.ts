@@ -12,22 +12,21 @@ import { disksOfGroup, readableDisks } from '../shards/group-listing';
 import { reportUnlistedBlobs } from './unlisted-blobs';
 
 /**
- * A group is looked at again after this share of its least age. Thousands can wait for weeks,
- * during a change of the profile.
+ * Recheck interval of a sealed placement group, as a fraction of its minimum age. During a profile
+ * change, thousands can wait for weeks.
  */
 const RECHECK_SHARE = 1 / 100;
 
 /**
- * Remembers how long this curator has seen each group sealed without interruption. The view creates
- * a new object for every change of a group. So the time starts again for a group that an outage
- * brought back into use between two calls. It also starts again when the whole view was reloaded,
- * which only delays the removal.
+ * Tracks how long each placement group has been continuously sealed. The view creates a new object
+ * whenever a group changes, so the timer restarts if an outage reopened the group between two
+ * calls. A full reload of the view restarts it too, which only delays the removal.
  */
 export class SealedGroups {
-  /** By the monotonic clock. */
+  /** By `pgId`, when to check the group for removal, on the monotonic clock. */
   readonly #due = new Map<number, { readonly group: PlacementGroup; dueMs: number }>();
 
-  /** Groups to remove that have been sealed for long enough, and were not returned just now. */
+  /** Returns the removable placement groups that are sealed long enough and due for a check. */
   due(context: CuratorContext): readonly PlacementGroup[] {
     const nowMs = context.clock.monotonicMs();
     const map = context.view.map();
@@ -50,11 +49,10 @@ export class SealedGroups {
 }
 
 /**
- * Removes the reduced, superseded and one-zone groups that are empty. After the removal, a blob of
- * the group could never be read again. So a group is removed only if it has been sealed so long
- * that no commit can refer to its blobs, all its disks have listed no shards, and no outbox entry
- * refers to it. These checks are valid only for the group as it was then, so a group that changed
- * meanwhile is kept.
+ * Removes empty reduced, superseded and one-zone placement groups. A removed group's blobs could
+ * never be read again. So a group is removed only if it has been sealed so long that no commit can
+ * reference its blobs, its disks list no shards, and no outbox entry refers to it. A group that
+ * changed during these checks is kept.
  */
 export async function retireGroups(context: CuratorContext, sealed: SealedGroups): Promise<void> {
   const empty: PlacementGroup[] = [];
@@ -82,13 +80,13 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
   const map = context.view.map();
   const disks = disksOfGroup(group);
   const readable = readableDisks(map, disks);
-  const silent = disks.filter((diskId) => !readable.includes(diskId));
+  const unreachable = disks.filter((diskId) => !readable.includes(diskId));
   const isProven =
-    silent.length === 0 ||
+    unreachable.length === 0 ||
     (isToBeEmptied(group) &&
       (readable.length > 0 || group.interim === 'emptied') &&
-      silent.length <= group.profile.k &&
-      silent.every((diskId) => isGivenUp(map, diskId)));
+      unreachable.length <= group.profile.k &&
+      unreachable.every((diskId) => isGivenUp(map, diskId)));
   if (!isProven) return false;
   if (mayLeaveGarbage(map, group)) return true;
   for (const diskId of readable) if (await mayHaveShards(context, group, diskId)) return false;
@@ -96,15 +94,15 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
 }
 
 /**
- * True for an emptied group with a fenced disk. That disk cannot delete the garbage, and the group
- * would keep it in the cluster for as long as backups hold the garbage. The search for strays
- * collects the shards on the other disks, and respects the same holds.
+ * True if an emptied placement group may be removed with garbage left, because it has a fenced
+ * disk. That disk cannot delete, and would stay in the cluster as long as backups hold the garbage.
+ * Stray collection cleans the other disks, and respects the same holds.
  */
 function mayLeaveGarbage({ disks }: ClusterMap, { interim, slots }: PlacementGroup): boolean {
   return interim === 'emptied' && slots.some((diskId) => disks.get(diskId)?.state === 'fenced');
 }
 
-/** True also for a disk that fails, so that it keeps no other group. */
+/** True if the disk lists shards of the placement group, or cannot be listed. */
 async function mayHaveShards(
   { storage, view, logger, signal }: CuratorContext,
   { pgId }: PlacementGroup,
@@ -123,7 +121,7 @@ async function mayHaveShards(
   }
 }
 
-/** Reads the outboxes. The returned function tells whether an entry there needs a group. */
+/** Reads the outboxes, and returns a predicate: does any entry still need a placement group? */
 async function outboxTest(context: CuratorContext): Promise<(group: PlacementGroup) => boolean> {
   const [withGarbage, withWork] = [new Set<number>(), new Set<number>()];
   for (const indexGroup of indexGroups(context)) {

@@ -8,9 +8,9 @@ import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
-/** Urgent moves get half of these: one for each slot of a lost disk. Their targets do the work. */
-export const BACKFILL_SLOTS = 160;
-/** The bytes of a copy pass through the curator, so more of them would only take its memory. */
+/** Maximum concurrent backfills. Urgent ones get half: one per shard slot of a lost disk. */
+export const BACKFILL_CONCURRENCY = 160;
+/** Maximum concurrent non-urgent backfills. Their data passes through the curator's memory. */
 const COPIES_IN_PARALLEL = 8;
 /** A move counts as stuck after this many attempts in a row that did not finish it. */
 const ATTEMPTS_MAX = 3;
@@ -19,32 +19,31 @@ interface Failure extends Pick<StuckMove, 'blobs'> {
   readonly attempts: number;
 }
 
-/** The moves that a helper has found stuck, by `idOf`. Only the leader reports to the planner. */
+/** Stuck backfills found by non-leader curators, by `idOf`. The leader reports them. */
 const STUCK_MOVE: DocumentKind<Failure> = 'stuck-move';
 
 /**
- * Runs the moves of slots. A move that keeps failing is set aside as stuck, for example because one
- * of its blobs has too few shards left. It is still tried, but by a task of its own, and the
- * planner starts other moves in its place.
+ * Runs backfills. One that keeps failing, for example because a blob has too few shards left, is
+ * marked as stuck. A separate job retries it, and the planner starts other moves instead.
  */
 export class Backfills {
-  /** By `idOf`. */
+  /** Consecutive failures of each backfill, by `idOf`. */
   readonly #failures = new Map<string, Failure>();
   #documents: Documents<Failure> | undefined;
 
-  /** The moves that are stuck now. */
+  /** The backfills that have failed at least `ATTEMPTS_MAX` times in a row. */
   stuck(context: CuratorContext): readonly StuckMove[] {
-    const told = this.#told(context).all();
+    const reported = this.#reported(context).all();
     return groupsToBackfill(context).flatMap((group) => {
       const id = idOf(group);
-      const { attempts = 0, blobs = 0 } = told.get(id) ?? this.#failures.get(id) ?? {};
+      const { attempts = 0, blobs = 0 } = reported.get(id) ?? this.#failures.get(id) ?? {};
       return attempts < ATTEMPTS_MAX ? [] : [{ pgId: group.pgId, blobs }];
     });
   }
 
   /**
-   * The moves that are not stuck. Each runs by itself: a move takes hours, and the rebuild of a
-   * disk that is lost meanwhile must not wait for it.
+   * Returns one job partition per runnable backfill. They run independently: a backfill takes
+   * hours, and the rebuild of a disk that is lost meanwhile must not wait for it.
    */
   due(context: CuratorContext): readonly Partition[] {
     const map = context.view.map();
@@ -55,7 +54,7 @@ export class Backfills {
     const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
     const isOut = (diskId = ''): boolean => hasFailed(map, diskId);
     const isUrgent = ({ slots, backfill }: PlacementGroup) => isOut(slots[backfill?.slot ?? 0]);
-    // A group moves one slot at a time, so the rebuild of another one waits for such a move.
+    // A placement group moves one slot at a time, so prefer the moves that block a rebuild.
     const isInTheWay = ({ slots }: PlacementGroup) => Number(slots.some(isOut));
     const others = fresh
       .filter((group) => !isUrgent(group))
@@ -70,15 +69,15 @@ export class Backfills {
 
   /** Tries each stuck move once. A failed move does not stop the others. */
   async retryStuck(context: CuratorContext): Promise<void> {
-    const told = this.#told(context);
+    const reported = this.#reported(context);
     const ids = new Set(groupsToBackfill(context).map(idOf));
-    for (const id of told.all().keys())
-      if (context.share.isLeader && !ids.has(id)) await told.update(id, () => null);
+    for (const id of reported.all().keys())
+      if (context.share.isLeader && !ids.has(id)) await reported.update(id, () => null);
     const ours = this.stuck(context).filter((move) => ownsGroup(context, move));
     await mapLimited(ours, COPIES_IN_PARALLEL, ({ pgId }) => this.#attempt(context, pgId));
   }
 
-  #told(context: CuratorContext): Documents<Failure> {
+  #reported(context: CuratorContext): Documents<Failure> {
     return (this.#documents ??= new Documents(context, STUCK_MOVE));
   }
 
@@ -96,7 +95,7 @@ export class Backfills {
     this.#failures.set(idOf(group), failure);
     if (attempts === ATTEMPTS_MAX) context.logger.warn({ pgId, blobs }, 'move of a slot is stuck');
     if (attempts >= ATTEMPTS_MAX && !context.share.isLeader)
-      await this.#told(context).update(idOf(group), (known) => known ?? failure);
+      await this.#reported(context).update(idOf(group), (known) => known ?? failure);
   }
 }
 

@@ -9,9 +9,9 @@ import { reportMissing } from '../shards/report-missing';
 type BlobIds = readonly string[];
 
 /**
- * Checks against the metadata that the listings of a group's disks have omitted no blob. Call it
- * before the group, or one of its slots, gives up a disk. A failing disk that rebuilds its index
- * omits the segments that it cannot read. A disk whose files were deleted does not even know of it.
+ * Checks against the metadata that a placement group's disk listings omit no blob. Call it before
+ * the group or one of its slots releases a disk. A failing disk that rebuilds its index omits
+ * unreadable segments, and a disk whose files were deleted does not notice.
  *
  * Omitted blobs become repair work, so that `status` and `loss list` show them.
  *
@@ -40,8 +40,8 @@ export async function reportUnlistedBlobs(
 }
 
 /**
- * True for a group of one disk, or when all its readable disks are fenced. In other groups a sound
- * disk lists the same blobs, which saves a scan of all references.
+ * True if disk listings may omit blobs: the placement group has one disk, or all its readable disks
+ * are fenced. Otherwise a healthy disk lists the same blobs, which saves a metadata scan.
  */
 function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
   const readable = readableDisks(map, slots);

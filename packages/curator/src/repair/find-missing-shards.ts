@@ -6,10 +6,9 @@ import { ALL_BLOBS, disksOfGroup, listGroup, readableDisks } from '../shards/gro
 import { reportMissing } from '../shards/report-missing';
 
 /**
- * Compares the shard lists of a group's disks with the referenced blobs, and reports shards that a
- * readable slot should list but does not. The repair outbox does the rest; if a shard only arrived
- * late, repair finds it intact. Unreachable slots are skipped, because their content is unknown.
- * The group is compared again when they return. In contrast to a verification, no shard is read.
+ * Compares a placement group's disk listings with the referenced blobs, and queues missing shards
+ * for repair. A shard that only arrived late is then found intact. Unreachable disks are skipped,
+ * and compared when they return. Unlike verification, this reads no shard data.
  */
 export async function findMissingShards(
   context: CuratorContext,

@@ -1,8 +1,8 @@
 import type { GroupCheck } from '@azimuth/records';
 
 /**
- * The index groups that did not respond to the last scan of the repair outboxes, and the checks
- * that have only their blobs left. Those checks stay due, but a repeat would find nothing new.
+ * The index groups that failed the last repair outbox scan, and the placement group checks that are
+ * blocked only on them. Those checks stay due, but repeating them would find nothing new.
  */
 export class IndexOutage {
   readonly groups: readonly string[];

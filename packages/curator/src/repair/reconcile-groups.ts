@@ -12,17 +12,17 @@ import type { ShardDigest } from '../storage-control';
 import { findMissingShards } from './find-missing-shards';
 
 const GROUPS_IN_PARALLEL = 8;
-/** Shards in one digest. Where the slots differ, it narrows down to the least, which is listed. */
+/** Most shards per digest. On a mismatch, the range is narrowed and then listed. */
 const DIGEST_SHARDS_MAX = 16_384;
 const DIGEST_SHARDS_MIN = 256;
 const NARROWING = 8;
 
 /**
- * Finds missing shards in the groups of a disk that has returned, and in every group once in a
- * period. It compares digests of the slots, and lists only the spans in which they differ.
+ * Anti-entropy: finds missing shards in a returned disk's placement groups, and periodically in all
+ * groups. It compares per-disk digests, and lists only the ranges that differ.
  *
- * @param periodic paces the search for periods that have ended. It has `root` read all checks, and
- *   any change of a bucket wakes this job.
+ * @param periodic throttles the search for due periodic checks, which makes the root Raft group
+ *   read all checks. Any bucket change wakes this job.
  */
 export async function reconcileGroups(
   context: CuratorContext,
@@ -36,7 +36,7 @@ export async function reconcileGroups(
 
 async function reconcileGroup(context: CuratorContext, pass: CheckPass): Promise<void> {
   const { group } = pass;
-  // A slot that is out is compared when it returns, because that calls for a new pass.
+  // Skip unreachable disks. A disk's return triggers a new pass.
   const slots = [...group.slots.entries()].filter(([, diskId]) =>
     isDiskReadable(context.view.map(), diskId),
   );
@@ -77,7 +77,7 @@ async function digestOf(
   const node = readableNodeOf(view.map(), diskId);
   if (node === null) throw new StoreError('UNAVAILABLE', { diskId });
   const query = { diskId, pgId, shardIndex, untilMs: BLOB_TIME_END_MS, ...part };
-  const answer = await control.digestShards(node, query, signal);
-  if (answer.untilMs > part.fromMs) return answer;
+  const response = await control.digestShards(node, query, signal);
+  if (response.untilMs > part.fromMs) return response;
   throw new StoreError('INTERNAL', { diskId, reason: 'the digest covers nothing' });
 }

@@ -14,7 +14,7 @@ import { attributesOf } from '../shards/blob-shards';
 import { rebuildShards } from '../shards/rebuild-shards';
 
 const REPAIRS_IN_PARALLEL = 8;
-/** Limit for one scan. If there are more entries, those with the highest risk are kept. */
+/** Capacity of the repair queue for one scan. On overflow, the highest-risk entries are kept. */
 const QUEUE_ENTRIES_MAX = 20_000;
 const CHUNK_ENTRIES = 200;
 /** Number of entries with earlier failures that follow each chunk of new entries. */
@@ -22,8 +22,8 @@ const RETRIES_ENTRIES = 50;
 /** After this time the outboxes are read again, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
 /**
- * A round lasts at least this long for each entry that it has read: about ten times the reading.
- * With rounds of a fixed length, the reading would grow with the square of the backlog.
+ * Minimum repair round duration per outbox entry read: about ten times the read cost. With
+ * fixed-length rounds, total reading would be quadratic in the backlog.
  */
 const ROUND_MS_PER_ENTRY = 0.2;
 const REST_MS_MIN = 1_000;
@@ -47,25 +47,29 @@ export async function repairOutbox(
 ): Promise<void> {
   const { clock, view, signal } = context;
   const { version } = view.map();
-  const { fresh, failed, entries, answered } = await readRepairs(context, retries, queueEntriesMax);
+  const { fresh, failed, entries, responded } = await readRepairs(
+    context,
+    retries,
+    queueEntriesMax,
+  );
   const paidMs = clock.monotonicMs() + entries * ROUND_MS_PER_ENTRY;
   const endMs = Math.max(paidMs, clock.monotonicMs() + ROUND_MS);
-  const queued = inTurns(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES));
-  for (const chunks of [queued, overflow(context, answered, retries, fresh.droppedLevel)]) {
+  const queued = interleave(fresh.drain(CHUNK_ENTRIES), failed.drain(RETRIES_ENTRIES));
+  for (const chunks of [queued, overflow(context, responded, retries, fresh.droppedLevel)]) {
     for await (const chunk of chunks) {
       await repairChunk(context, chunk, retries);
       if (clock.monotonicMs() > endMs) return;
     }
   }
-  // Most entries wait for a disk. Its return is a change of the map.
+  // Most remaining entries wait for a disk to return, which changes the cluster map.
   const restMs = Math.min(paidMs - clock.monotonicMs(), REST_MS_MAX);
   if (restMs >= REST_MS_MIN && fresh.droppedLevel === null && view.map().version === version)
     await view.waitForChange(restMs, signal);
 }
 
 /**
- * Counts the backlog, and returns the entries that this curator can repair now. An index group that
- * fails stops no repair in another. The backlog is then unknown, and the last one stays.
+ * Counts the repair backlog, and returns the entries that this curator can repair now. If an index
+ * group fails, the others are still repaired, and the last complete count stays published.
  */
 export async function readRepairs(
   context: CuratorContext,
@@ -90,22 +94,22 @@ export async function readRepairs(
       (retries.isPostponed(entry.id) ? failed : fresh).add(entry, level);
     }
   };
-  const answered: string[] = [];
+  const responded: string[] = [];
   try {
     await forEachIndexGroup(context, async (indexGroup) => {
       for await (const page of repairPages(context, [indexGroup])) add(page);
-      answered.push(indexGroup);
+      responded.push(indexGroup);
     });
   } catch (error) {
-    if (answered.length === 0 || isBug(error) || context.signal.aborted) throw error;
+    if (responded.length === 0 || isBug(error) || context.signal.aborted) throw error;
     context.logger.warn({ error }, 'cannot read the repairs of an index group; the others go on');
   }
-  const unavailable = indexGroupsOf(map).filter((indexGroup) => !answered.includes(indexGroup));
+  const unavailable = indexGroupsOf(map).filter((indexGroup) => !responded.includes(indexGroup));
   context.progress.setBacklog(backlog, unavailable);
-  return { fresh, failed, entries, answered };
+  return { fresh, failed, entries, responded };
 }
 
-/** Reads the entries up to a risk level for which the queue had no room, as they are needed. */
+/** Lazily rereads the repair entries, up to a risk level, that did not fit in the queue. */
 async function* overflow(
   context: CuratorContext,
   indexGroups: readonly string[],
@@ -136,7 +140,7 @@ async function* repairPages(
 }
 
 /** Alternates between the two iterators until both end. */
-function* inTurns<T>(first: Iterator<T>, second: Iterator<T>): Generator<T> {
+function* interleave<T>(first: Iterator<T>, second: Iterator<T>): Generator<T> {
   for (;;) {
     const next = [first.next(), second.next()].filter(({ done }) => done !== true);
     if (next.length === 0) return;
@@ -199,9 +203,8 @@ async function repairEntry(
 }
 
 /**
- * Returns false if a slot has moved during the rebuild, because the new shard may be on its old
- * disk. Also returns false while a listed slot is moving, because the move may already have passed
- * this blob.
+ * True if the entry's placement is stable. After a slot move, the rebuilt shard may be on the old
+ * disk, and a move in progress may already have passed this blob.
  */
 function isAtRest(context: CuratorContext, group: PlacementGroup, entry: OutboxEntry): boolean {
   const now = context.view.map().groups.get(group.pgId);

@@ -25,15 +25,15 @@ export class RepairBacklog {
 }
 
 /**
- * The progress of repair, as the leading curator reports it. A group is unverified while a check
- * that an outage has called for is open, and while repair work waits for it.
+ * Repair progress, as the leading curator reports it. A placement group is unverified while it has
+ * an open post-outage check or pending repairs.
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
   /** The result of the last scan, even if it lacks the index groups of `#indexOutage`. */
   #scanned: RepairBacklog | null = null;
   #indexOutage = new IndexOutage([]);
-  /** The backlog of the running scan of the outboxes. */
+  /** The backlog that the running outbox scan is filling. */
   #nextBacklog = new RepairBacklog();
   #unverified: readonly number[] | null = null;
   #verification: Verification | null = null;
@@ -45,12 +45,12 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
-  /** False while a report would claim too much, because the outboxes or checks are not read. */
+  /** True once both the outboxes and the due checks were read, so a report would be complete. */
   get isKnown(): boolean {
     return this.#backlog !== null && this.#unverified !== null;
   }
 
-  /** Null until this curator has finished its first scan. */
+  /** The backlog of the last complete outbox scan, or null before the first. */
   get backlog(): RepairBacklog | null {
     return this.#backlog;
   }
@@ -83,7 +83,7 @@ export class RepairProgress {
     this.#isRestored = true;
   }
 
-  /** Repairs a future-dated verification. A finished one loses its start, so it answers no request. */
+  /** Corrects a future-dated verification. A finished one gets start 0, to match no request. */
   clampVerification(nowMs: number): void {
     const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
     if (isFutureDated(startedMs, nowMs))
@@ -101,7 +101,7 @@ export class RepairProgress {
     return this.#nextBacklog;
   }
 
-  /** A backlog that lacks `unavailable` index groups is never reported: it would be too small. */
+  /** Stores a scan's backlog. It is published only if no index group was `unavailable`. */
   setBacklog(backlog: RepairBacklog, unavailable: readonly string[] = []): void {
     this.#scanned = backlog;
     if (unavailable.length === 0) this.#backlog = backlog;
@@ -109,7 +109,7 @@ export class RepairProgress {
       this.#indexOutage = new IndexOutage(unavailable);
   }
 
-  /** Counts a group with new repair work, which the running scan may have passed. */
+  /** Records new repair work in a placement group, which the running scan may have missed. */
   noteMissing(pgId: number): void {
     this.#backlog?.groups.add(pgId);
     this.#scanned?.groups.add(pgId);
@@ -120,7 +120,7 @@ export class RepairProgress {
     this.#rebuiltBytes += bytes;
   }
 
-  /** Goes on with an unfinished verification, unless an operator has asked for a new one since. */
+  /** Starts a verification, or resumes the unfinished one unless a newer one was requested. */
   beginVerification(groups: number, nowMs: number, requestedMs: number): void {
     const last = this.#verification;
     if (last?.finishedMs === null && last.startedMs >= requestedMs) {
@@ -128,7 +128,7 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // The time of the lease can be older than the request, whose author waits for a later start.
+      // Our lease time may predate the request, and the requester waits for a start at or after it.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,
@@ -139,7 +139,7 @@ export class RepairProgress {
     };
   }
 
-  /** Adds the result of a page of a group that was read back. */
+  /** Adds one verified page's counts to the running verification. */
   counted(count: Pick<Verification, 'blobs' | 'shards' | 'shardsMissing'>): void {
     const { blobs = 0, shards = 0, shardsMissing = 0 } = this.#verification ?? {};
     this.#patchVerification({
@@ -157,7 +157,7 @@ export class RepairProgress {
     this.#patchVerification({ finishedMs: nowMs });
   }
 
-  /** Call it at regular intervals, because it also measures the rebuild rate. */
+  /** Builds the repair report. Call it regularly, because it also samples the rebuild rate. */
   report(holder: string, nowMs: number): RepairReport {
     return {
       holder,

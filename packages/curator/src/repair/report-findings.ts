@@ -10,25 +10,24 @@ import { shardKey } from '../shards/stray-shards';
 import type { ShardFinding } from '../storage-control';
 
 const FINDINGS_MAX = 500;
-/** An older heartbeat may be one that a deposed leader has kept. */
+/** Maximum age of a trusted storage heartbeat. An older one may come from a deposed leader. */
 const HEARTBEAT_AGE_MS_MAX = 3_000;
 
 /**
- * Turns damaged shards that storage nodes have found into repair work. Each finding is reported
- * again only after a pause, because the storage node keeps it until the shard is rewritten. Skips
- * shards on a disk that does not have their slot, and shards of unreferenced blobs; the collectors
- * handle those.
+ * Queues the corrupt shards that storage nodes have found for repair. A node keeps a finding until
+ * the shard is rewritten, so repeats are rate limited. Stray shards and shards of unreferenced
+ * blobs are left to garbage collection.
  */
 export async function reportFindings(
   context: CuratorContext,
   reported: RetrySchedule,
 ): Promise<void> {
-  for (const diskId of await disksToAsk(context)) {
+  for (const diskId of await disksToContact(context)) {
     const all = await findingsOf(context, diskId, FINDINGS_MAX).catch((error: unknown) => {
       context.signal.throwIfAborted();
       context.logger.warn(
         { diskId, error },
-        'cannot list the damaged shards of a disk; will retry',
+        'cannot list the corrupt shards of a disk; will retry',
       );
       return [];
     });
@@ -41,8 +40,8 @@ export async function reportFindings(
   }
 }
 
-/** Heartbeats count the findings of each disk, so one question spares a call to every disk. */
-async function disksToAsk({ metadata, view, signal }: CuratorContext): Promise<DiskId[]> {
+/** Returns the disks that may have corrupt shards: all but those whose heartbeat reports none. */
+async function disksToContact({ metadata, view, signal }: CuratorContext): Promise<DiskId[]> {
   const statuses = await metadata.status({ isRootOnly: true, signal });
   const intact = new Set(
     statuses
@@ -53,7 +52,7 @@ async function disksToAsk({ metadata, view, signal }: CuratorContext): Promise<D
   return [...view.map().disks.keys()].filter((diskId) => !intact.has(diskId));
 }
 
-/** The damaged shards of the slots that a disk has, among its oldest `limit` findings. */
+/** Returns the corrupt shards among a disk's oldest `limit` findings, excluding strays. */
 export async function findingsOf(
   { view, control, signal }: CuratorContext,
   diskId: DiskId,
@@ -65,7 +64,7 @@ export async function findingsOf(
   return all.filter((shard) => map.groups.get(shard.pgId)?.slots[shard.shardIndex] === diskId);
 }
 
-/** Returns the number of shards that have become repair work. */
+/** Queues the findings of referenced blobs for repair. Returns the number of shards queued. */
 export async function reportReferenced(
   context: CuratorContext,
   findings: readonly ShardFinding[],

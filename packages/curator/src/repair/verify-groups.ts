@@ -16,21 +16,21 @@ import { reportMissing } from '../shards/report-missing';
 import type { ShardVerdict } from '../storage-control';
 import { findingsOf, reportReferenced } from './report-findings';
 
-/** Limit for one call, because the node reads all shards before it answers. */
+/** Shard bytes per verification call. The node reads them all before it responds. */
 const VERIFY_BYTES_MAX = 64 * 1024 * 1024;
 const VERIFY_SHARDS_MAX = 200;
 const GROUPS_IN_PARALLEL = 4;
-/** As many as a disk keeps. */
+/** Corrupt-shard findings to fetch per disk: as many as a disk stores. */
 const FINDINGS_MAX = 10_000;
-/** A gateway whose clock is further ahead accepts no signature, and so creates no blob. */
+/** Maximum lead of a gateway's clock. Beyond it signatures fail, so it creates no blob. */
 const GATEWAY_SKEW_MS = 15 * 60_000;
 
 /**
- * The verification that confirms the end of an outage. In each group of a disk that was out, it
- * reads back the shards of the blobs since then. `reconcileGroups` proves that the older ones are
- * there, and the scrubbers find their rot. It starts when all disks of the group are readable and
- * no repair waits for the group. Damage that it finds becomes repair work, and the group is read
- * again from there. The blobs of an unavailable index group keep their placement groups unverified.
+ * Verifies placement groups after a disk outage, by reading back the shards written since it began.
+ * `reconcileGroups` proves that older shards exist, and the scrubbers detect their corruption. A
+ * group starts once all its disks are readable and no repair is pending. Bad shards are queued for
+ * repair, and verification resumes from there. Blobs of an unavailable index group keep their
+ * placement groups unverified.
  */
 export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, metadata, signal } = context;
@@ -40,7 +40,7 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { checks, verificationRequestedMs } = await readUnverified(context);
   const ready = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
   const wanted = ready.filter((check) => !progress.indexOutage.isDeferred(check));
-  // A verification that was cut off after its last group must still end.
+  // A verification interrupted after its last placement group must still be marked finished.
   const isCutOff = progress.verification?.finishedMs === null && checks.length === 0;
   if (wanted.length === 0 && !isCutOff) return;
   progress.beginVerification(ready.length, startMs, verificationRequestedMs);
@@ -66,7 +66,7 @@ async function readUnverified(context: CuratorContext) {
   return due;
 }
 
-/** Wait until repair has finished. An earlier verification would only find known problems. */
+/** True if the placement group can be verified: readable, with no repair or backfill pending. */
 function isReady({ progress, view }: CuratorContext, pgId: number): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);
@@ -87,7 +87,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   const span = { ...ALL_BLOBS, fromMs: pass.fromMs };
   const newestMs = (): number => context.leaderNowMs() + GATEWAY_SKEW_MS;
   const untilMs = newestMs();
-  // Skips what was written during the pass, so that it ends. Later ids are from a wrong clock.
+  // Skip blobs written during the pass, so that it terminates. Future-dated ids are still covered.
   const isCovered = (createdMs: number): boolean => createdMs < untilMs || createdMs > newestMs();
   let { fromMs } = span;
   let isIntact = true;
@@ -110,12 +110,12 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
     if (isIntact) fromMs = lastMsOf(page);
     await pass.reached(fromMs);
   }
-  if (isIntact && (await reportKnownDamage(context, pass)) === 0) await pass.finish();
+  if (isIntact && (await reportKnownCorruption(context, pass)) === 0) await pass.finish();
   else await pass.interrupt(fromMs);
 }
 
-/** A disk may have found older shards damaged at its start. Returns their number. */
-async function reportKnownDamage(
+/** Queues shards that the disks already found corrupt, such as at startup. Returns the count. */
+async function reportKnownCorruption(
   context: CuratorContext,
   { group, skips }: CheckPass,
 ): Promise<number> {
@@ -161,7 +161,7 @@ async function verdictsOf(
   return context.control.verifyShards(node, diskId, names, context.signal);
 }
 
-/** Splits the list, so that no call reads for too long. */
+/** Splits blobs into batches small enough for one verification call. */
 function* batches(blobs: readonly BlobShape[]): Generator<readonly BlobShape[]> {
   let batch: BlobShape[] = [];
   let bytes = 0;

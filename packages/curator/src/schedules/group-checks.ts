@@ -6,10 +6,10 @@ import type { CuratorContext } from '../curator-context';
 import { indexGroupOfBlob } from '../outbox';
 import type { IndexOutage } from '../repair/index-outage';
 
-/** A new curator repeats at most this much work on each group. */
+/** Checkpoint interval of a placement group check: the most work that a new curator repeats. */
 const SAVE_INTERVAL_MS = 10_000;
 
-/** One pass of a check over one placement group. It keeps its progress in the root group. */
+/** One pass of a check over one placement group. It checkpoints to the root Raft group. */
 export class CheckPass {
   readonly group: PlacementGroup;
   readonly #context: CuratorContext;
@@ -47,18 +47,18 @@ export class CheckPass {
     return isSkipped;
   };
 
-  /** Notes that all blobs before `fromMs` are checked. Stores that from time to time. */
+  /** Notes that all blobs created before `fromMs` are checked, and checkpoints periodically. */
   readonly reached = async (fromMs: number): Promise<void> => {
     if (this.#context.clock.monotonicMs() - this.#savedMs >= SAVE_INTERVAL_MS)
       await this.interrupt(fromMs);
   };
 
-  /** Leaves the check due, from `fromMs` on. */
+  /** Checkpoints the pass. The check stays due, and resumes at blobs created at `fromMs`. */
   interrupt(fromMs: number): Promise<void> {
     return this.#save({ ...this.#check, fromMs });
   }
 
-  /** @param fromMs where the next pass begins */
+  /** Marks the check as done. The next pass begins at blobs created at `fromMs`. */
   finish(fromMs = 0): Promise<void> {
     return this.#save({ ...this.#check, fromMs, doneMs: Math.floor(this.#context.leaderNowMs()) });
   }
@@ -71,7 +71,7 @@ export class CheckPass {
   }
 }
 
-/** Asks the root group which checks are due; see the query `ListDueChecks`. */
+/** Queries the root Raft group for the placement group checks that are due. */
 export function dueChecks(
   context: CuratorContext,
   kinds: readonly CheckKind[],
@@ -83,7 +83,7 @@ export function dueChecks(
 
 /**
  * Runs a pass for each check. A failed pass does not stop the others; its error is thrown at the
- * end. A check stays due when the view lacks its event, or when a new event overtakes its pass.
+ * end. A check stays due if it is newer than our cluster map, or is retriggered during its pass.
  */
 export async function runChecks(
   context: CuratorContext,

@@ -3,8 +3,8 @@ import type { Clock } from '@azimuth/common';
 const ENTRIES_MAX = 100_000;
 
 /**
- * Remembers when to retry work that could not be finished. The size is limited: when it is full,
- * the oldest entry is dropped, which only causes an earlier retry.
+ * Tracks when to retry unfinished work, by id. When full it evicts the oldest entry, which only
+ * causes an earlier retry.
  */
 export class RetrySchedule {
   readonly #clock: Clock;

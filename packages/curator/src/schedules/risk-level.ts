@@ -3,9 +3,7 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-/**
- * Risk level of a blob with fewer than k readable shards. Repair must wait until a disk returns.
- */
+/** Risk level of a blob with fewer than k readable shards, whose repair must wait for a disk. */
 export const LEVEL_UNREADABLE = 1_000;
 
 /**

@@ -16,7 +16,7 @@ export class RiskQueue<Item> {
     this.#ageOf = ageOf;
   }
 
-  /** The lowest level of the items that had no room; null when all had. */
+  /** The lowest risk level of any item evicted from the full queue, or null if none was. */
   get droppedLevel(): number | null {
     return this.#droppedLevel;
   }

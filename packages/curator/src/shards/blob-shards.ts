@@ -44,7 +44,7 @@ export function attributesOf(blob: BlobShape): ShardAttributes {
   return { pgId, profile, blobSizeBytes: sizeBytes, blockBytes, shardSizeBytes };
 }
 
-/** Reads any range of a shard. Transfers whole pages, because each checksum covers a page. */
+/** Reads any range of a shard. Transfers complete pages, because each checksum covers a page. */
 export async function readRange(
   context: CuratorContext,
   address: ShardAddress,
@@ -54,15 +54,13 @@ export async function readRange(
   const from = Math.floor(range.from / PAGE_BYTES) * PAGE_BYTES;
   const to = Math.min(shardSizeBytes, Math.ceil(range.to / PAGE_BYTES) * PAGE_BYTES);
   const pages = { offsetBytes: from, lengthBytes: to - from };
-  const bytes = await readPatiently(context, address, pages);
+  const bytes = await readWithRetry(context, address, pages);
   countZoneBytes(context, address.node.zone, context.zone, to - from);
   return bytes.subarray(range.from - from, range.to - from);
 }
 
-/**
- * Retries while the node is overloaded: a node that gives priority to its clients has not failed.
- */
-async function readPatiently(
+/** Reads a shard range, retrying on OVERLOADED: a node that prioritises clients has not failed. */
+async function readWithRetry(
   { storage, clock, signal }: CuratorContext,
   address: ShardAddress,
   range: { readonly offsetBytes: number; readonly lengthBytes: number },

@@ -7,10 +7,9 @@ import { readableNodeOf } from './blob-shards';
 type RebuildSource = Omit<ShardAddress, 'blobId'>;
 
 /**
- * Chooses the k shards for a rebuild in `zone` that need the fewest streams between zones. It takes
- * first the shards of `zone` itself, then those of the zones with the most shards, because each
- * zone sends only one sum. Suspect disks come last. Returns fewer than k if there are not enough.
- * Pure.
+ * Chooses the k source shards for a rebuild in `zone` that minimise cross-zone streams: local
+ * shards first, then the zones with the most shards, because each zone sends one partial sum.
+ * Suspect disks come last. Returns fewer than k if there are not enough. Pure.
  */
 export function chooseSources(
   map: ClusterMap,

@@ -4,16 +4,13 @@ import type { PlacementGroup } from '@azimuth/placement';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/**
- * Within this time, all connected gateways receive a cluster map at least as new as the curator's.
- */
+/** Time for a cluster map version to reach all connected gateways. */
 const WATCH_SPREAD_MS = 1_000;
 
 /**
- * Blocks commits of writers that do not know the current state of the group. The scan after this
- * call then sees all blobs that matter. Blobs committed earlier are referenced and their shards are
- * durable. Blobs committed later report the shard of a moving slot as missing, and an emptied group
- * gets no new blobs.
+ * Fences a placement group: blocks commits from writers with an older cluster map, so that a
+ * following scan sees all blobs that matter. Earlier commits are referenced and durable. Later ones
+ * report the moving slot's shard as missing, and a group being emptied gets no new blobs.
  *
  * @param options.isPartialAllowed skips the index groups that fail, instead of throwing their error
  * @returns the index groups that were skipped

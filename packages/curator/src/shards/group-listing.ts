@@ -9,7 +9,7 @@ import type { CuratorContext } from '../curator-context';
 import type { BlobShape } from './blob-shards';
 
 const LIST_PAGE_SHARDS = 500;
-/** A span may be short. Its pages begin with this size and double, so little is listed beyond it. */
+/** Initial page size when listing a bounded span. It doubles, so a short span over-reads little. */
 const FIRST_PAGE_SHARDS = 8;
 
 /** The blobs that were created in [fromMs, untilMs). */
@@ -20,19 +20,19 @@ export interface BlobSpan {
 
 export const ALL_BLOBS: BlobSpan = { fromMs: 0, untilMs: BLOB_TIME_END_MS };
 
-/** Where the shards of a group belong. A group that the map lacks has no slots. */
+/** A placement group's disks by shard index. A group absent from the map has no slots. */
 export type GroupSlots = Pick<PlacementGroup, 'pgId' | 'slots'>;
 
-/** A blob of a group, and the disks that list shards of it. */
+/** A blob of a placement group, and the disks that list its shards. */
 export interface ListedBlob {
   readonly blob: BlobShape;
-  /** Indexes of the shards that are in their correct place: shard i on the disk of slot i. */
+  /** Indexes of the correctly located shards: shard i on the disk of shard slot i. */
   readonly present: ReadonlySet<number>;
   /** All shards on the listed disks, including misplaced ones. */
   readonly found: readonly { readonly diskId: DiskId; readonly shardIndex: number }[];
 }
 
-/** The disks to list for a group: the disks of its slots and the target disk of a backfill. */
+/** A placement group's disks, including the target of a running backfill. */
 export function disksOfGroup(group: PlacementGroup): readonly DiskId[] {
   const { slots, backfill } = group;
   return backfill === null ? slots : [...slots, backfill.targetDiskId];
@@ -44,10 +44,9 @@ export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): read
 }
 
 /**
- * Tells whether `slot` may move without the risk of overlooking a blob. This is safe if the
- * readable slots list every blob that still has k shards. A disk that is gone has none. But if k
- * or more slots are only unreachable, they could hold k shards of a blob that no other slot has.
- * The moving slot counts as one of them, because its disk may return.
+ * True if `slot` may move without overlooking a blob, because the readable disks list every blob
+ * that still has k shards. A lost disk has none. But k or more disks that are only unreachable
+ * could hold a blob that no other disk lists. The moving slot counts too, as its disk may return.
  *
  * Exception: if the moving slot is the only unreachable one, waiting for other disks cannot help.
  * If its disk returns later, its shards are moved back as strays.
@@ -60,9 +59,8 @@ export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: 
 }
 
 /**
- * Lists the blobs of a group on `diskIds`, oldest first, in pages. An error of
- * any disk ends the scan with that error, because an incomplete list would make existing shards
- * look absent.
+ * Lists a placement group's blobs on `diskIds` in pages, oldest first. Any disk error is thrown,
+ * because an incomplete list would make existing shards look absent.
  */
 export async function* listGroup(
   context: CuratorContext,
@@ -125,7 +123,7 @@ function takeBlob(group: GroupSlots, lists: readonly DiskList[], blobId: BlobId)
   return { blob, present, found };
 }
 
-/** Reads the list of the group's shards on one disk. */
+/** Opens a cursor over a placement group's shards on one disk. */
 function listDisk(context: CuratorContext, pgId: number, diskId: DiskId, span: BlobSpan): DiskList {
   let limit = span.untilMs < BLOB_TIME_END_MS ? FIRST_PAGE_SHARDS : LIST_PAGE_SHARDS;
   const read = async (afterBlobId: BlobId | null) => {

@@ -1,5 +1,5 @@
 import { StoreError } from '@azimuth/common';
-import { chooseWriteGroup, isGroupWhole, isReducedIn, mapOfClass } from '@azimuth/placement';
+import { chooseWriteGroup, isGroupWritable, isReducedIn, mapOfClass } from '@azimuth/placement';
 import type { ClusterMap, DiskId, GroupKind, PlacementGroup, ZoneId } from '@azimuth/placement';
 import { indexSlotOfBlob, newBlobId } from '@azimuth/records';
 import type { BlobRef } from '@azimuth/records';
@@ -9,11 +9,10 @@ import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**
- * Chooses a group to move a blob to. The group is not reduced, all its slots are writable, and its
- * kind (erasure or replica) fits the size of the blob. If `oneZoneFrom` is given, prefers groups
- * inside one zone, first in that zone. Such a group may be of either kind, because the nodes of one
- * zone often allow only copies. Returns null if there is no such group. For a blob of an interim
- * group, every whole group is an improvement.
+ * Chooses a placement group to move a blob to, or null. It is not reduced, all its disks are
+ * writable, and its kind (erasure or replica) fits the blob size. With `oneZoneFrom`, prefers
+ * one-zone groups, first in that zone; they may be of either kind, because one zone's nodes often
+ * allow only replicas. A blob in an interim group accepts any fully writable group.
  *
  * @param isAvoided true for a disk that must get no shard
  */
@@ -34,7 +33,7 @@ export function targetGroup(
     isSuspect: (diskId) => context.view.isSuspect(diskId) || isAvoided(diskId),
     random: context.random,
   });
-  if (group === null || !isGroupWhole(map, group) || group.slots.some(isAvoided)) return null;
+  if (group === null || !isGroupWritable(map, group) || group.slots.some(isAvoided)) return null;
   return isInterim || !isReducedIn(group, kind) ? group : null;
 }
 
@@ -61,7 +60,7 @@ export async function moveBlob(
   const oldGroup = context.view.map().groups.get(old.pgId);
   if (oldGroup === undefined || group === null)
     throw new StoreError('UNAVAILABLE', { reason: 'no group to copy between' });
-  // The copy has the same bytes, so all other fields stay true, also those that we do not know.
+  // The copy has the same bytes, so all other fields stay valid, even those unknown to this build.
   const blob: BlobRef = {
     ...old,
     blobId: newBlobId(indexSlotOfBlob(old.blobId), context.leaderNowMs(), context.random),

@@ -1,7 +1,4 @@
-/**
- * Rebuilding may pause between large shards. After this time without progress, it counts as
- * stopped.
- */
+/** Averaging window of the rebuild rate. After this long without progress, the rate is 0. */
 const WINDOW_MS = 60_000;
 
 interface Sample {
@@ -17,7 +14,7 @@ interface Sample {
 export class RebuildRate {
   #samples: readonly Sample[] = [];
 
-  /** Call it at regular intervals with the total of all bytes rebuilt so far. */
+  /** Adds a sample of the total bytes rebuilt, and returns the rate. Call it regularly. */
   bytesPerSecond(bytes: number, nowMs: number): number {
     const recent = [...this.#samples, { atMs: nowMs, bytes }].filter(
       ({ atMs }) => nowMs - atMs <= WINDOW_MS,

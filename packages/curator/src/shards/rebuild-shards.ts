@@ -72,17 +72,14 @@ export async function rebuildShards(
     proven.add(address.shardIndex);
     context.metrics.shardsRebuilt.inc();
     context.metrics.bytesRebuilt.inc(attributesOf(blob).shardSizeBytes);
-    // An estimate: each of the other curators does as much.
-    context.progress.rebuilt(attributesOf(blob).shardSizeBytes * context.share.workers());
+    // Estimate the cluster's total by assuming that every curator rebuilds as much.
+    context.progress.rebuilt(attributesOf(blob).shardSizeBytes * context.share.memberCount());
   }
   if (failures.length > 0) throw failures[0];
   return proven;
 }
 
-/**
- * Asks the node of the target disk to rebuild the shard. If the node cannot, this curator rebuilds
- * it.
- */
+/** Rebuilds a shard on the target's storage node, falling back to this curator. */
 async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<void> {
   const { blob, address } = rebuild;
   const bytes = attributesOf(blob).shardSizeBytes * (blob.profile.k + 1);
@@ -109,8 +106,7 @@ async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<vo
 }
 
 /**
- * Asks the node of the target to read the sources and rebuild the shard. Replaces sources that fail
- * by others.
+ * Has the target's storage node rebuild the shard, and replaces source shards that fail.
  *
  * @throws StoreError TOO_FEW_SHARDS when fewer than k sources remain, and errors of the node.
  */
@@ -153,9 +149,7 @@ async function verdictOf(context: CuratorContext, address: ShardAddress): Promis
   return verdict ?? 'unknown';
 }
 
-/**
- * Rebuilds the shard in this process, window by window, from k others. Resolves when it is durable.
- */
+/** Rebuilds a shard from k others in this process. Resolves when it is durable. */
 async function rebuildHere(context: CuratorContext, rebuild: Rebuild): Promise<void> {
   const { blob, group, address, absent } = rebuild;
   const { shardIndex, node } = address;

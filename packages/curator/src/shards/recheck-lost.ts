@@ -32,7 +32,7 @@ export async function recheckLost(
   return lost;
 }
 
-/** Interim and superseded groups are emptied only once, and that skips their lost blobs. */
+/** True if a recovered blob must still move, as its placement group's evacuation skipped it. */
 function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);

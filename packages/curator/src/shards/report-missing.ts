@@ -5,10 +5,10 @@ import type { CuratorContext } from '../curator-context';
 import { indexGroupOfBlob, resolveBlobs } from '../outbox';
 import { recheckLost } from './recheck-lost';
 
-/** The label of the metric: the job of the curator that has found them, or a storage node. */
+/** Metric label for what detected a missing shard: a curator job, or a storage node's scrubber. */
 type MissingSource = 'reconcile' | 'verify' | 'scrub';
 
-/** Adds repair work for the blobs, except for lost ones. Returns what it has added. */
+/** Queues missing shards for repair, except those of lost blobs. Returns the counts queued. */
 export async function reportMissing(
   context: CuratorContext,
   pgId: number,

@@ -12,7 +12,7 @@ import { copyShard } from './copy-shard';
 import type { ListedBlob } from './group-listing';
 import { reportMissing } from './report-missing';
 
-/** Limit for one call, because the node reads all these shards before its time-out. */
+/** Shards per verification call. The node must read them all within the call's timeout. */
 export const VERIFY_SHARDS_MAX = 32;
 
 /** A page of the blobs that one disk lists. */
@@ -21,14 +21,11 @@ export interface DiskPage {
   readonly page: readonly ListedBlob[];
 }
 
-/** Information about a page of shards that were found on a disk that does not have their slots. */
+/** What is known about a page of stray shards: those on a disk that does not own their slot. */
 export interface StrayPage {
   readonly resolved: ReadonlyMap<string, Resolution>;
-  /**
-   * Verdicts of the correct disks about these shards, by `shardKey`. The disks have just read the
-   * shards.
-   */
-  readonly inPlace: ReadonlyMap<string, string>;
+  /** By `shardKey`, the result of verifying each shard on the disk that owns its slot. */
+  readonly slotVerdicts: ReadonlyMap<string, string>;
 }
 
 /**
@@ -42,17 +39,17 @@ export async function restoreMisplacedShards(
   found: DiskPage,
 ): Promise<StrayPage> {
   const resolved = await resolveBlobs(context, found.page);
-  const inPlace = await verdictsInPlace(context, group, found.page);
-  const missing = await copyToSlots(context, group, found, { resolved, inPlace });
+  const slotVerdicts = await verifyOnSlotDisks(context, group, found.page);
+  const missing = await copyToSlots(context, group, found, { resolved, slotVerdicts });
   await reportMissing(context, group.pgId, missing, 'reconcile');
-  return { resolved, inPlace };
+  return { resolved, slotVerdicts };
 }
 
 /**
  * Asks the disks of the slots to verify the shards that were found on any disk. Returns the
  * verdicts by `shardKey`. `unknown`, or no entry, proves nothing.
  */
-async function verdictsInPlace(
+async function verifyOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
   listed: readonly ListedBlob[],
@@ -61,17 +58,19 @@ async function verdictsInPlace(
   const shards = listed.flatMap(({ blob: { blobId }, found }) =>
     found.map(({ shardIndex }) => ({ blobId, shardIndex })),
   );
-  const inPlace = new Map<string, string>();
+  const slotVerdicts = new Map<string, string>();
   for (const [diskId, ofDisk] of groupBy(shards, ({ shardIndex }) => group.slots[shardIndex])) {
     const node = readableNodeOf(view.map(), diskId ?? '');
     if (diskId === undefined || node === null) continue;
     for (const names of inBatches(ofDisk, VERIFY_SHARDS_MAX)) {
       const verify = () => control.verifyShards(node, diskId, names, signal);
       const verdicts = await throttle.run(verify, signal);
-      names.forEach((name, index) => inPlace.set(shardKey(name), verdicts[index] ?? 'unknown'));
+      names.forEach((name, index) =>
+        slotVerdicts.set(shardKey(name), verdicts[index] ?? 'unknown'),
+      );
     }
   }
-  return inPlace;
+  return slotVerdicts;
 }
 
 /**
@@ -92,7 +91,7 @@ async function copyToSlots(
     if (known.resolved.get(blobId)?.blob.pgId !== group.pgId) continue;
     const shardIndexes: number[] = [];
     for (const { shardIndex } of shards) {
-      const verdict = known.inPlace.get(shardKey({ blobId, shardIndex })) ?? 'unknown';
+      const verdict = known.slotVerdicts.get(shardKey({ blobId, shardIndex })) ?? 'unknown';
       const diskId = group.slots[shardIndex];
       if (diskId === undefined || !['absent', 'corrupt'].includes(verdict)) continue;
       shardIndexes.push(shardIndex);

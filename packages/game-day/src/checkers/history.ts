@@ -25,13 +25,13 @@ export interface HistoryVerdict {
   /** Number of operations with a position in a Raft log. The replay checks these in log order. */
   readonly witnessed: number;
   readonly keys: number;
-  /** Broken promises, one sentence each. */
+  /** The consistency violations found, one sentence each. */
   readonly violations: readonly string[];
-  /** Keys for which neither check reached a result. */
+  /** Keys for which neither the log replay nor the linearizability search reached a verdict. */
   readonly undecidedKeys: readonly string[];
 }
 
-/** Above this limit, the search for a key gives up. The replay can still check the key. */
+/** Configurations after which a key's linearizability search gives up. The replay still runs. */
 const CONFIGURATIONS_MAX = 400_000;
 
 /** The histories of independent objects of one kind, such as keys or uploads, by name. */
@@ -62,23 +62,23 @@ export class Registers<State, Input, Output> {
       if (replay === 'disagrees') {
         const where = failedAt === null ? 'the end' : JSON.stringify(failedAt);
         violations.push(
-          `${name}: the Raft log explains other answers than the clients got, at ${where}`,
+          `${name}: the Raft log explains other responses than the clients got, at ${where}`,
         );
       }
       const limits = { configurationsMax: CONFIGURATIONS_MAX };
       const search = checkLinearizability(this.#model, operations, limits);
       if (search === 'not-linearizable')
-        violations.push(`${name}: the answers are not linearizable`);
+        violations.push(`${name}: the responses are not linearizable`);
       if (search === 'undecided' && replay === 'undecided') undecided.push(name);
     }
     return undecided;
   }
 }
 
-/** All requests and answers of the clients, by key. */
+/** All client requests and responses, by key. */
 export class History {
   readonly objects = new Registers(OBJECT_MODEL);
-  /** The keys of a versioned bucket. */
+  /** The histories of the versioned bucket's keys. */
   readonly versions = new Registers(VERSION_MODEL);
   readonly uploads = new Registers(UPLOAD_MODEL);
   readonly lists: ListObservation[] = [];
@@ -135,8 +135,8 @@ export class History {
 }
 
 /**
- * Whether the key certainly existed, or certainly did not, during a whole list request. This is
- * certain only if the key's last write was answered before the request, and no other write overlaps
+ * Whether the key certainly existed, or certainly did not, throughout a list request. This is
+ * certain only if the key's last write returned before the request, and no other write overlaps
  * that write or the request.
  */
 function presenceDuring(

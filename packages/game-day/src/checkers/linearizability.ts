@@ -11,7 +11,7 @@ export interface HistoryOperation<Input, Output> {
    */
   readonly output: Output | null;
   readonly calledAt: number;
-  /** Ignored when the output is unknown. */
+  /** When the operation returned. Ignored when the output is unknown. */
   readonly returnedAt: number;
 }
 
@@ -20,7 +20,7 @@ export interface SequentialModel<State, Input, Output> {
   readonly initial: State;
   /**
    * Returns the state after the operation. Returns undefined when `input` cannot give `output` in
-   * `state`. A null output is unknown and accepts any answer.
+   * `state`. A null output is unknown and matches any result.
    */
   step(state: State, input: Input, output: Output | null): State | undefined;
   /** A string that is equal only for equal states. */
@@ -30,10 +30,7 @@ export interface SequentialModel<State, Input, Output> {
 export type LinearizabilityVerdict = 'linearizable' | 'not-linearizable' | 'undecided';
 
 export interface CheckOptions {
-  /**
-   * Maximum number of remembered configurations, which limits the memory. Default: 4 million. Above
-   * it the result is `undecided`.
-   */
+  /** Memory bound in cached configurations; above it the verdict is `undecided`. Default: 4e6. */
   readonly configurationsMax?: number;
 }
 
@@ -44,7 +41,7 @@ interface Entry {
   /** Index into the operations, which are sorted by call time. */
   readonly operation: number;
   readonly kind: 'call' | 'return';
-  /** For a call: its return, or null. */
+  /** The return entry that matches this call; null for a return or an unknown outcome. */
   match: Entry | null;
   previous: Entry;
   next: Entry | null;
@@ -67,7 +64,7 @@ export function checkLinearizability<State, Input, Output>(
   return search.run(configurationsMax);
 }
 
-/** The data to undo a choice that was wrong. */
+/** A backtracking point: a linearized call, and the model state before it. */
 interface Choice<State> {
   readonly call: Entry;
   readonly state: State;
@@ -80,9 +77,9 @@ class Search<State, Input, Output> {
   readonly #seen = new Set<string>();
   readonly #isTaken: Uint8Array;
   #returnsLeft = 0;
-  /** All operations with a known outcome before this index are taken. */
+  /** All operations with a known outcome below this index are linearized. */
   #low = 0;
-  /** No operation from this index on is taken. */
+  /** No operation at or above this index is linearized. */
   #high = 0;
   #takenUnknown: readonly number[] = [];
 
@@ -130,10 +127,7 @@ class Search<State, Input, Output> {
     return required(this.#operations[entry.operation], 'operation');
   }
 
-  /**
-   * Takes the operation. Returns false when the search has already seen the resulting
-   * configuration.
-   */
+  /** Linearizes an operation next. Returns false if that configuration was already visited. */
   #take(call: Entry, after: State): boolean {
     const { operation } = call;
     const saved = { low: this.#low, high: this.#high, unknown: this.#takenUnknown };
@@ -181,10 +175,7 @@ class Search<State, Input, Output> {
     return this.#isTaken[operation] === 1 || this.#operations[operation]?.output === null;
   }
 
-  /**
-   * A compact key for the taken operations and the state. Nearly all taken operations form a
-   * prefix, so the key stays short.
-   */
+  /** Cache key for the state and the linearized operations, which mostly form a prefix. */
   #configuration(state: State): string {
     let beyond = '';
     for (let operation = this.#low; operation < this.#high; operation += 1) {

@@ -5,7 +5,7 @@ export type ObjectInput =
   | {
       readonly kind: 'put';
       readonly etag: string;
-      /** `If-None-Match: *` */
+      /** True for a PUT with `If-None-Match: *`. */
       readonly onlyIfAbsent: boolean;
       readonly ifMatch: string | null;
     }

@@ -21,13 +21,13 @@ export type VersionOutput =
     };
 
 export interface Version {
-  /** Null while the id is unknown, because the write that created the version got no answer. */
+  /** The version id; null while unknown, because the write got no response. */
   readonly versionId: string | null;
-  /** Null for a delete marker. */
+  /** The version's ETag; null for a delete marker. */
   readonly etag: string | null;
 }
 
-/** Newest first. */
+/** The versions of one key, newest first. */
 type VersionState = readonly Version[];
 
 /**
@@ -68,7 +68,7 @@ function make(
   return isKnown ? undefined : [{ versionId, etag }, ...state];
 }
 
-/** Checks a read of the newest version. If the version's id is unknown, the answer reveals it. */
+/** Checks a read of the newest version, and learns its id from the response if it was unknown. */
 function seeCurrent(state: VersionState, output: VersionOutput): VersionState | undefined {
   if (output.kind !== 'found') return undefined;
   const [current, ...older] = state;

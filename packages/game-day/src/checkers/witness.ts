@@ -2,7 +2,7 @@ import { groupBy } from '@azimuth/common';
 
 import type { HistoryOperation, SequentialModel } from './linearizability';
 
-/** The position in a Raft log at which an answer is valid, as the gateway reports it. */
+/** The Raft log position at which a response is valid, as the gateway reports it. */
 export interface LogPosition {
   readonly group: string;
   /** For a command: its own entry. For a query: the last entry that was applied before it. */
@@ -12,26 +12,25 @@ export interface LogPosition {
 
 export interface WitnessedOperation<Input, Output> extends HistoryOperation<Input, Output> {
   /**
-   * Absent when the position is unknown: there was no answer, or an earlier attempt may have been
-   * applied.
+   * The Raft log position. Absent without a response, or if an earlier attempt may have applied.
    */
   readonly position?: LogPosition | null;
 }
 
 export type ReplayVerdict = 'agrees' | 'disagrees' | 'undecided';
 
-/** `failedAt` is the first operation whose answer differs in the replay. */
+/** The result of a log-order replay. `failedAt` is the first operation whose response differs. */
 export interface ReplayResult<Operation> {
   readonly verdict: ReplayVerdict;
   readonly failedAt: Operation | null;
 }
 
-/** If a key has more operations without a position, there are too many possible orders to try. */
+/** Maximum operations per key without a log position. More have too many orders to try. */
 const FLOATING_MAX = 7;
 
 /**
- * Checks the log order against real time. If one operation was answered before another one was
- * called, it must come first in the log. Takes O(n log n) for all operations of all keys.
+ * Checks the log order against real time. If one operation returned before another was called, it
+ * must come first in the log. Takes O(n log n) for all operations of all keys.
  *
  * @returns the operations that are too early in the log.
  */
@@ -48,14 +47,14 @@ function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>
   const byCall = operations.toSorted((a, b) => a.calledAt - b.calledAt);
   const byReturn = operations.toSorted((a, b) => a.returnedAt - b.returnedAt);
   const misplaced: Operation[] = [];
-  let answered = 0;
+  let returned = 0;
   let latest = -1;
   for (const operation of byCall) {
     for (;;) {
-      const earlier = byReturn[answered];
+      const earlier = byReturn[returned];
       if (earlier === undefined || earlier.returnedAt >= operation.calledAt) break;
       latest = Math.max(latest, pointOf(earlier));
-      answered += 1;
+      returned += 1;
     }
     const point = pointOf(operation);
     // Two queries may have the same position, but each command has its own entry.
@@ -65,7 +64,7 @@ function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>
   return misplaced;
 }
 
-/** Sorts a query directly after the last entry that it saw. */
+/** An operation's sort key in log order. A query sorts right after the last entry that it saw. */
 function pointOf({ position }: WitnessedOperation<unknown, unknown>): number {
   if (position == null) return -1;
   return position.index * 2 + (position.kind === 'query' ? 1 : 0);
@@ -78,11 +77,11 @@ interface Configuration<State> {
 }
 
 /**
- * Replays the operations of one key in log order. The model must give the same answers.
+ * Replays the operations of one key in log order. The model must give the same responses.
  *
- * An operation without a position may take effect at any time between its call and its return.
- * Without an answer, it may take effect at any time after its call, or never. The time is linear in
- * the other operations.
+ * An operation without a log position may take effect at any time between its call and its return.
+ * Without a response, it may take effect at any time after its call, or never. The time is linear
+ * in the other operations.
  */
 export function replayInLogOrder<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
@@ -113,9 +112,9 @@ class Replay<State, Input, Output> {
     this.#configurations = [{ state: model.initial, happened: 0 }];
   }
 
-  /** Applies one operation. Returns false when no possible state explains its answer. */
+  /** Applies one operation. Returns false when no possible state explains its response. */
   take({ input, output, calledAt, returnedAt }: WitnessedOperation<Input, Output>): boolean {
-    const due = this.#answeredBefore(calledAt);
+    const due = this.#returnedBefore(calledAt);
     const next: Configuration<State>[] = [];
     for (const { state, happened } of this.#withFloating(returnedAt)) {
       if ((happened & due) !== due) continue;
@@ -126,15 +125,15 @@ class Replay<State, Input, Output> {
     return next.length > 0;
   }
 
-  /** Returns whether all answered operations can have taken effect. */
+  /** Returns whether all operations that got a response can have taken effect. */
   end(): boolean {
-    const due = this.#answeredBefore(Number.POSITIVE_INFINITY);
+    const due = this.#returnedBefore(Number.POSITIVE_INFINITY);
     return this.#withFloating(Number.POSITIVE_INFINITY).some(
       ({ happened }) => (happened & due) === due,
     );
   }
 
-  #answeredBefore(at: number): number {
+  #returnedBefore(at: number): number {
     let bits = 0;
     for (const [bit, { output, returnedAt }] of this.#floating.entries()) {
       if (output !== null && returnedAt < at) bits |= 1 << bit;

@@ -17,9 +17,9 @@ export interface ClusterDocument {
   /** True when the cluster can serve: all processes have started, and enough of them still run. */
   readonly ready: boolean;
   readonly launcherPid: number;
-  /** See `processStart`. Absent when it is unknown. */
+  /** The launcher's start time in kernel ticks, to detect PID reuse. Absent when unknown. */
   readonly launcherStart?: number;
-  /** That of the first region. */
+  /** The first region's console URL. */
   readonly console?: string | undefined;
   readonly regions: readonly RegionDocument[];
   /** S3 endpoint of the region that takes writes. Absent with one region. */
@@ -28,16 +28,16 @@ export interface ClusterDocument {
 
 export interface RegionDocument {
   readonly name: string;
-  /** The front door: a TCP proxy that skips dead gateways. */
+  /** The S3 URL of the region's load balancer, which skips dead gateways. */
   readonly endpoint: string;
-  /** The address for a browser, behind a front door too. */
+  /** The load-balanced URL of the web console. */
   readonly console: string;
-  /** The front door with TLS; absent without HTTPS. */
+  /** The load-balanced HTTPS URL; absent without HTTPS. */
   readonly httpsEndpoint?: string;
   /** The endpoint that serves buckets as websites; absent when it is off. */
   readonly websiteEndpoint?: string;
   readonly gateways: readonly { readonly zone: string; readonly url: string }[];
-  /** Whether the cluster was started with `--links` and `--faults`, which some game days need. */
+  /** True when the cluster was started with `--links`, which some game day scenarios need. */
   readonly hasLinks: boolean;
   /** True when the links can be slowed, not only cut. */
   readonly canDelayLinks: boolean;
@@ -61,7 +61,7 @@ export interface ProcessDocument {
   readonly node: string;
   /** The name in `azimuth status`. The disks of one server share it. */
   readonly id: string;
-  /** The data directory of its server, with `config.json` and `log`. */
+  /** The server's data directory, with `config.json` and `log`. */
   readonly data: string;
   readonly state: 'running' | 'frozen';
   /** The nodes inside a process with the role `server`. */
@@ -85,7 +85,7 @@ export function clusterDocumentPath(directory: string): string {
   return join(directory, 'cluster.json');
 }
 
-/** @throws StoreError NOT_FOUND when no development cluster runs in `directory`. */
+/** Reads `cluster.json`. @throws StoreError NOT_FOUND when no cluster runs in `directory` */
 export function readClusterDocument(directory: string): ClusterDocument {
   const document = readLastDocument(directory);
   const { launcherPid, launcherStart = null } = document;
@@ -96,11 +96,7 @@ export function readClusterDocument(directory: string): ClusterDocument {
   });
 }
 
-/**
- * Reads the last document, even if its launcher was killed.
- *
- * @throws StoreError NOT_FOUND
- */
+/** Reads `cluster.json`, even if its launcher was killed. @throws StoreError NOT_FOUND */
 export function readLastDocument(directory: string): ClusterDocument {
   const path = clusterDocumentPath(directory);
   try {
@@ -121,10 +117,7 @@ export function writeJsonAtomically(path: string, value: unknown, mode: number):
   writeAtomically(path, asJson(value), mode);
 }
 
-/**
- * Replaces a file in one step, so that a reader never sees a partly written file. Does not write
- * when the content is unchanged, because a full disk has no room for a second copy.
- */
+/** Replaces a file atomically. Skips unchanged content, so that it succeeds on a full disk. */
 export function writeAtomically(path: string, content: string | Buffer, mode: number): void {
   if (isContentOf(path, content)) return;
   const temporary = `${path}.${process.pid}.tmp`;
@@ -140,7 +133,7 @@ export function writeAtomically(path: string, content: string | Buffer, mode: nu
 /**
  * Writes JSON with {@link writeJsonAtomically}. On a full disk it overwrites the existing file in
  * place instead. A crash can then leave a partly written file, so use this only for files that
- * every start writes again.
+ * every startup writes again.
  */
 export function rewriteJson(path: string, value: unknown, mode: number): void {
   try {

@@ -9,7 +9,7 @@ import type { ErrorDetail, Faults } from '@azimuth/common';
 
 import { startHint } from './cluster-document';
 import type { AddableRole } from './dev-layout';
-import type { PlacedRule } from './links/link-rule';
+import type { ScopedRule } from './links/link-rule';
 
 export const CONTROL_ACTIONS = ['kill', 'freeze', 'thaw', 'start', 'separate'] as const;
 export type ControlAction = (typeof CONTROL_ACTIONS)[number];
@@ -27,7 +27,7 @@ export type ControlRequest = {
       readonly scope: 'zone' | 'node';
       readonly names: readonly string[];
     }
-  | { readonly action: 'set-links'; readonly rules: readonly PlacedRule[] }
+  | { readonly action: 'set-links'; readonly rules: readonly ScopedRule[] }
   | { readonly action: 'heal-links' }
   | { readonly action: 'ping' }
   | { readonly action: 'add-node'; readonly role: AddableRole; readonly zone: string }
@@ -40,7 +40,7 @@ export type ControlResponse =
   | { readonly ok: false; readonly code: string; readonly detail: ErrorDetail };
 
 const LINE_BYTES_MAX = 64 * 1024;
-/** Stay below the limit of `sun_path`: 108 bytes on Linux, 104 on macOS. */
+/** Maximum Unix socket path length. `sun_path` holds 108 bytes on Linux, 104 on macOS. */
 const SOCKET_PATH_BYTES_MAX = 100;
 
 /**
@@ -59,7 +59,7 @@ async function withSocketPath<T>(directory: string, use: (path: string) => Promi
 }
 
 /**
- * Listens for control requests and answers each with the result of `handle`.
+ * Listens for control requests and responds to each with the result of `handle`.
  *
  * @throws StoreError ALREADY_EXISTS when another launcher listens there.
  */
@@ -115,7 +115,7 @@ export function sendControl(
       socket.write(`${JSON.stringify(request)}\n`);
       line = await readLine(socket);
     } catch (error) {
-      const reason = `no development cluster answers in ${directory}`;
+      const reason = `no development cluster responds in ${directory}`;
       throw new StoreError('UNAVAILABLE', { reason, hint: startHint(directory) }, error);
     } finally {
       socket.destroy();

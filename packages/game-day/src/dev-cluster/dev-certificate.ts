@@ -10,14 +10,11 @@ import { writeAtomically } from './cluster-document';
 import { LOOPBACK } from './dev-layout';
 
 const RENEWED_BEFORE_MS = 30 * 24 * 3_600_000;
-/**
- * Node.js clients reject a wildcard under a single label such as `localhost`; browsers and curl
- * accept it.
- */
+/** The certificate's DNS names. Browsers and curl accept `*.localhost`; Node.js does not. */
 const DNS_NAMES = ['localhost', '*.localhost'];
 
 /**
- * Creates the certificate of a region's HTTPS endpoint at the first start. The region's own
+ * Creates the certificate of a region's HTTPS endpoint at the first startup. The region's own
  * certificate authority signs it, so clients must trust `DIR/<region>/authority/ca.pem`.
  */
 export async function ensureServerCertificate(
@@ -34,7 +31,7 @@ export async function ensureServerCertificate(
   const names = { dnsNames: DNS_NAMES, addresses: [LOOPBACK, '::1'] };
   const { certPem, keyPem } = await issueServerCertificate(authority, names, clock);
   writeFileSync(files.httpsKey, keyPem, { mode: 0o600 });
-  // Write this file last: its presence means that both files are complete.
+  // Write the certificate last: its presence means that the key file is complete too.
   writeAtomically(files.httpsCertificate, certPem, 0o644);
   return files;
 }

@@ -10,7 +10,6 @@ import {
   systemNetwork,
 } from '@azimuth/common';
 
-import { openActiveDoor } from './active-door';
 import { clusterDocumentPath, readLastDocument, writeJsonAtomically } from './cluster-document';
 import type { ClusterDocument } from './cluster-document';
 import { openControlSocket } from './control-socket';
@@ -23,13 +22,13 @@ import {
   regionName,
   replicationNodes,
 } from './dev-layout';
-import type { DevRegionPlan, DevShape, DoorPorts } from './dev-layout';
+import type { DevRegionPlan, DevShape, EndpointPorts } from './dev-layout';
 import { signalServer } from './dev-process';
 import type { DevProcess } from './dev-process';
 import { DevRegion } from './dev-region';
 import type { DevRegionOptions } from './dev-region';
 import { nodesOf, openRegionState } from './dev-state';
-import type { Door } from './door';
+import { openFailoverProxy } from './failover-proxy';
 import { openGameDayPort } from './game-day-port';
 import type { ZoneOrder } from './game-day-port';
 import { removeAbandonedNetns } from './links/netns-links';
@@ -37,11 +36,12 @@ import { chooseLinks } from './links/open-links';
 import type { LinkChoice, LinkKind } from './links/open-links';
 import { processStart } from './process-start';
 import type { RootCredentials } from './root-credentials';
+import type { TcpProxy } from './tcp-proxy';
 
 const LEFTOVER_TIMEOUT_MS = 5_000;
 const LEFTOVER_POLL_MS = 50;
 const ORDER_DELAY_MS = 200;
-/** Larger than all the small files that a start writes. */
+/** Disk space that the launcher reserves for the small files that it writes at startup. */
 const RESERVE_BYTES = 1024 * 1024;
 const PORT_FLAGS = {
   httpPort: '--port',
@@ -66,7 +66,7 @@ export interface DevClusterOptions
   readonly regions: number;
   readonly shape: Partial<DevShape>;
   readonly credentials: Partial<RootCredentials>;
-  /** Default: direct links, which cannot be cut or slowed. */
+  /** How link faults are injected. Default: direct links, which cannot be cut or slowed. */
   readonly links?: LinkKind;
   readonly print: (line: string) => void;
 }
@@ -85,7 +85,7 @@ export class DevCluster {
   #control: { close(): void } | null = null;
   #gameDay: { readonly url: string; close(): void } | null = null;
   readonly #reserve: ReserveFile;
-  #activeDoor: Door | null = null;
+  #failoverProxy: TcpProxy | null = null;
   #isReady = false;
   #isGone = false;
   #stopping: Promise<void> | null = null;
@@ -102,7 +102,7 @@ export class DevCluster {
     return regions === 1 ? null : `http://${LOOPBACK}:${this.#activePort}`;
   }
 
-  /** The port after those of the regions. */
+  /** The failover endpoint's port, one step after the last region's. */
   get #activePort(): number {
     const { port, regions } = this.#options;
     return port + regions * REGION_PORT_STEP;
@@ -122,14 +122,14 @@ export class DevCluster {
       this.#reserve.release();
       await this.#removeLeftovers();
       const links = await this.#chooseLinks();
-      // A network namespace has a loopback of its own.
+      // Gateways in network namespaces could not reach a port on the launcher's loopback.
       if (links.kind !== 'netns')
         this.#gameDay = await openGameDayPort(this.#options.random, (order) => this.#accept(order));
       for (let i = 0; i < this.#options.regions; i += 1) await this.#prepareRegion(i, links);
       this.#writeDocument();
       await Promise.all(this.regions.map((region) => region.start(this.#abort.signal)));
       if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
-      await this.#openActiveDoor();
+      await this.#openFailoverProxy();
       this.#isReady = true;
       this.#writeDocument();
       this.#reserve.fill(RESERVE_BYTES);
@@ -150,16 +150,16 @@ export class DevCluster {
     return this.#stopping;
   }
 
-  async #openActiveDoor(): Promise<void> {
+  async #openFailoverProxy(): Promise<void> {
     if (this.activeEndpoint === null) return;
     const listen = { host: LOOPBACK, port: this.#activePort };
-    const regions = this.regions.map(({ doorRegion }) => doorRegion);
-    this.#activeDoor = await openActiveDoor(listen, regions, this.#options.clock);
+    const regions = this.regions.map(({ failoverTarget }) => failoverTarget);
+    this.#failoverProxy = await openFailoverProxy(listen, regions, this.#options.clock);
   }
 
   async #stopAll(): Promise<void> {
     this.#abort.abort();
-    this.#activeDoor?.close();
+    this.#failoverProxy?.close();
     this.#gameDay?.close();
     this.#isReady = false;
     if (this.regions.length > 0) this.#writeDocument();
@@ -184,9 +184,9 @@ export class DevCluster {
 
   async #prepareRegion(index: number, links: LinkChoice): Promise<void> {
     const { regions, shape, credentials, gateway, clock, random } = this.#options;
-    const doorPorts = this.#doorPorts(index);
-    for (const [name, port] of Object.entries(doorPorts)) {
-      await requireFreePort(port, PORT_FLAGS[name as keyof DoorPorts]);
+    const endpointPorts = this.#endpointPorts(index);
+    for (const [name, port] of Object.entries(endpointPorts)) {
+      await requireFreePort(port, PORT_FLAGS[name as keyof EndpointPorts]);
     }
     const names = Array.from({ length: regions }, (_, i) => regionName(i));
     const name = regionName(index);
@@ -195,8 +195,9 @@ export class DevCluster {
     // Each node has a network namespace of its own, and a process can be in only one.
     const separatesRoles = this.#options.separatesRoles || links.kind === 'netns';
     const state = openRegionState(directory, { ...requested, separatesRoles }, random);
-    const isIssued = doorPorts.httpsPort !== undefined && gateway.httpsCertificate === undefined;
-    const allDoorPorts = names.flatMap((_, i) => Object.values(this.#doorPorts(i)));
+    const isIssued =
+      endpointPorts.httpsPort !== undefined && gateway.httpsCertificate === undefined;
+    const allEndpointPorts = names.flatMap((_, i) => Object.values(this.#endpointPorts(i)));
     const region = await DevRegion.prepare({
       ...this.#options,
       plan: {
@@ -205,24 +206,24 @@ export class DevCluster {
         nodes: [...nodesOf(state), ...(regions > 1 ? replicationNodes(state.shape) : [])],
         name,
         directory,
-        doorPorts,
+        endpointPorts,
         otherRegions: names.filter((other) => other !== name),
         gateway: {
           ...gateway,
-          ...this.#urlsOf(name, doorPorts),
+          ...this.#urlsOf(name, endpointPorts),
           ...(isIssued && (await ensureServerCertificate(directory, clock))),
         },
       },
       links,
       separatesRoles,
-      reservedPorts: new Set([...allDoorPorts, this.#activePort]),
+      reservedPorts: new Set([...allEndpointPorts, this.#activePort]),
       onCrash: (process, how) => this.#printCrash(process, how),
       onChange: () => this.#writeDocument(),
     });
     this.regions.push(region);
   }
 
-  #urlsOf(region: string, { httpPort, httpsPort, consolePort }: DoorPorts) {
+  #urlsOf(region: string, { httpPort, httpsPort, consolePort }: EndpointPorts) {
     const host = `${httpsPort === undefined ? 'http' : 'https'}://${LOOPBACK}`;
     return {
       consoleUrl: `${host}:${consolePort}`,
@@ -231,7 +232,7 @@ export class DevCluster {
     };
   }
 
-  /** The gateway that asks may be in the zone, so it gets its answer first. */
+  /** Accepts a zone kill or start, or returns why not. Runs it after the response is sent. */
   #accept({ region, action, zone }: ZoneOrder): string | null {
     const document = this.regions.find(({ name }) => name === region)?.describe();
     if (document?.gateways.some((gateway) => gateway.zone === zone) !== true)
@@ -248,7 +249,7 @@ export class DevCluster {
     return null;
   }
 
-  #doorPorts(index: number): DoorPorts {
+  #endpointPorts(index: number): EndpointPorts {
     const {
       port,
       httpsPort,
@@ -334,7 +335,7 @@ export class DevCluster {
   }
 
   #printCrash({ name, logFile }: DevProcess, how: string): void {
-    this.#options.print(`${name} ended unexpectedly (${how}); the last lines of ${logFile}:`);
+    this.#options.print(`${name} exited unexpectedly (${how}); the last lines of ${logFile}:`);
     const lines = existsSync(logFile) ? readFileSync(logFile, 'utf8').trimEnd().split('\n') : [];
     for (const line of lines.slice(-5)) this.#options.print(`  ${line.slice(0, 500)}`);
   }

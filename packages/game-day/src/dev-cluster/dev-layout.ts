@@ -8,7 +8,7 @@ import type { Role } from '@azimuth/rpc';
 export type DevRole = Exclude<Role, 'admin'>;
 
 export const LOOPBACK = '127.0.0.1';
-/** Distances from the first port of a server. The first six are those of `azimuth server`. */
+/** Port offsets from a server's first port. The first six are those of `azimuth server`. */
 export const PORT_OFFSETS = {
   httpPort: 0,
   metadata: 1,
@@ -21,14 +21,12 @@ export const PORT_OFFSETS = {
 } as const;
 export const ZONES_MAX = 7;
 export const STORAGE_PER_ZONE_MAX = 16;
-/** Distance between the front door ports of the first and the second region. */
+/** Offset between the load balancer ports of the first and the second region. */
 export const REGION_PORT_STEP = 100;
 
 const REGION_NAMES = ['us-east-1', 'us-west-2'] as const;
 
-/**
- * The shape of a region. It cannot change after the first start, because zones and nodes own data.
- */
+/** A region's topology. Fixed at the first startup, because zones and nodes own data. */
 export interface DevShape {
   readonly zones: number;
   readonly storagePerZone: number;
@@ -40,23 +38,20 @@ export interface DevNode {
   readonly nodeId: string;
   readonly role: DevRole;
   readonly zone: string;
-  /** True for a node that `azimuth dev node add` created after the region was founded. */
+  /** True for a node that `azimuth dev node add` created after the region's bootstrap. */
   readonly isAdded?: boolean;
 }
 
-/**
- * Roles that `azimuth dev node add` supports. Gateways are excluded: the front door reads their
- * list only at its start.
- */
+/** Roles for `azimuth dev node add`. Not gateways: the load balancer's target list is fixed. */
 export const ADDABLE_ROLES = ['metadata', 'storage'] as const satisfies readonly DevRole[];
 export type AddableRole = (typeof ADDABLE_ROLES)[number];
 
 /** One `azimuth server` of a region. */
 export interface DevServer {
-  /** Its name in the cluster, and the name of its data directory. */
+  /** The server's name in the cluster, which also names its data directory. */
   readonly name: string;
   readonly zone: string;
-  /** The node whose address and ports it uses. */
+  /** The node whose address and ports the server uses. */
   readonly owner: string;
   readonly nodes: readonly DevNode[];
 }
@@ -92,10 +87,7 @@ export function defaultProfiles({ zones, storagePerZone }: DevShape) {
   };
 }
 
-/**
- * The nodes that found a region. Each zone has one metadata node, its storage nodes, one
- * gateway and one curator.
- */
+/** A region's initial nodes: per zone a metadata node, storage nodes, a gateway and a curator. */
 export function devNodes(shape: DevShape): DevNode[] {
   return zoneNames(shape).flatMap((zone) => [
     devNode(zone, 'metadata'),
@@ -105,18 +97,18 @@ export function devNodes(shape: DevShape): DevNode[] {
   ]);
 }
 
-/** @param number counts the nodes of a role in a zone, from 1. */
+/** Creates the node `ZONE-ROLE-NUMBER`. Numbers count from 1 per role and zone. */
 export function devNode(zone: string, role: DevRole, number = 1): DevNode {
   return { nodeId: `${zone}-${role}-${number}`, role, zone };
 }
 
-/** One replication worker in each zone, for a region that has a second one beside it. */
+/** One replication worker per zone, for a development cluster with two regions. */
 export function replicationNodes(shape: DevShape): DevNode[] {
   return zoneNames(shape).map((zone) => devNode(zone, 'replication'));
 }
 
-/** The ports of a region's front doors, by the name of the gateways' port to which each leads. */
-export type DoorPorts = Readonly<{
+/** A region's load balancer ports, keyed by the gateway port setting that each forwards to. */
+export type EndpointPorts = Readonly<{
   httpPort: number;
   consolePort: number;
   httpsPort?: number;
@@ -144,27 +136,27 @@ export interface DevRegionPlan {
   readonly name: string;
   /** The other regions of the development cluster. */
   readonly otherRegions: readonly string[];
-  /** Has a directory for each server, and for each disk. */
+  /** The region's directory, with a subdirectory for each server and each disk. */
   readonly directory: string;
   readonly clusterSecret: string;
   readonly shape: DevShape;
   readonly nodes: readonly DevNode[];
   readonly accessKey: string;
   readonly secretKey: string;
-  /** See `NODE_CONFIG_SHAPE`. */
+  /** The key that encrypts the secrets in the metadata, in base64. */
   readonly rootKey: string;
   readonly bulkMode: 'crc' | 'secure';
   readonly logLevel: string;
   /** The `workers` of each server, when this many share the machine. */
   readonly workersOf: (serverCount: number) => number;
   readonly gateway: DevGatewaySettings;
-  readonly doorPorts: DoorPorts;
+  readonly endpointPorts: EndpointPorts;
   /**
    * True when each storage node is a server. Otherwise it is a disk of its zone's server. This is
-   * fixed at the first start, because a disk cannot move to another server.
+   * fixed at the first startup, because a disk cannot move to another server.
    */
   readonly hasStorageServers: boolean;
-  /** The stateless nodes that have left the server of their zone. */
+  /** The ids of the stateless nodes that run in their own server instead of their zone's. */
   readonly separated: readonly string[];
   /** The first of the ports that are reserved for a node. */
   readonly portOf: (nodeId: string) => number;
@@ -172,11 +164,9 @@ export interface DevRegionPlan {
   readonly overrides: Readonly<Partial<Record<DevRole, Readonly<Record<string, unknown>>>>>;
   /** The address that a node listens on. */
   readonly hostOf: (nodeId: string) => string;
-  /**
-   * Other nodes' addresses that a node must replace, because the connection goes through a link.
-   */
+  /** Maps peer addresses to the link proxies that a node must dial instead. */
   readonly addressMapOf: (nodeId: string) => Readonly<Record<string, string>>;
-  /** True when every node applies the file of `faultsPath`. */
+  /** True when nodes inject the faults listed in their `faultsPath` file. */
   readonly withFaults: boolean;
 }
 
@@ -263,18 +253,20 @@ export function faultsPath(plan: DevRegionPlan, node: DevNode): string {
   return join(plan.directory, 'faults', `${name}.${node.role}.json`);
 }
 
-/** Small, because all nodes of a development cluster may share one disk. */
+/** A metadata node's disk reserve. Small, because all development nodes may share one disk. */
 const DEV_RESERVE_BYTES = 64 * 1024 * 1024;
 
 function roleSettings(plan: DevRegionPlan, { role, nodeId }: DevNode): object {
-  const { shape, doorPorts, otherRegions } = plan;
+  const { shape, endpointPorts, otherRegions } = plan;
   if (role === 'metadata')
     return { reserveBytes: DEV_RESERVE_BYTES, canGrow: shape.zones > 1, ...defaultProfiles(shape) };
   if (role !== 'gateway') return {};
-  const doors = Object.keys(doorPorts) as (keyof DoorPorts)[];
+  const portNames = Object.keys(endpointPorts) as (keyof EndpointPorts)[];
   return {
     // A gateway keeps its URL when it moves to another server.
-    ...Object.fromEntries(doors.map((door) => [door, plan.portOf(nodeId) + PORT_OFFSETS[door]])),
+    ...Object.fromEntries(
+      portNames.map((name) => [name, plan.portOf(nodeId) + PORT_OFFSETS[name]]),
+    ),
     ...(otherRegions.length > 0 && { otherRegions }),
     ...(plan.withFaults && { tellsLogPositions: true }),
     ...plan.gateway,

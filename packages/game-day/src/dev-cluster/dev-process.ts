@@ -5,13 +5,13 @@ import type { Agent } from 'node:http';
 import { join } from 'node:path';
 
 import { isOutOfSpace, sendHttp, systemClock, systemNetwork } from '@azimuth/common';
-import type { Clock, HttpAnswer } from '@azimuth/common';
+import type { Clock, HttpResponse } from '@azimuth/common';
 
-import type { StartPatience } from './start-patience';
+import type { StartupTimeout } from './startup-timeout';
 
 const PROBE_TIMEOUT_MS = 1_000;
 const READY_POLL_MS = 100;
-const NO_ANSWER = 'does not answer: it is still starting, or stuck';
+const NO_RESPONSE = 'does not respond: it is still starting, or stuck';
 
 export interface DevProcessOptions {
   readonly name: string;
@@ -22,7 +22,7 @@ export interface DevProcessOptions {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** Called when the process ends unexpectedly. */
+  /** Called when the process exits unexpectedly. */
   readonly onCrash: (process: DevProcess, how: string) => void;
   readonly onChange: () => void;
 }
@@ -35,14 +35,11 @@ type State =
       readonly pid: number;
       readonly ended: Promise<void>;
       isEndExpected: boolean;
-      /** True when the process has been ready since its last start. */
+      /** True when the process has been ready since its last startup. */
       hasBeenReady: boolean;
     };
 
-/**
- * One `azimuth server`. Its standard input is a pipe that we never write to. When the
- * launcher ends for any reason, the pipe closes and the process stops.
- */
+/** One `azimuth server` child process. It stops when the launcher's exit closes its stdin. */
 export class DevProcess {
   readonly name: string;
   readonly adminUrl: string;
@@ -63,7 +60,7 @@ export class DevProcess {
     return this.#state.kind;
   }
 
-  /** True when the process runs and has been ready since its last start. */
+  /** True when the process runs and has been ready since its last startup. */
   get isReady(): boolean {
     return this.#state.kind === 'running' && this.#state.hasBeenReady;
   }
@@ -105,7 +102,7 @@ export class DevProcess {
     this.#options.onChange();
   }
 
-  /** Sends SIGKILL; resolves when the process has ended. */
+  /** Sends SIGKILL; resolves when the process has exited. */
   async kill(): Promise<void> {
     await this.#end('SIGKILL');
   }
@@ -125,7 +122,7 @@ export class DevProcess {
     if (this.#state.kind === 'running') this.#state.child.kill('SIGHUP');
   }
 
-  /** Sends SIGSTOP: the process keeps its connections but answers nothing. */
+  /** Sends SIGSTOP: the process keeps its connections but does not respond. */
   freeze(): void {
     if (this.#state.kind !== 'running') return;
     signalServer(this.#state.pid, 'SIGSTOP');
@@ -142,24 +139,24 @@ export class DevProcess {
 
   /**
    * Waits until the process is ready, then resolves with null. Resolves with the reason for the
-   * delay when the process ends, the patience is over or `signal` aborts.
+   * delay when the process exits, the timeout expires or `signal` aborts.
    */
-  async waitReady(patience: StartPatience, signal?: AbortSignal): Promise<string | null> {
+  async waitReady(timeout: StartupTimeout, signal?: AbortSignal): Promise<string | null> {
     const { clock } = this.#options;
     const seen = new Set<string>();
     for (;;) {
-      const answer = await probe(`${this.adminUrl}/readyz`);
-      if (this.#state.kind === 'stopped') return 'has ended';
-      if (answer?.status === 200) {
+      const response = await probe(`${this.adminUrl}/readyz`);
+      if (this.#state.kind === 'stopped') return 'has exited';
+      if (response?.status === 200) {
         this.#state.hasBeenReady = true;
-        patience.noteChange(clock.monotonicMs());
+        timeout.noteProgress(clock.monotonicMs());
         this.#options.onChange();
         return null;
       }
-      const waitsFor = answer?.body.toString().trim() ?? NO_ANSWER;
-      if (!seen.has(waitsFor)) patience.noteChange(clock.monotonicMs());
+      const waitsFor = response?.body.toString().trim() ?? NO_RESPONSE;
+      if (!seen.has(waitsFor)) timeout.noteProgress(clock.monotonicMs());
       seen.add(waitsFor);
-      if (signal?.aborted === true || patience.isOver(clock.monotonicMs())) return waitsFor;
+      if (signal?.aborted === true || timeout.isExpired(clock.monotonicMs())) return waitsFor;
       await clock.sleep(READY_POLL_MS);
     }
   }
@@ -173,7 +170,7 @@ export class DevProcess {
 
   #onExit(child: ChildProcess, how: string): void {
     const state = this.#state;
-    // If spawn fails, the process ends before it has a state.
+    // If spawn fails, this handler runs while the state is still `stopped`.
     const isExpected = state.kind !== 'stopped' && state.child === child && state.isEndExpected;
     this.#state = { kind: 'stopped' };
     if (!isExpected) this.#options.onCrash(this, how);
@@ -181,13 +178,13 @@ export class DevProcess {
   }
 }
 
-/** Signals a server and its workers, as a failure of their machine hits them all. */
+/** Signals a server and its workers, like a machine failure. SIGTERM goes only to the server. */
 export function signalServer(pid: number, signal: NodeJS.Signals): void {
   for (const each of [pid, ...(signal === 'SIGTERM' ? [] : childrenOf(pid))]) {
     try {
       process.kill(each, signal);
     } catch {
-      // The process has already ended.
+      // The process has already exited.
     }
   }
 }
@@ -218,7 +215,7 @@ function openLog(path: string): number | 'ignore' {
  *
  * @param agent keeps connections open for the next probe. Without it, each probe opens a new one.
  */
-export function probe(url: string, agent?: Agent): Promise<HttpAnswer | null> {
+export function probe(url: string, agent?: Agent): Promise<HttpResponse | null> {
   const request = {
     timeoutMs: PROBE_TIMEOUT_MS,
     isIdleTimeout: true,

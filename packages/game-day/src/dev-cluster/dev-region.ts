@@ -14,7 +14,6 @@ import {
 } from '@azimuth/common';
 import type { Faults, Random } from '@azimuth/common';
 
-import type { DoorRegion } from './active-door';
 import { rewriteJson } from './cluster-document';
 import type { ProcessDocument, PrometheusTarget, RegionDocument } from './cluster-document';
 import type { ControlAction } from './control-socket';
@@ -35,26 +34,27 @@ import type {
   DevRegionPlan,
   DevRole,
   DevServer,
-  DoorPorts,
+  EndpointPorts,
 } from './dev-layout';
 import { DevProcess } from './dev-process';
 import type { DevProcessOptions } from './dev-process';
 import { addRegionNode, legacyAdminFile, markRegionFormed, removeRegionNode } from './dev-state';
 import type { RegionState } from './dev-state';
-import type { Door } from './door';
-import { openFrontDoor } from './front-door';
-import type { PlacedRule } from './links/link-rule';
+import type { FailoverTarget } from './failover-proxy';
+import type { ScopedRule } from './links/link-rule';
 import { openLinks } from './links/open-links';
 import type { LinkChoice } from './links/open-links';
 import type { RegionLinks } from './links/region-links';
+import { openLoadBalancer } from './load-balancer';
 import { adoptNodes, lostDirectories, readServerState } from './server-directory';
-import { describeLate, StartPatience } from './start-patience';
-import type { LateProcess } from './start-patience';
+import { describeLate, StartupTimeout } from './startup-timeout';
+import type { LateProcess } from './startup-timeout';
 import type { RunTool } from './system-tool';
+import type { TcpProxy } from './tcp-proxy';
 
 const STOP_TIMEOUT_MS = 8_000;
 const PORTS_PER_NODE = Object.keys(PORT_OFFSETS).length;
-/** `findFreePorts` has at most 99 ports without a gap. */
+/** Nodes per contiguous port block. `findFreePorts` finds at most 99 consecutive ports. */
 const NODES_PER_BLOCK = 12;
 
 export interface DevRegionOptions extends Pick<
@@ -63,7 +63,7 @@ export interface DevRegionOptions extends Pick<
 > {
   readonly plan: RegionState &
     Omit<DevRegionPlan, 'portOf' | 'hostOf' | 'addressMapOf' | 'separated'>;
-  /** The kind of links that can be cut and slowed. */
+  /** How link faults are injected: by proxies, by network namespaces, or not at all. */
   readonly links: LinkChoice;
   /** True gives each stateless node a server of its own. */
   readonly separatesRoles: boolean;
@@ -74,15 +74,15 @@ export interface DevRegionOptions extends Pick<
   readonly random: Random;
 }
 
-/** One region: its servers and its front door. */
+/** One region of a development cluster: its servers and load balancers. */
 export class DevRegion {
   readonly name: string;
   readonly #options: DevRegionOptions;
   #plan: DevRegionPlan;
-  /** By server name. */
+  /** The server processes, by server name. */
   readonly #processes = new Map<string, DevProcess>();
   readonly #links: RegionLinks | null;
-  readonly #frontDoors: Door[] = [];
+  readonly #loadBalancers: TcpProxy[] = [];
   #isStopping = false;
 
   private constructor(options: DevRegionOptions, plan: DevRegionPlan, links: RegionLinks | null) {
@@ -95,9 +95,9 @@ export class DevRegion {
   /** Chooses ports and opens the links. Does not start any process. */
   static async prepare(options: DevRegionOptions): Promise<DevRegion> {
     const { name: region, directory, shape, clusterSecret } = options.plan;
-    // Each start chooses the same addresses if they are free, so that no server has to move.
+    // A fixed seed gives the same addresses at each startup, if they are free.
     const random = seededRandom(parseInt(clusterSecret.slice(0, 8), 16));
-    // A server keeps the address of its owner, also when that node was removed.
+    // Include removed nodes: a server keeps using the address of its owner node.
     const all = [...devNodes(shape), ...options.plan.nodes];
     const nodes = [...new Map(all.map((node) => [node.nodeId, node])).values()];
     const portOf = await assignPorts(nodes, options.reservedPorts, random);
@@ -123,7 +123,7 @@ export class DevRegion {
   }
 
   get endpoint(): string {
-    return `http://${LOOPBACK}:${this.#plan.doorPorts.httpPort}`;
+    return `http://${LOOPBACK}:${this.#plan.endpointPorts.httpPort}`;
   }
 
   get processCount(): number {
@@ -141,13 +141,13 @@ export class DevRegion {
     return isMost && ofRole('gateway').some(({ isReady }) => isReady);
   }
 
-  /** Starts all processes and the front door; resolves when all are ready. */
+  /** Starts all processes and load balancers; resolves when all are ready. */
   async start(signal: AbortSignal): Promise<void> {
-    for (const [name, port] of Object.entries(this.#plan.doorPorts)) {
-      this.#frontDoors.push(await this.#openFrontDoor(port, name as keyof DoorPorts));
+    for (const [name, port] of Object.entries(this.#plan.endpointPorts)) {
+      this.#loadBalancers.push(await this.#openLoadBalancer(port, name as keyof EndpointPorts));
     }
     adoptNodes(this.#plan, this.#options.plan);
-    // On a busy machine, the retries of the other servers would starve the first election.
+    // Start the metadata servers first: on a busy machine, retries would starve their election.
     const first = serversOf(this.#plan, this.#nodesOf('metadata')).flatMap(({ nodes }) => nodes);
     for (const nodes of [first, this.#plan.nodes.filter((node) => !first.includes(node))]) {
       await this.#startServers(nodes);
@@ -161,15 +161,15 @@ export class DevRegion {
     for (const process of this.#processesOf(this.#nodesOf('gateway'))) process.reload();
   }
 
-  /** What a load balancer for several regions needs to know. */
-  get doorRegion(): DoorRegion {
+  /** This region as a target of the failover proxy. */
+  get failoverTarget(): FailoverTarget {
     const gateways = () =>
       this.#processesOf(this.#nodesOf('gateway')).map(({ adminUrl }) => adminUrl);
-    return { host: LOOPBACK, port: this.#plan.doorPorts.httpPort, gateways };
+    return { host: LOOPBACK, port: this.#plan.endpointPorts.httpPort, gateways };
   }
 
-  #openFrontDoor(port: number, portName: keyof DoorPorts): Promise<Door> {
-    return openFrontDoor(
+  #openLoadBalancer(port: number, portName: keyof EndpointPorts): Promise<TcpProxy> {
+    return openLoadBalancer(
       { host: LOOPBACK, port },
       this.#nodesOf('gateway').map((node) => ({
         host: this.#plan.hostOf(node.nodeId),
@@ -186,7 +186,7 @@ export class DevRegion {
    */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    for (const door of this.#frontDoors) door.close();
+    for (const proxy of this.#loadBalancers) proxy.close();
     const users = serversOf(this.#plan).filter(({ nodes }) => nodes.every(isStateless));
     await Promise.all(users.map((server) => this.#processOf(server).stop(STOP_TIMEOUT_MS)));
     await Promise.all([...this.#processes.values()].map((each) => each.stop(STOP_TIMEOUT_MS)));
@@ -222,7 +222,7 @@ export class DevRegion {
     return serversOf(this.#plan, chosen).flatMap(({ nodes }) => namesOf(nodes));
   }
 
-  /** `ZONE-server` stands for the nodes in the server of that zone. */
+  /** Resolves a zone or node name to nodes. `ZONE-server` means all nodes in that zone's server. */
   #named(scope: 'zone' | 'node', name: string): readonly DevNode[] {
     const named = this.#plan.nodes.filter((node) => {
       if (scope === 'zone') return node.zone === name;
@@ -241,7 +241,7 @@ export class DevRegion {
     return isStateless(node) || nodes.every((each) => each === node || isStateless(each));
   }
 
-  /** Only stateless nodes move: a node with data is alone when they have left its server. */
+  /** Gives nodes their own server. A stateful node stays put; its stateless neighbours move out. */
   async #separate(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const alone = nodes.filter((node) => this.#canBeAlone(node));
     for (const server of serversOf(this.#plan, alone)) {
@@ -275,7 +275,7 @@ export class DevRegion {
     if (wasReady) await this.#waitReady(nodes);
   }
 
-  /** Stateless nodes return to the server of their zone when they start together with it. */
+  /** Starts stopped nodes. Stateless ones rejoin their zone's server if it starts with them. */
   async #startNodes(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const stateOf = (node: DevNode) => this.#processOf(serverOf(this.#plan, node)).state;
     const stopped = nodes.filter((node) => stateOf(node) === 'stopped');
@@ -349,25 +349,25 @@ export class DevRegion {
         rewriteJson(adminFile, config, 0o600);
       for (const lost of lostDirectories(config)) {
         const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
-        // After a refusal, the server itself reports what it lacks.
+        // If `declare-lost` fails, the server reports the missing directory at startup.
         await promisify(execFile)(process.execPath, args, { env }).catch(() => undefined);
       }
       if (!this.#isStopping) child.start();
     }
   }
 
-  /** Sets link rules. A node with data stands for the metadata and all disks of its server. */
-  setLinks(rules: readonly PlacedRule[]): Promise<void> {
-    const endOf = (place: string): string => {
-      const node = this.#plan.nodes.find(({ nodeId }) => nodeId === place);
-      return node === undefined || isStateless(node) ? place : serverOf(this.#plan, node).owner;
+  /** Sets link rules. A metadata or storage node stands for all such nodes of its server. */
+  setLinks(rules: readonly ScopedRule[]): Promise<void> {
+    const endOf = (scope: string): string => {
+      const node = this.#plan.nodes.find(({ nodeId }) => nodeId === scope);
+      return node === undefined || isStateless(node) ? scope : serverOf(this.#plan, node).owner;
     };
     return this.requireLinks().set(
       rules.map(({ from, to, rule }) => ({ from: endOf(from), to: endOf(to), rule })),
     );
   }
 
-  /** @throws StoreError UNAVAILABLE when the region was started without links. */
+  /** Returns the fault-injecting links. @throws StoreError UNAVAILABLE without `--links` */
   requireLinks(): RegionLinks {
     if (this.#links !== null) return this.#links;
     throw new StoreError('UNAVAILABLE', {
@@ -394,7 +394,7 @@ export class DevRegion {
   }
 
   describe(): RegionDocument {
-    const { httpsPort, websitePort } = this.#plan.doorPorts;
+    const { httpsPort, websitePort } = this.#plan.endpointPorts;
     return {
       name: this.name,
       endpoint: this.endpoint,
@@ -432,7 +432,7 @@ export class DevRegion {
     return [unit.role === 'server' ? { ...unit, nodes: server.nodes.map(describe) } : unit];
   }
 
-  /** All servers, including stopped ones: alerts rely on targets that cannot be scraped. */
+  /** Scrape targets for all servers. Stopped ones are included, so that their alerts fire. */
   prometheusTargets(): PrometheusTarget[] {
     return serversOf(this.#plan).map((server) => ({
       targets: [addressOf(this.#plan, server, 'admin')],
@@ -475,15 +475,15 @@ export class DevRegion {
     });
   }
 
-  /** @throws StoreError UNAVAILABLE with the late processes and their reasons; CANCELLED. */
+  /** Waits until the nodes are ready. @throws StoreError UNAVAILABLE with the reasons; CANCELLED */
   async #waitReady(nodes: readonly DevNode[], signal?: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
-    const patience = new StartPatience(startedMs);
+    const timeout = new StartupTimeout(startedMs);
     const late: LateProcess[] = [];
     await Promise.all(
       this.#processesOf(nodes).map(async (process) => {
-        const waitsFor = await process.waitReady(patience, signal);
+        const waitsFor = await process.waitReady(timeout, signal);
         if (waitsFor !== null) late.push({ nodeId: process.name, waitsFor });
       }),
     );
@@ -505,7 +505,7 @@ interface Unit {
   readonly role: DevRole | 'server';
 }
 
-/** What `cluster.json` calls a server: by its node if it has only one. */
+/** A server's name and role in `cluster.json`: those of its only node, or `ZONE-server`. */
 function unitOf({ zone, nodes: [first, second] }: DevServer): Unit {
   return (second === undefined ? first : undefined) ?? { nodeId: `${zone}-server`, role: 'server' };
 }

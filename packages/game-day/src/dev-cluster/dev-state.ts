@@ -19,21 +19,18 @@ import { readServerState } from './server-directory';
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
-/**
- * With this many storage nodes, a single index group would be the bottleneck, so each zone gets
- * one.
- */
+/** Storage node count from which each zone gets an index group; one would be a bottleneck. */
 const STORAGE_NODES_OF_MANY_GROUPS = 9;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {
-  /** Only in a region of release 1.0, until its nodes have become servers. */
+  /** The cluster id of a 1.0 region. Present until its nodes are migrated to servers. */
   readonly clusterId?: string | undefined;
   readonly clusterSecret: string;
-  /** See `NODE_CONFIG_SHAPE`. */
+  /** The key that encrypts the secrets in the metadata, in base64. */
   readonly rootKey: string;
   readonly shape: DevShape;
-  /** See `DevRegionPlan`. */
+  /** True when each storage node is its own server, rather than a disk of its zone's server. */
   readonly hasStorageServers: boolean;
   /** True when the region has been ready once. */
   readonly isFormed: boolean;
@@ -67,7 +64,7 @@ export function openRegionState(
     clusterSecret: random.bytes(32).toString('hex'),
     rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
     shape,
-    // Release 1.0 stored neither this nor a secret. Its storage nodes each have an identity.
+    // Release 1.0 did not store this flag. Each of its storage nodes has its own identity.
     hasStorageServers: kept !== undefined || requested.separatesRoles || needsStorageServers(shape),
     isFormed: false,
     added: [],
@@ -87,10 +84,10 @@ export function nodesOf({ shape, added, removed }: RegionState): readonly DevNod
 }
 
 /**
- * Adds a process to the state of the region, under a name that was never used.
+ * Adds a node to the region's state, under a name that was never used.
  *
  * @throws StoreError UNAVAILABLE before the region has been ready once, because until then every
- *   node is a founder.
+ *   node is an initial member.
  */
 export function addRegionNode(
   directory: string,
@@ -130,7 +127,7 @@ function defaultShape(requested: Partial<DevShape>): DevShape {
   return { zones, storagePerZone, indexGroups: requested.indexGroups ?? (isMany ? zones : 1) };
 }
 
-/** In a single zone, the nodes are the failure domains. Of three in a zone, one can be drained. */
+/** True if storage nodes need own servers: to fail apart in one zone, or to drain one of three. */
 function needsStorageServers({ zones, storagePerZone }: DevShape): boolean {
   return storagePerZone > (zones === 1 ? 1 : 2);
 }
@@ -184,7 +181,7 @@ export function serverSourcesOf(directory: string, region?: string): ConfigSourc
     (data) => readServerState(data)?.cluster != null,
   );
   if (joined.length > 0) return joined.map((data) => ({ file: join(data, 'config.json') }));
-  // Release 1.0 may still run here.
+  // Fall back to the admin settings of a cluster that still runs release 1.0.
   if (existsSync(legacyAdminFile(home))) return [{ file: legacyAdminFile(home) }];
   throw new StoreError('NOT_FOUND', { reason: `no server of ${name} has joined a cluster yet` });
 }

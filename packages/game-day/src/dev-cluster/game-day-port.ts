@@ -12,10 +12,10 @@ export interface ZoneOrder {
 }
 
 /**
- * Takes the orders of the console's game day: `POST URL/REGION/ACTION/ZONE`. The URL has a secret,
- * and only the settings of the gateways have the URL.
+ * Serves the console's game day requests: `POST URL/REGION/ACTION/ZONE`. The URL contains a secret,
+ * and appears only in the gateway settings.
  *
- * @param accept returns why it refuses an order, or null when it has begun to carry it out
+ * @param accept returns why it rejects a request, or null when it has scheduled it
  */
 export async function openGameDayPort(random: Random, accept: (order: ZoneOrder) => string | null) {
   const secret = random.bytes(16).toString('hex');

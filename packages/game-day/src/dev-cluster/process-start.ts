@@ -8,13 +8,13 @@ const START_FIELD = 19;
 
 /**
  * The start time of a process, in kernel clock ticks. The kernel reuses process ids, but a process
- * id together with its start time is unique. Null when the process has ended, or without `/proc`.
+ * id together with its start time is unique. Null when the process has exited, or without `/proc`.
  */
 export function processStart(pid: number): number | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    // A zombie process has ended, but its parent has not collected its exit status yet.
+    // A zombie process has exited, but its parent has not reaped it yet.
     return fields[STATE_FIELD] === 'Z' ? null : Number(fields[START_FIELD]);
   } catch {
     return null;

@@ -26,8 +26,8 @@ export function readServerState(data: string): ServerState | null {
 }
 
 /**
- * The directories that were wiped or removed since the last start. A server takes them for missing
- * mounts until an operator declares them lost. In a development cluster, that is the launcher.
+ * A server's directories that were wiped or removed since its last startup. It treats them as
+ * missing mounts until they are declared lost, which the launcher does in place of an operator.
  */
 export function lostDirectories({ data, disks }: { data: string; disks: string[] }): string[] {
   const formatted = disks.filter((disk) => existsSync(join(disk, 'disk.json')));
@@ -72,7 +72,7 @@ export function adoptNodes(
         join(data, 'data', 'owner.json'),
         JSON.stringify({ clusterId, metadataId: name }),
       );
-      // Not a rename, because the directory may be a mount point.
+      // Symlink rather than rename, because the directory may be a mount point.
       if (!existsSync(join(data, 'metadata'))) symlinkSync('data', join(data, 'metadata'));
     }
     const replica = isVoter

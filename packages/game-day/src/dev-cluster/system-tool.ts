@@ -28,8 +28,8 @@ export const runTool: RunTool = (command, input = '') => {
   });
 };
 
-/** The code is a text when the command could not run at all. */
+/** Describes a failed command. `code` is a string when the command could not be spawned. */
 function describeEnd({ code, message }: ExecFileException): string {
   if (typeof code === 'string') return message;
-  return `the command ended with ${code == null ? 'a signal' : `code ${code}`}`;
+  return `the command exited with ${code == null ? 'a signal' : `code ${code}`}`;
 }

@@ -1,21 +1,19 @@
 import type { Random } from '@azimuth/common';
 
-/**
- * Limits for each key. With more operations or unanswered writes, its check would take too long.
- */
+/** Per-key limits that keep the linearizability check fast. */
 export interface KeyLimits {
   readonly operationsMax: number;
-  readonly unansweredWritesMax: number;
+  readonly indeterminateWritesMax: number;
 }
 
-/** With more concurrent operations on one key, its check would take too long. */
+/** Maximum concurrent operations on one key, which keeps the linearizability check fast. */
 const IN_FLIGHT_OF_KEY_MAX = 8;
 
 export interface KeyInUse {
   readonly name: string;
   inFlight: number;
   operations: number;
-  unansweredWrites: number;
+  indeterminateWrites: number;
   /** The last ETag that a client saw. Conditional requests use it, so that some of them succeed. */
   lastEtag: string | null;
   /** The versions with data that clients saw last. Only for versioned buckets. */
@@ -64,14 +62,21 @@ export class KeysInUse {
     return this.#newKey();
   }
 
-  #isUsable({ operations, unansweredWrites }: KeyInUse): boolean {
-    const { operationsMax, unansweredWritesMax } = this.#limits;
-    return operations < operationsMax && unansweredWrites < unansweredWritesMax;
+  #isUsable({ operations, indeterminateWrites }: KeyInUse): boolean {
+    const { operationsMax, indeterminateWritesMax } = this.#limits;
+    return operations < operationsMax && indeterminateWrites < indeterminateWritesMax;
   }
 
   #newKey(): KeyInUse {
     this.#keyCount += 1;
     const name = `${this.#prefix}-${String(this.#keyCount).padStart(6, '0')}`;
-    return { name, inFlight: 0, operations: 0, unansweredWrites: 0, lastEtag: null, versions: [] };
+    return {
+      name,
+      inFlight: 0,
+      operations: 0,
+      indeterminateWrites: 0,
+      lastEtag: null,
+      versions: [],
+    };
   }
 }

@@ -15,16 +15,13 @@ import {
   sendTimed,
   sendWrite,
 } from './workload-request';
-import type { RequestContext, TimedAnswer } from './workload-request';
+import type { RequestContext, TimedResponse } from './workload-request';
 
 const LIST_KEYS_MAX = 1_000;
 
 type WriteInput = Exclude<ObjectInput, { kind: 'get' }>;
 
-/**
- * Requests for keys of an unversioned bucket. Each method throws when the answer is invalid or
- * missing.
- */
+/** Requests for keys of an unversioned bucket. Methods throw on an invalid or missing response. */
 export class ObjectRequests {
   readonly #context: RequestContext;
 
@@ -54,10 +51,7 @@ export class ObjectRequests {
     await this.#write(session, key, { kind: 'delete', ifMatch }, call);
   }
 
-  /**
-   * Copies the source only if it still has the last seen ETag. The written bytes are then known
-   * even if the copy gets no answer.
-   */
+  /** Copies an object if its ETag is the last seen, so the bytes are known without a response. */
   async copy(session: S3Session, source: KeyInUse, target: KeyInUse): Promise<void> {
     const etag = source.lastEtag;
     // The copy of a multipart object has another ETag: the MD5 of its bytes.
@@ -71,14 +65,14 @@ export class ObjectRequests {
     };
     const call: S3Call = { method: 'PUT', path: this.#path(target.name), headers };
     const input = { kind: 'put', etag, onlyIfAbsent: false, ifMatch: null } as const;
-    await this.#write(session, target, input, call, ({ answer, ...times }) => {
+    await this.#write(session, target, input, call, ({ response, ...times }) => {
       // The source has changed or no longer exists, so the target was not written.
-      if (!isDone(answer)) return answer.status === 412 || answer.status === 404;
+      if (!isDone(response)) return response.status === 412 || response.status === 404;
       this.#context.history.objects.record(source.name, {
         input: { kind: 'get' },
         output: { kind: 'found', etag },
         ...times,
-        position: positionOf(answer, 'query'),
+        position: positionOf(response, 'query'),
       });
       return false;
     });
@@ -103,7 +97,7 @@ export class ObjectRequests {
     const name = `upload ${uploadId}`;
     const ending = this.#write(session, key, input, call, (timed) => {
       this.#recordEnd(name, { kind: 'complete' }, timed);
-      return timed.answer.status === 404;
+      return timed.response.status === 404;
     }).catch((error: unknown) => {
       this.#recordUnknownEnd(name, 'complete');
       throw error;
@@ -120,9 +114,9 @@ export class ObjectRequests {
   ): Promise<void> {
     const { history } = this.#context;
     const call = { method, path: this.#path(name) } as const;
-    const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
+    const { response, etag, ...times } = await sendRead(session, name, call, this.#context);
     const output = { kind: 'found', etag } as const;
-    const position = positionOf(answer);
+    const position = positionOf(response);
     history.objects.record(name, { ...times, input: { kind: 'get' }, output, position });
     if (key !== undefined && etag !== null) key.lastEtag = etag;
   }
@@ -131,8 +125,8 @@ export class ObjectRequests {
     const { history, bucket } = this.#context;
     const query = `list-type=2&max-keys=${LIST_KEYS_MAX}`;
     const call = { method: 'GET', path: `/${bucket}`, query } as const;
-    const { answer, calledAt, returnedAt } = await sendTimed(session, call, this.#context);
-    const text = requireOk(answer).body.toString();
+    const { response, calledAt, returnedAt } = await sendTimed(session, call, this.#context);
+    const text = requireOk(response).body.toString();
     const keys = [...text.matchAll(/<Key>([^<]+)<\/Key>/g)].map((match) => match[1] ?? '');
     const isTruncated = text.includes('<IsTruncated>true<');
     const lastKey = isTruncated ? (keys.at(-1) ?? '') : null;
@@ -140,22 +134,22 @@ export class ObjectRequests {
   }
 
   /**
-   * Sends a write and records its outcome: done, refused by its condition, or unknown. `hear` gets
-   * the answer first. If it returns true, nothing else is recorded.
+   * Sends a write and records its outcome: done, precondition failed, or unknown. `intercept` sees
+   * the response first. If it returns true, nothing else is recorded.
    */
   async #write(
     session: S3Session,
     key: KeyInUse,
     input: WriteInput,
     call: S3Call,
-    hear: (timed: TimedAnswer) => boolean = () => false,
+    intercept: (timed: TimedResponse) => boolean = () => false,
   ): Promise<void> {
-    const outputOf = (timed: TimedAnswer): ObjectOutput | null => {
-      const { answer } = timed;
-      if (hear(timed)) return null;
-      if (isDone(answer)) return { kind: 'done' };
-      if (answer.status === 412 || answer.status === 404) return { kind: 'refused' };
-      throw new Error(describe(answer));
+    const outputOf = (timed: TimedResponse): ObjectOutput | null => {
+      const { response } = timed;
+      if (intercept(timed)) return null;
+      if (isDone(response)) return { kind: 'done' };
+      if (response.status === 412 || response.status === 404) return { kind: 'refused' };
+      throw new Error(describe(response));
     };
     const write = { key, input, registers: this.#context.history.objects, outputOf };
     const output = await sendWrite(session, call, write, this.#context);
@@ -168,12 +162,12 @@ export class ObjectRequests {
     if (!isKnown) this.#recordUnknownEnd(name, 'abort');
   }
 
-  /** Returns false, and records nothing, when the answer does not tell the outcome. */
-  #recordEnd(name: string, input: UploadInput, { answer, ...times }: TimedAnswer): boolean {
-    const isGone = answer.status === 404;
-    if (!isDone(answer) && !isGone) return false;
+  /** Records an upload's completion or abort. Returns false if the response is inconclusive. */
+  #recordEnd(name: string, input: UploadInput, { response, ...times }: TimedResponse): boolean {
+    const isGone = response.status === 404;
+    if (!isDone(response) && !isGone) return false;
     const output = { kind: isGone ? 'gone' : 'done' } as const;
-    const position = positionOf(answer, 'command');
+    const position = positionOf(response, 'command');
     this.#context.history.uploads.record(name, { input, output, ...times, position });
     return true;
   }

@@ -11,15 +11,12 @@ import {
   sendRead,
   sendWrite,
 } from './workload-request';
-import type { RequestContext, TimedAnswer } from './workload-request';
+import type { RequestContext, TimedResponse } from './workload-request';
 
-/** Maximum versions of a key that we remember for later requests. */
+/** Maximum versions of a key that are cached for later requests. */
 const VERSIONS_REMEMBERED_MAX = 8;
 
-/**
- * Requests for keys of a versioned bucket. Each method throws when the answer is invalid or
- * missing.
- */
+/** Requests for keys of a versioned bucket. Methods throw on an invalid or missing response. */
 export class VersionRequests {
   readonly #context: RequestContext;
 
@@ -53,14 +50,14 @@ export class VersionRequests {
   /** Reads the current version. */
   async get(session: S3Session, name: string, key?: KeyInUse): Promise<void> {
     const call = { method: 'GET', path: this.#path(name) } as const;
-    const { answer, etag, ...times } = await sendRead(session, name, call, this.#context);
-    const shown = answer.headers['x-amz-version-id'];
+    const { response, etag, ...times } = await sendRead(session, name, call, this.#context);
+    const shown = response.headers['x-amz-version-id'];
     const versionId = typeof shown === 'string' ? shown : null;
     this.#context.history.versions.record(name, {
       ...times,
       input: { kind: 'get' },
       output: { kind: 'found', etag, versionId },
-      position: positionOf(answer),
+      position: positionOf(response),
     });
     if (key !== undefined && etag !== null && versionId !== null) {
       const isNew = key.versions.every((each) => each.versionId !== versionId);
@@ -74,12 +71,12 @@ export class VersionRequests {
     if (version === null) return this.get(session, key.name, key);
     const { versionId, ...target } = version;
     const call = { method: 'GET', ...target } as const;
-    const { answer, etag, ...times } = await sendRead(session, key.name, call, this.#context);
+    const { response, etag, ...times } = await sendRead(session, key.name, call, this.#context);
     this.#context.history.versions.record(key.name, {
       ...times,
       input: { kind: 'get-version', versionId },
       output: { kind: 'found', etag, versionId },
-      position: positionOf(answer),
+      position: positionOf(response),
     });
     return undefined;
   }
@@ -101,11 +98,11 @@ export class VersionRequests {
     input: VersionInput,
     call: S3Call,
   ): Promise<string | null> {
-    const outputOf = ({ answer }: TimedAnswer): VersionOutput => {
-      const versionId = answer.headers['x-amz-version-id'];
-      if (isDone(answer) && input.kind === 'delete-version') return { kind: 'done' };
-      if (isDone(answer) && typeof versionId === 'string') return { kind: 'made', versionId };
-      throw new Error(describe(answer));
+    const outputOf = ({ response }: TimedResponse): VersionOutput => {
+      const versionId = response.headers['x-amz-version-id'];
+      if (isDone(response) && input.kind === 'delete-version') return { kind: 'done' };
+      if (isDone(response) && typeof versionId === 'string') return { kind: 'made', versionId };
+      throw new Error(describe(response));
     };
     const write = { key, input, registers: this.#context.history.versions, outputOf };
     const output = await sendWrite(session, call, write, this.#context);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import type { Clock, Random } from '@azimuth/common';
 import { textOf } from '@azimuth/s3-protocol';
-import type { S3Answer, S3Call, S3Session } from '@azimuth/s3-protocol';
+import type { S3ClientResponse, S3Call, S3Session } from '@azimuth/s3-protocol';
 
 import type { History, Registers } from '../checkers/history';
 import type { LogPosition } from '../checkers/witness';
@@ -11,16 +11,15 @@ import type { KeyInUse } from './keys-in-use';
 /** The context that every request of a workload needs. */
 export interface RequestContext {
   readonly bucket: string;
-  /** A bucket with versioning. */
   readonly versionedBucket: string;
   readonly history: History;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** A request with its times and its answer. */
-export interface TimedAnswer {
-  readonly answer: S3Answer;
+/** A response, with the call and return times of its request. */
+export interface TimedResponse {
+  readonly response: S3ClientResponse;
   readonly calledAt: number;
   readonly returnedAt: number;
 }
@@ -32,7 +31,7 @@ const SIZES_BYTES: readonly number[] = [
   ...[1, 1, 700, 700, 700, 700, 4_096, 4_096, 4_096, 8_192, 8_192, 8_192],
   ...[20_000, 20_000, 131_073, 400_000],
 ];
-/** One in this many bodies has this size. */
+/** One in this many bodies has `LARGE_BYTES`. */
 const LARGE_EVERY = 100;
 const LARGE_BYTES = 1_500_000;
 const TOKEN_BYTES = 32;
@@ -60,7 +59,7 @@ function hasEtag(body: Buffer, etag: string): boolean {
     : etag === digest.toString('hex');
 }
 
-function etagOf({ headers }: S3Answer): string {
+function etagOf({ headers }: S3ClientResponse): string {
   return String(headers['etag']).replaceAll('"', '');
 }
 
@@ -68,28 +67,28 @@ export async function sendTimed(
   session: S3Session,
   call: S3Call,
   { clock }: RequestContext,
-): Promise<TimedAnswer> {
+): Promise<TimedResponse> {
   const calledAt = clock.monotonicMs();
-  const answer = await session.send(call);
-  return { answer, calledAt, returnedAt: clock.monotonicMs() };
+  const response = await session.send(call);
+  return { response, calledAt, returnedAt: clock.monotonicMs() };
 }
 
 /**
  * Reads the object `name`, and records a violation when the body does not match its ETag. A null
  * ETag means 404.
  *
- * @throws Error with status and code unless the answer is 200 or 404.
+ * @throws Error with status and code unless the status is 200 or 404.
  */
 export async function sendRead(
   session: S3Session,
   name: string,
   call: S3Call,
   context: RequestContext,
-): Promise<TimedAnswer & { readonly etag: string | null }> {
+): Promise<TimedResponse & { readonly etag: string | null }> {
   const timed = await sendTimed(session, call, context);
-  if (timed.answer.status === 404) return { ...timed, etag: null };
-  const { body } = requireOk(timed.answer);
-  const etag = etagOf(timed.answer);
+  if (timed.response.status === 404) return { ...timed, etag: null };
+  const { body } = requireOk(timed.response);
+  const etag = etagOf(timed.response);
   if (call.method === 'GET' && !hasEtag(body, etag)) {
     const problem = `the body (${body.length} bytes) does not match its ETag ${etag}`;
     context.history.violations.push(`${name}: ${problem}`);
@@ -102,8 +101,8 @@ interface Write<State, Input, Output> {
   readonly key: KeyInUse;
   readonly input: Input;
   readonly registers: Registers<State, Input, Output>;
-  /** Returns null for a write that changed nothing. Throws when the outcome is unknown. */
-  readonly outputOf: (timed: TimedAnswer) => Output | null;
+  /** Maps the response to a model output; null for a no-op. Throws if the outcome is unknown. */
+  readonly outputOf: (timed: TimedResponse) => Output | null;
 }
 
 /** Sends a write and records its outcome. Throws after it has recorded an unknown outcome. */
@@ -115,37 +114,37 @@ export async function sendWrite<State, Input, Output>(
 ): Promise<Output | null> {
   const calledAt = clock.monotonicMs();
   try {
-    const answer = await session.send(call);
+    const response = await session.send(call);
     const times = { calledAt, returnedAt: clock.monotonicMs() };
     // C-7: after a 409, the write lost a race against another write and changed nothing.
-    const output = answer.status === 409 ? null : outputOf({ answer, ...times });
+    const output = response.status === 409 ? null : outputOf({ response, ...times });
     if (output === null) return null;
-    registers.record(key.name, { input, output, ...times, position: positionOf(answer) });
+    registers.record(key.name, { input, output, ...times, position: positionOf(response) });
     return output;
   } catch (error) {
-    // Even after a 503 the write may be committed: the gateway may have lost the answer.
-    key.unansweredWrites += 1;
+    // Even after a 503 the write may be committed: the gateway may have lost the response.
+    key.indeterminateWrites += 1;
     registers.record(key.name, { input, output: null, calledAt, returnedAt: calledAt });
     throw error;
   }
 }
 
-/** @throws Error with status and code when the answer is not a success. */
-export function requireOk(answer: S3Answer): S3Answer {
-  if (answer.status !== 200) throw new Error(describe(answer));
-  return answer;
+/** Returns a response with status 200. @throws Error with status and code for any other */
+export function requireOk(response: S3ClientResponse): S3ClientResponse {
+  if (response.status !== 200) throw new Error(describe(response));
+  return response;
 }
 
-export function isDone({ status, body }: S3Answer): boolean {
+export function isDone({ status, body }: S3ClientResponse): boolean {
   // CompleteMultipartUpload can return 200 first and an error in the body.
   return status >= 200 && status < 300 && !body.includes('<Error>');
 }
 
-export function describe({ status, body }: S3Answer): string {
+export function describe({ status, body }: S3ClientResponse): string {
   return `${status} ${textOf(body.toString('utf8', 0, 1_000), 'Code')}`.trim();
 }
 
-/** The commands that determine an answer. Other commands only follow from them. */
+/** The metadata commands that are a write's linearization point. */
 const COMMANDS: ReadonlySet<string> = new Set([
   'CommitVersion',
   'DeleteVersion',
@@ -154,12 +153,11 @@ const COMMANDS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Reads the log position of an answer from `x-azimuth-log-positions`. This is the position of the
- * last command or, without a command, of the last query for the key. Null when the gateway does not
- * report it.
+ * Reads a response's Raft log position from `x-azimuth-log-positions`: that of the last command or,
+ * without one, of the last query for the key. Null when the gateway does not report it.
  */
 export function positionOf(
-  { headers }: S3Answer,
+  { headers }: S3ClientResponse,
   wanted: 'command' | 'query' | 'any' = 'any',
 ): LogPosition | null {
   const text = headers['x-azimuth-log-positions'];

@@ -20,9 +20,9 @@ export interface WorkloadOptions extends RequestContext {
 /** The number of keys grows with the clients, so that each key has few concurrent operations. */
 const KEYS_PER_CLIENT = 2;
 const VERSIONED_KEYS_PER_CLIENT = 1;
-const KEY_LIMITS = { operationsMax: 1_000, unansweredWritesMax: 6 };
-/** The state of a key contains all of its versions, so we limit their number. */
-const VERSIONED_KEY_LIMITS = { operationsMax: 300, unansweredWritesMax: 4 };
+const KEY_LIMITS = { operationsMax: 1_000, indeterminateWritesMax: 6 };
+/** Lower limits for versioned keys, whose model state holds every version. */
+const VERSIONED_KEY_LIMITS = { operationsMax: 300, indeterminateWritesMax: 4 };
 const PAUSE_AFTER_FAILURE_MS = 50;
 
 type Action = (session: S3Session) => Promise<void>;
@@ -33,7 +33,7 @@ type Share = readonly [percent: number, kind: RequestKind, action: Action];
 /**
  * Clients that share a few keys and send requests without a pause. They write, read, copy, delete
  * and list, with and without conditions, multipart uploads and versions. The history records all
- * requests and answers.
+ * requests and responses.
  */
 export class Workload {
   readonly failures: RequestFailure[] = [];
@@ -62,10 +62,7 @@ export class Workload {
     await Promise.all(this.#clients);
   }
 
-  /**
-   * Reads every key once more and records the answers in the history. Throws when a read gets no
-   * valid answer.
-   */
+  /** Reads every key once more into the history. Throws when a read gets no valid response. */
   async readAll(session: S3Session): Promise<void> {
     const { history } = this.#options;
     for (const key of history.objects.names) await this.#objects.get(session, key, 'GET');

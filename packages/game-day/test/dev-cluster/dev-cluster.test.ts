@@ -115,27 +115,27 @@ describe('azimuth dev: the launcher', () => {
     }
     await act('start', 'zone', 'a');
     expect(region().processes.filter(({ zone }) => zone === 'a')).toHaveLength(5);
-    expect(printed.join()).not.toContain('ended unexpectedly');
+    expect(printed.join()).not.toContain('exited unexpectedly');
   });
 
-  it('the front door skips dead and frozen gateways', async () => {
+  it('the load balancer skips dead and frozen gateways', async () => {
     await make().start();
     await act('kill', 'zone', 'a');
     await act('freeze', 'node', 'b-gateway-1');
     expect(region().processes.find(({ node }) => node === 'b-gateway-1')?.state).toBe('frozen');
     const stuck = fetchText(region().endpoint);
-    const answers = await Promise.allSettled([stuck, fetchText(region().endpoint)]);
-    // The front door may already have forwarded a connection to the frozen gateway. It then cuts
+    const responses = await Promise.allSettled([stuck, fetchText(region().endpoint)]);
+    // The load balancer may already have forwarded a connection to the frozen gateway. It then cuts
     // the connection, so that the client retries.
-    for (const answer of answers) {
-      if (answer.status === 'fulfilled') expect(answer.value).toBe('c-gateway-1');
+    for (const response of responses) {
+      if (response.status === 'fulfilled') expect(response.value).toBe('c-gateway-1');
     }
     for (let i = 0; i < 6; i += 1) expect(await fetchText(region().endpoint)).toBe('c-gateway-1');
     await act('thaw', 'node', 'b-gateway-1');
     expect(region().processes.every(({ state }) => state === 'running')).toBe(true);
   });
 
-  it('answers 503 at the front door when no gateway is left', async () => {
+  it('returns 503 at the load balancer when no gateway is left', async () => {
     await make({ shape: { zones: 1 } }).start();
     await act('kill', 'node', 'a-gateway-1');
     expect(await fetchText(region().endpoint)).toContain('<Code>ServiceUnavailable</Code>');
@@ -198,9 +198,9 @@ describe('azimuth dev: the launcher', () => {
     const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs };
     const overrides = { curator: { waitsFor: 'the cluster map' } };
     const cluster = make({ shape: { zones: 1 }, overrides, clock });
-    const start = { isOver: false };
+    const start = { isExpired: false };
     const outcome = cluster.start().catch((error: unknown) => {
-      start.isOver = true;
+      start.isExpired = true;
       return error;
     });
     const curatorSays = async (): Promise<string> => {
@@ -208,7 +208,7 @@ describe('azimuth dev: the launcher', () => {
       const curator = region().processes.find(({ role }) => role === 'curator');
       return fetchText(`${curator!.admin}/readyz`);
     };
-    while (!start.isOver && !(await curatorSays().catch(String)).includes('cluster map'));
+    while (!start.isExpired && !(await curatorSays().catch(String)).includes('cluster map'));
     skippedMs = 3_600_000;
     expect(await outcome).toMatchObject({
       code: 'UNAVAILABLE',
@@ -216,7 +216,7 @@ describe('azimuth dev: the launcher', () => {
     });
   });
 
-  it('finds its identity, credentials and shape again at the next start', async () => {
+  it('finds its identity, credentials and shape again at the next startup', async () => {
     const first = make({ shape: { zones: 1 } });
     await first.start();
     const { accessKey, secretKey } = region();
@@ -242,7 +242,7 @@ describe('azimuth dev: the launcher', () => {
     });
   });
 
-  it('starts what was added, and not what was removed, at every start; names are never reused (pitfall 17)', async () => {
+  it('starts what was added, and not what was removed, at every startup; names are never reused (pitfall 17)', async () => {
     const change = (request: object): Promise<readonly string[]> =>
       sendControl(directory, { region: null, ...request } as ControlRequest);
     const add = { action: 'add-node', role: 'metadata', zone: 'a' };
@@ -253,11 +253,11 @@ describe('azimuth dev: the launcher', () => {
     const first = make({ shape: { zones: 1 } });
     await first.start();
     expect(await change(add)).toEqual(['a-metadata-2']);
-    const [founder, added] = region().processes.filter(({ role }) => role === 'metadata');
+    const [initial, added] = region().processes.filter(({ role }) => role === 'metadata');
     expect(added?.rpc).toMatch(/^127\.0\.0\.1:\d+$/);
-    expect(added?.rpc).not.toBe(founder?.rpc);
+    expect(added?.rpc).not.toBe(initial?.rpc);
     await change({ action: 'remove-node', name: 'a-metadata-1' });
-    expect(() => process.kill(founder!.pid, 0)).toThrow('ESRCH');
+    expect(() => process.kill(initial!.pid, 0)).toThrow('ESRCH');
     expect(await change(add)).toEqual(['a-metadata-3']);
     await change({ action: 'remove-node', name: 'a-metadata-3' });
     await first.stop();
@@ -276,7 +276,7 @@ describe('azimuth dev: the launcher', () => {
   it('prints a crash, and cluster.json follows', async () => {
     const overrides = { curator: { crash: true } };
     await make({ shape: { zones: 1 }, overrides }).start();
-    while (!printed.join().includes('a-curator-1 ended unexpectedly (code 3)')) {
+    while (!printed.join().includes('a-curator-1 exited unexpectedly (code 3)')) {
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect(region().processes.map(({ role }) => role)).not.toContain('curator');

@@ -27,7 +27,7 @@ const plan: DevRegionPlan = {
   },
   hasStorageServers: false,
   separated: [],
-  doorPorts: { httpPort: 9000, consolePort: 9005 },
+  endpointPorts: { httpPort: 9000, consolePort: 9005 },
   overrides: { curator: { garbageGraceMs: 5 } },
   portOf: (name) => 10_000 + 10 * devNodes(shape).findIndex(({ nodeId }) => nodeId === name),
   hostOf: () => '127.0.0.1',

@@ -10,13 +10,13 @@ const config = Object.assign(
   server,
   ...server.roles.map((role) => server[role]),
 );
-const answer = (text) => (_request, response) => response.end(text);
+const respond = (text) => (_request, response) => response.end(text);
 createServer((request, response) => {
   const isReady = config.waitsFor === undefined || request.url !== '/readyz';
   response.writeHead(isReady ? 200 : 503).end(isReady ? 'ok' : `waits for ${config.waitsFor}\n`);
 }).listen(config.adminPort, config.host);
 if (config.httpPort !== undefined) {
-  createServer(answer(config.name)).listen(config.httpPort, config.host);
+  createServer(respond(config.name)).listen(config.httpPort, config.host);
 }
 if (config.workerPort !== undefined) {
   const code = `require('node:http').createServer((_, r) => r.end('' + process.pid)).listen(${config.workerPort})`;

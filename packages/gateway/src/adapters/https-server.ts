@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import type { SecureContextOptions } from 'node:tls';
 
-/** PEM texts: the certificate, followed by those of its issuers, and its key. */
+/** A TLS certificate chain and its private key, in PEM format. */
 export interface ServerCertificate {
   readonly certPem: Buffer;
   readonly keyPem: Buffer;
@@ -21,7 +21,7 @@ export function replaceCertificate(server: Server, certificate: ServerCertificat
   if (server instanceof HttpsServer) server.setSecureContext(tlsOptions(certificate));
 }
 
-/** @throws Error of OpenSSL unless the texts are a certificate and its key */
+/** Throws OpenSSL's error unless the certificate and key are valid and match. */
 export function checkCertificate(certificate: ServerCertificate): void {
   createSecureContext(tlsOptions(certificate));
 }

@@ -7,7 +7,7 @@ import { EMPTY_SHA256, sha256Hex } from '@azimuth/iam';
 import type { ChunkSignatureChain } from '@azimuth/iam';
 import { invalidRequest, S3Error } from '@azimuth/s3-protocol';
 
-/** G-5: signing tiny chunks costs more than transferring them. */
+/** Minimum size of a signed chunk but the last (G-5). Tiny ones cost more to sign than to send. */
 const SIGNED_CHUNK_BYTES_MIN = 8 * 1024;
 const LINE_BYTES_MAX = 512;
 const TRAILER_LINES_MAX = 16;
@@ -17,9 +17,9 @@ const TRAILER_SIGNATURE = 'x-amz-trailer-signature';
 const LINE_FEED = 0x0a;
 
 export interface AwsChunkedOptions {
-  /** `x-amz-decoded-content-length` */
+  /** The decoded body size, from `x-amz-decoded-content-length`. */
   readonly sizeBytes: number;
-  /** Null for the unsigned mode. */
+  /** Verifies chunk signatures. Null for an unsigned payload. */
   readonly signatures: ChunkSignatureChain | null;
   readonly hasTrailer: boolean;
   readonly announcedTrailers: readonly string[];
@@ -63,7 +63,7 @@ export class AwsChunkedSource implements ByteSource {
     this.#options = options;
   }
 
-  /** Complete once `readInto` has resolved. */
+  /** The trailing headers. Complete once `readInto` has resolved. */
   get trailers(): ReadonlyMap<string, string> {
     return this.#trailers;
   }
@@ -197,7 +197,7 @@ export class AwsChunkedSource implements ByteSource {
 
   #requireEnd(): void {
     const { sizeBytes, signatures, hasTrailer, announcedTrailers } = this.#options;
-    // The last line end may be missing, because signature and length prove that the body is whole.
+    // The final CRLF is optional: signature and length already prove that the body is complete.
     const hasLastChunk = this.#state === 'done' || this.#state === 'trailer';
     if (!hasLastChunk || this.#decodedBytes !== sizeBytes) throw new S3Error('IncompleteBody');
     const isLineEndCut = this.#state === 'trailer' && this.#line === '\r';

@@ -15,9 +15,8 @@ export interface ClientFacts extends Pick<RequestFacts, 'sourceIp' | 'isSecure' 
 }
 
 /**
- * P-9, P-10: the source address is the peer of the socket, unless the peer is a trusted proxy. Then
- * it is the right-most address in `X-Forwarded-For` that is not a trusted proxy. Addresses further
- * left come from the client, which can write anything there.
+ * Determines the client's IP address and TLS state (P-9, P-10). Behind a trusted proxy, the address
+ * is the right-most untrusted one in `X-Forwarded-For`. The client can forge those further left.
  */
 export function clientFacts(
   { socket }: Pick<IncomingMessage, 'socket'>,
@@ -57,7 +56,7 @@ function lastOf(header: string | undefined): string | null {
   return header === undefined ? null : (header.split(',').at(-1) ?? '').trim();
 }
 
-/** `TLSv1.3` → `1.3` */
+/** Returns the socket's cipher and TLS version, such as `1.3`. */
 function tlsFactsOf(socket: Partial<TLSSocket>): Pick<ClientFacts, 'tlsVersion' | 'cipher'> {
   const tlsVersion = socket.getProtocol?.()?.replace(/^TLSv/, '');
   return tlsVersion === undefined ? {} : { tlsVersion, cipher: socket.getCipher?.().name };

@@ -10,7 +10,7 @@ import { clientFacts } from './client-facts';
 import { AdmissionTicket } from './limits/admission';
 import type { Pipeline, PipelineOptions } from './pipeline';
 
-/** What the gateway does for its console. */
+/** Implements the gateway services that the console server depends on. */
 export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): ConsoleHost {
   const { requestIds, queryApi, trustedProxies, admission, clock } = options;
   const clientOf = (request: IncomingMessage) =>
@@ -53,7 +53,7 @@ export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): Con
         signature: null,
         client: clientOf(request),
         notes: { service: 'signin', parameters: {}, ...(errorCode !== undefined && { errorCode }) },
-        answer: null,
+        result: null,
         durationMs: 0,
         turnAroundMs: 0,
         receivedBytes: 0,
@@ -63,7 +63,7 @@ export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): Con
   };
 }
 
-/** What conditions and the audit trail read of a request to the console. */
+/** Builds a request head with only the headers that policy conditions and auditing need. */
 function headOf({ headers }: IncomingMessage): RequestHead {
   const known = Object.entries(headers)
     .filter(([name]) => /^(?:user-agent|x-forwarded-(?:for|proto))$/.test(name))

@@ -8,9 +8,9 @@ import type { Registry } from 'prom-client';
 const SCOPES = ['request', 'connection', 'background'] as const;
 
 /**
- * Keeps the bugs of a gateway from ending its process, in which metadata and storage may run too. A
- * gateway stores nothing, so it is enough to end the request, the connection or the round of
- * background work (docs/decisions/0022-one-server.md). An error that escapes ends the process.
+ * Keeps gateway bugs from crashing a process that may also run metadata and storage nodes. The
+ * gateway is stateless, so failing the request, connection or background run is enough
+ * (docs/decisions/0022-one-server.md). An error that escapes the boundary crashes the process.
  */
 export class ErrorBoundary {
   readonly #logger: Logger;
@@ -24,7 +24,7 @@ export class ErrorBoundary {
       labelNames: ['scope'],
       registers: [registry],
     });
-    // An alert sees the first error only when its counter has been at zero.
+    // Initialize the counters to zero, or alerts would miss the first increment.
     for (const scope of SCOPES) this.#errors.inc({ scope }, 0);
   }
 

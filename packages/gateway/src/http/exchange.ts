@@ -1,4 +1,4 @@
-/** The state of one request in the pipeline, and what follows from that state alone. */
+/** Per-request pipeline state, and helpers that depend only on it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 import type { CredentialName, Principal, SignatureFacts } from '@azimuth/iam';
@@ -21,42 +21,43 @@ import type { LogPosition } from './witnessed-metadata';
 
 /** Largest body for an operation that needs none. It is read, verified and dropped. */
 const IGNORED_BODY_BYTES_MAX = 64 * 1024;
-/** How much of a refused request's body we still read to keep its connection. */
+/** How many body bytes of a rejected request are drained to keep its connection reusable. */
 export const DISCARDED_BODY_BYTES_MAX = 256 * 1024;
 
-/** One request while the pipeline serves it. */
+/** The state of one request and its response in the pipeline. */
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly requestId: string;
   readonly body: IncomingBody;
   readonly expectsContinue: boolean;
-  /** Set for a request of the console, which has no signature. */
+  /** The console session's credential, which replaces a signature. Undefined for other clients. */
   readonly session: CredentialName | undefined;
-  /** Null unless somebody traces the requests. */
+  /** Timing spans of this request. Null unless a request trace is active. */
   readonly spans: RequestSpans | null;
   readonly abort: AbortController;
-  /** When `endStuckRequests` last saw new bytes of the body. At first, the start of the request. */
+  /** When `endStuckRequests` last saw the body advance. Initially the request's start time. */
   progressMs: number;
   progressBytes: number;
   isS3: boolean;
   operation: string;
   head: RequestHead | null;
-  /** Log positions at which the metadata answers hold. Null unless `tellsLogPositions` is set. */
+  /** Raft log positions of the metadata responses. Null unless `tellsLogPositions` is set. */
   readonly positions: LogPosition[] | null;
   readonly ticket: AdmissionTicket;
   readonly notes: RequestNotes;
   client: ClientFacts | null;
   principal: Principal;
   signature: SignatureFacts | null;
-  answer: S3Response | null;
-  answeredMs: number;
+  result: S3Response | null;
+  respondedMs: number;
   keepAlive: ResponseKeepAlive | null;
 }
 
 /**
- * In a bucket with notifications, the events of a request say who has sent it. Any bucket may have
- * listeners, and these need the operation where it names the event.
+ * Returns a context that attaches the requester and operation to bucket events. Needed if the
+ * bucket has notifications, or if the event name, which live listeners see, depends on the
+ * operation.
  */
 export function attributed(
   context: OperationContext,
@@ -66,7 +67,7 @@ export function attributed(
   const { operation } = exchange;
   if (bucketRecord === null) return context;
   if (notificationOf(bucketRecord) === null && !namesItsEvents(operation)) return context;
-  // The sender of a form is known only after its fields.
+  // Lazy, because a POST form's principal is known only after its fields are parsed.
   const origin = (): EventRequest => ({
     operation,
     requestId,
@@ -104,7 +105,7 @@ export function canKeepConnection(exchange: Exchange): boolean {
   return Number(contentLength) - exchange.body.receivedBytes <= DISCARDED_BODY_BYTES_MAX;
 }
 
-/** When the head cannot be parsed, a header that only clients of S3 Control send decides. */
+/** Whether this is an S3 Control request. If the head is unparsable, a header decides. */
 export function isS3Control({ head, request }: Exchange): boolean {
   return head === null ? 'x-amz-account-id' in request.headers : head.control !== null;
 }

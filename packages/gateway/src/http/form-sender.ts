@@ -10,7 +10,7 @@ import type {
 
 import type { FormSender, SignedForm } from '../s3/request';
 
-/** Authenticates the signer of a form's policy. Conditions see the fields of the form. */
+/** Authenticates a POST form's policy signature. IAM conditions see the form fields as headers. */
 export function formSender(
   { signed, headers }: SignedForm,
   options: {
@@ -36,7 +36,7 @@ export function formSender(
       contentSha256: 'UNSIGNED-PAYLOAD',
     };
   }
-  // A form ignores the object headers of its request, so these must not satisfy a condition.
+  // POST Object ignores `x-amz-*` and `if-*` headers, so they must not satisfy a policy condition.
   const ofRequest = [...facts.headers].filter(([name]) => !/^(?:x-amz|if)-/.test(name));
   const formFacts = { ...facts, headers: new Map([...ofRequest, ...headers]), signature };
   return { principal, access: accessOf(authorizer, principal, formFacts, clock) };

@@ -1,19 +1,19 @@
 import type { Clock, Logger } from '@azimuth/common';
 
 const NAME_LENGTH_MAX = 128;
-const REMEMBERED_NAMES_MAX = 1_000;
+const LOGGED_NAMES_MAX = 1_000;
 const ACCOUNT_NAMES_PER_MINUTE_MAX = 20;
 
 /**
- * Logs the name of each unknown header once (G-17). An account that invents names uses up only its
- * own lines, and at worst causes an old name to be logged again.
+ * Logs each unknown header name once (G-17). The log rate is limited per account, so invented names
+ * at worst evict an old name, which is then logged again.
  */
 export class IgnoredHeaders {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  /** The oldest comes first. */
+  /** Header names already logged, oldest first. */
   readonly #names = new Set<string>();
-  /** The lines of this minute, by account. */
+  /** Lines logged in the current minute, by account id. */
   readonly #lineCounts = new Map<string, number>();
   #minute = 0;
 
@@ -22,7 +22,7 @@ export class IgnoredHeaders {
     this.#clock = clock;
   }
 
-  /** @param accountId of the sender. All anonymous senders share one. */
+  /** Logs the header name if it is new. All anonymous senders share one `accountId`. */
   note(name: string, accountId: string): void {
     const header = name.slice(0, NAME_LENGTH_MAX);
     if (this.#names.has(header)) return;
@@ -33,7 +33,7 @@ export class IgnoredHeaders {
     if (lineCount >= ACCOUNT_NAMES_PER_MINUTE_MAX) return;
     this.#lineCounts.set(accountId, lineCount + 1);
     const [oldest = ''] = this.#names.add(header);
-    if (this.#names.size > REMEMBERED_NAMES_MAX) this.#names.delete(oldest);
+    if (this.#names.size > LOGGED_NAMES_MAX) this.#names.delete(oldest);
     this.#logger.info({ header, accountId }, 'ignoring an unknown header');
   }
 }

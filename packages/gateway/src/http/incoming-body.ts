@@ -4,10 +4,10 @@ import { assert } from '@azimuth/common';
 import type { ByteSink, ByteSource, Clock } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 
-/** The slowest upload that is still served. A slower one only occupies memory and sockets. */
+/** The minimum upload rate. Slower uploads time out, because they tie up memory and sockets. */
 export interface MinimumProgress {
   readonly windowMs: number;
-  /** Bytes that must arrive in every window in which we did not stop the sender. */
+  /** Bytes that must arrive per window, unless the gateway is applying backpressure. */
   readonly bytes: number;
 }
 
@@ -42,9 +42,7 @@ export class IncomingBody implements ByteSource {
   #stopError: S3Error | null = null;
   #failReading: (error: S3Error) => void = () => undefined;
 
-  /**
-   * @param onStart called before the first byte is requested. This is the place for `100 Continue`.
-   */
+  /** @param onStart called before the first read, so that the caller can send `100 Continue`. */
   constructor(
     request: IncomingStream,
     clock: Clock,
@@ -70,7 +68,7 @@ export class IncomingBody implements ByteSource {
     return this.#isStarted;
   }
 
-  /** Errors: S3Error IncompleteBody when the client goes away, RequestTimeout when it is slow. */
+  /** Streams the body. @throws S3Error IncompleteBody on disconnect, RequestTimeout if too slow */
   readInto(sink: ByteSink): Promise<void> {
     assert(!this.#isStarted, 'a request body is read once');
     this.#isStarted = true;
@@ -79,9 +77,8 @@ export class IncomingBody implements ByteSource {
   }
 
   /**
-   * Reads and drops the rest of the body, so that a connection reset does not destroy the answer.
-   * Resolves with false when more than `bytesMax` bytes follow, or when the rest does not arrive in
-   * time.
+   * Drains the rest of the body, so that a connection reset does not discard the response. Resolves
+   * to false if more than `bytesMax` bytes follow, or on a timeout.
    */
   async discard(bytesMax: number): Promise<boolean> {
     this.#isStarted = true;

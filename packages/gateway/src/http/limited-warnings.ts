@@ -1,6 +1,6 @@
 import type { Clock, LogFields, Logger } from '@azimuth/common';
 
-/** Limit for each message. */
+/** Rate limit for each distinct warning message. */
 const WARNINGS_PER_SECOND_MAX = 10;
 
 interface Count {
@@ -10,9 +10,8 @@ interface Count {
 }
 
 /**
- * Returns a logger that limits its warnings. When a zone is down or somebody attacks, every request
- * may cause a warning. The metrics count all of them. The log shows some of them, and how many it
- * has left out.
+ * Returns a logger that rate-limits warnings and reports how many it omitted. During an outage or
+ * attack, every request may cause one. Metrics still count them all.
  */
 export function limitedWarnings(logger: Logger, clock: Clock): Logger {
   // Messages are constants, so the map stays small.

@@ -6,14 +6,14 @@ import type { ServedRequest } from '@azimuth/jobs';
 import type { RequestMetrics } from './request-metrics';
 import type { RequestSpans } from './request-spans';
 
-/** Counts an S3 request for the charts of the console, and traces it while somebody watches. */
+/** Counts an S3 request for the console's charts, and adds it to the request trace if active. */
 export function logRequest(
   log: RequestLog,
   served: ServedRequest,
   { status, spans, timeMs }: { status: number; spans: RequestSpans | null; timeMs: number },
 ): void {
   const { requestId, operation, head, notes, durationMs, receivedBytes, sentBytes } = served;
-  // The trace and the console would otherwise show mostly themselves.
+  // Skip admin API calls, or the trace and the console would mostly show their own polling.
   if (notes.service === 'admin') return;
   if (notes.service === undefined) log.count(status, served.turnAroundMs, receivedBytes, sentBytes);
   if (spans === null) return;
@@ -34,12 +34,12 @@ export function logRequest(
   });
 }
 
-/** Counts a rejection by an admission queue, for `status` and the alert. Rate limits do not count. */
+/** Counts an admission queue rejection for `status` and alerts. Rate limits are excluded. */
 export function countRejection(
   { requestLog, metrics }: { readonly requestLog: RequestLog; readonly metrics: RequestMetrics },
   { detail }: StoreError,
 ): void {
-  // The share of one sender has a suffix.
+  // Match by prefix, because the name of a per-sender limit has a suffix.
   const limit = ADMISSION_LIMITS.find((name) => String(detail['limit']).startsWith(name));
   if (limit === undefined) return;
   requestLog.noteRejection(limit);

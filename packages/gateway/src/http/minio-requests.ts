@@ -1,4 +1,4 @@
-/** The paths beside S3 that the probes and tools of MinIO use. See docs/from-minio.md. */
+/** Path prefix of MinIO's health probes and admin API. See docs/from-minio.md. */
 import type { RequestHead, S3Response } from '@azimuth/s3-protocol';
 
 export const MINIO_PATH = '/minio/';
@@ -17,11 +17,11 @@ const PROBES = new Map<string, (health: GatewayHealth) => boolean>([
 ]);
 
 /**
- * Returns null for a request of S3. A bucket may have the name `minio`, so a probe must be
- * unsigned, and a call of the admin API must come from the library of `mc admin`. The owner of that
- * bucket can then neither answer probes nor receive such calls.
+ * Handles MinIO health probes and admin calls, or returns null for an S3 request. A bucket may be
+ * named `minio`, so probes must be unsigned and admin calls must have the `mc admin` user agent.
+ * That bucket's owner can then neither spoof probes nor receive admin calls.
  */
-export function answerMinioRequest(head: RequestHead, health: GatewayHealth): S3Response | null {
+export function handleMinioRequest(head: RequestHead, health: GatewayHealth): S3Response | null {
   const { method, rawPath, key, query, headers } = head;
   if (key === null || rawPath !== MINIO_PATH + key) return null;
   const probe = PROBES.get(key);
@@ -31,7 +31,7 @@ export function answerMinioRequest(head: RequestHead, health: GatewayHealth): S3
   }
   const isSigned = headers.has('authorization') || [...query.keys()].some(isSignature);
   if (isSigned || (method !== 'GET' && method !== 'HEAD')) return null;
-  // A 200 would tell a script that it may stop this server.
+  // Reject MinIO's maintenance probe: a 200 would tell a script that it may stop this server.
   if ((query.get('maintenance') ?? 'false') !== 'false')
     return notImplemented('Use `azimuth zone maintenance start ZONE --wait`.');
   return { status: probe(health) ? 200 : 503, headers: { 'content-length': '0' } };
@@ -41,7 +41,7 @@ function isSignature(parameter: string): boolean {
   return /^(?:x-amz-)?signature$/i.test(parameter);
 }
 
-/** MinIO's tools read errors as JSON. */
+/** Builds a 501 response in JSON, the error format that MinIO's tools expect. */
 function notImplemented(Message: string): S3Response {
   const text = JSON.stringify({ Code: 'NotImplemented', Message });
   return {

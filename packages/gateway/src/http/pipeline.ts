@@ -28,7 +28,7 @@ import {
 import type { RequestHead, S3Error, S3Response } from '@azimuth/s3-protocol';
 
 import { charged, chargedHeaders } from '../s3/bucket-access';
-import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
+import { handlePreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
 import type { Operation, OperationContext } from '../s3/operation';
 import { isRefused } from '../s3/operations';
 import type { RefusedOperation } from '../s3/operations';
@@ -56,7 +56,7 @@ import { awaitRecentView } from './limits/await-recent-view';
 import { isStuckOnMetadata } from './limits/is-stuck-on-metadata';
 import { Listeners } from './limits/listeners';
 import { countRejection, logRequest } from './log-request';
-import { answerMinioRequest, MINIO_PATH } from './minio-requests';
+import { handleMinioRequest, MINIO_PATH } from './minio-requests';
 import type { GatewayHealth } from './minio-requests';
 import { concealMissing, requireOperationAccess, requireSameAccess } from './request-access';
 import type { AccessAttempt } from './request-access';
@@ -66,32 +66,32 @@ import type { RequestIds } from './request-id';
 import type { RequestMetrics } from './request-metrics';
 import { RequestSpans } from './request-spans';
 import { ResponseKeepAlive } from './response-keep-alive';
-import { clientGone, endAnswer, writeResponse } from './response-writer';
+import { clientGone, endResponse, writeResponse } from './response-writer';
 import { notImplemented, routeRequest } from './router';
 import { formatPositions, witnessedMetadata } from './witnessed-metadata';
 
 export interface PipelineOptions {
   readonly operations: ReadonlyMap<string, Operation | RefusedOperation>;
   readonly context: OperationContext;
-  readonly leaders: Pick<LeaderWatch, 'silentMs' | 'noteRequests'>;
+  readonly leaders: Pick<LeaderWatch, 'unresponsiveMs' | 'noteRequests'>;
   readonly authenticator: Authenticator;
   readonly authorizer: Authorizer;
   /** Serves IAM, STS, KMS and the admin API. */
   readonly queryApi: Pick<QueryApi, 'serve'>;
-  /** Where a browser that has reached this host finds the console; null when there is none. */
+  /** Returns the console URL for a browser that reached S3 at `host`, or null if there is none. */
   readonly consoleUrlOf: (host: string) => string | null;
   readonly health: GatewayHealth;
   readonly requestLog: RequestLog;
-  /** Domains under which buckets are subdomains. */
+  /** Base domains for virtual-hosted-style requests (`bucket.domain`). */
   readonly domains: readonly string[];
-  /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` are believed. */
+  /** Proxies whose `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted. */
   readonly trustedProxies: IpRanges;
   /** Value of `x-amz-id-2`. It names this gateway and reveals nothing else. */
   readonly hostId: string;
   readonly requestIds: RequestIds;
   readonly admission: AdmissionControl;
   readonly minimumProgress: MinimumProgress;
-  /** Adds `x-azimuth-log-positions` to answers, for checks of histories. */
+  /** Adds `x-azimuth-log-positions` to responses, for consistency checkers. */
   readonly tellsLogPositions: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -132,15 +132,15 @@ export class Pipeline {
   }
 
   /**
-   * True while this gateway cannot reach the leader of `root`, or another leader that others can
-   * reach. Clients should then use another gateway.
+   * True while this gateway is partitioned from the root Raft group's leader, or from another
+   * leader that other nodes can reach. Clients should then use another gateway.
    */
   get isCutOff(): boolean {
-    return this.#options.context.view.ageMs() > CUT_OFF_AGE_MS || this.#isLeaderSilent;
+    return this.#options.context.view.ageMs() > CUT_OFF_AGE_MS || this.#isLeaderUnresponsive;
   }
 
-  get #isLeaderSilent(): boolean {
-    return this.#options.leaders.silentMs() > CUT_OFF_AGE_MS;
+  get #isLeaderUnresponsive(): boolean {
+    return this.#options.leaders.unresponsiveMs() > CUT_OFF_AGE_MS;
   }
 
   /** Aborts every request in flight and tells the clients to try another gateway. */
@@ -151,8 +151,8 @@ export class Pipeline {
   }
 
   /**
-   * Disconnects the S3 requests whose credential was revoked, or an upload that a thief holds open
-   * could commit after the recovery. Endless operations and admin calls check their own access.
+   * Disconnects S3 requests whose credential was revoked, so that an upload held open with a stolen
+   * key cannot commit later. Event streams and admin calls recheck their own access.
    */
   endRevokedRequests(): void {
     const { authenticator, operations } = this.#options;
@@ -163,32 +163,36 @@ export class Pipeline {
     }
   }
 
-  /** Call it before a drain, which would wait for them in vain. */
+  /** Ends all event streams. Call it before draining, because they never finish on their own. */
   endListeners(): void {
     this.#listeners.close();
   }
 
   /**
-   * While this gateway is cut off from the metadata, ends the requests that wait, so that their
-   * clients find another gateway. Writes may wait longer, because an aborted write does not tell
-   * the client whether it took effect. An upload that still receives bytes does not count as
-   * waiting, so it survives the election of a leader. Returns true when it has ended a request.
+   * Aborts stalled requests while this gateway is partitioned from the metadata, so that clients
+   * fail over. Writes wait longer, because an aborted write has an unknown outcome. An upload that
+   * still receives bytes is not stalled, so it survives a leader election. Returns true if it
+   * aborted any request.
    */
   endStuckRequests(): boolean {
     if (!this.isCutOff) return false;
     const nowMs = this.#options.clock.monotonicMs();
-    const silentMs = Math.max(this.#options.context.view.ageMs(), this.#options.leaders.silentMs());
+    const unresponsiveMs = Math.max(
+      this.#options.context.view.ageMs(),
+      this.#options.leaders.unresponsiveMs(),
+    );
     let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
-      // Operators need an answer most of all now, and their calls have deadlines of their own.
+      // Spare admin calls: operators need them most in an outage, and they have their own
+      // deadlines.
       if (notes.service === 'admin') continue;
       if (body.receivedBytes !== exchange.progressBytes) {
         exchange.progressBytes = body.receivedBytes;
         exchange.progressMs = nowMs;
       }
       const waitedMs = nowMs - exchange.progressMs;
-      const isStuck = !response.headersSent && isStuckOnMetadata(request, waitedMs, silentMs);
+      const isStuck = !response.headersSent && isStuckOnMetadata(request, waitedMs, unresponsiveMs);
       if (isStuck) abort.abort(noQuorum());
       hasEnded ||= isStuck;
     }
@@ -229,11 +233,11 @@ export class Pipeline {
       client: null,
       principal: ANONYMOUS,
       signature: null,
-      answer: null,
-      answeredMs: startedMs,
+      result: null,
+      respondedMs: startedMs,
       keepAlive: null,
     };
-    // Connections are often reset. Without listeners, the error would end the process.
+    // Connection resets are common, and an unhandled `error` event would crash the process.
     request.on('error', ignore);
     response.on('error', ignore);
     response.on('close', () => {
@@ -243,14 +247,14 @@ export class Pipeline {
     this.#options.metrics.inFlight.set(this.#inFlight.size);
     let sentBytes = 0;
     try {
-      sentBytes = await this.#answer(exchange);
-      if (body.isComplete || !canKeepConnection(exchange)) endAnswer(response);
+      sentBytes = await this.#respond(exchange);
+      if (body.isComplete || !canKeepConnection(exchange)) endResponse(response);
     } catch (error) {
-      // The headers are sent. Only a closed connection can tell that the answer is incomplete.
+      // The headers are already sent, so only closing the connection can signal the failure.
       response.destroy();
       this.#logFailure(exchange, toS3Error(error));
     } finally {
-      // Reading the rest of a refused body may take long, so the request no longer counts.
+      // Release the request's permits before draining a rejected body, which may take long.
       leave();
       exchange.ticket.release();
       this.#options.metrics.inFlight.set(this.#inFlight.size);
@@ -260,7 +264,7 @@ export class Pipeline {
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
   }
 
-  /** Only these keep Raft alert. An open console polls all day, and needs no quick failover. */
+  /** Counts S3 requests, which keep Raft groups active. Console polling lets them quiesce. */
   #countS3Requests(change: 1 | -1): void {
     this.#s3Requests += change;
     this.#options.leaders.noteRequests(this.#s3Requests);
@@ -269,7 +273,7 @@ export class Pipeline {
   #record(exchange: Exchange, startedMs: number, sentBytes: number): void {
     const { clock, metrics, logger, boundary, onServed } = this.#options;
     const { request, requestId, response, operation, head, client } = exchange;
-    const { principal, signature, notes, answer } = exchange;
+    const { principal, signature, notes, result } = exchange;
     const { receivedBytes } = exchange.body;
     const durationMs = clock.monotonicMs() - startedMs;
     const status = response.destroyed ? 0 : response.statusCode;
@@ -282,7 +286,7 @@ export class Pipeline {
       'request served',
     );
     if (head === null || client === null) return;
-    const turnAroundMs = exchange.answeredMs - startedMs;
+    const turnAroundMs = exchange.respondedMs - startedMs;
     const served = {
       request,
       requestId,
@@ -292,7 +296,7 @@ export class Pipeline {
       signature,
       client,
       notes,
-      answer,
+      result,
       durationMs,
       turnAroundMs,
       receivedBytes,
@@ -316,14 +320,14 @@ export class Pipeline {
     return abort;
   }
 
-  /** Handles the request and sends the answer. An error before the first byte is answered too. */
-  async #answer(exchange: Exchange): Promise<number> {
+  /** Handles the request and sends the response, or an error. Returns the body bytes sent. */
+  async #respond(exchange: Exchange): Promise<number> {
     try {
-      const answer = await this.#handle(exchange);
-      return await this.#write(exchange, answer);
+      const result = await this.#handle(exchange);
+      return await this.#write(exchange, result);
     } catch (error) {
       if (exchange.response.headersSent && exchange.keepAlive?.hasBegun !== true) throw error;
-      // The reason of the abort is more exact than the errors that follow from it.
+      // Prefer the abort reason, which is more precise than the errors it causes.
       const { signal } = exchange.abort;
       const s3Error = toS3Error(signal.aborted && !isBug(error) ? signal.reason : error);
       exchange.notes.errorCode = s3Error.code;
@@ -338,15 +342,15 @@ export class Pipeline {
     const { request } = exchange;
     const { method = '', url = '', rawHeaders } = request;
     const parse = (): RequestHead => parseRequestHead({ method, url, rawHeaders }, domains);
-    // Also under overload, or a liveness probe would have a busy server killed.
+    // Serve health probes before admission control, or overload would fail a liveness probe.
     const belowMinio = url.startsWith(MINIO_PATH) ? parse() : null;
-    const ofMinio = belowMinio && answerMinioRequest(belowMinio, this.#options.health);
+    const ofMinio = belowMinio && handleMinioRequest(belowMinio, this.#options.health);
     if (ofMinio) {
       exchange.operation = 'Minio';
       return Promise.resolve(ofMinio);
     }
     const head = belowMinio ?? parse();
-    // Check this before any work: under overload, a refusal must cost almost nothing.
+    // Shed load before doing any work: under overload, a rejection must cost almost nothing.
     if (!isControlPlane(head)) this.#admission.data.requireAny();
     const client = clientFacts(request, head.headers, trustedProxies);
     exchange.head = head;
@@ -354,7 +358,7 @@ export class Pipeline {
     if (method === 'OPTIONS') {
       exchange.operation = 'Preflight';
       exchange.ticket.admit(ANONYMOUS);
-      return answerPreflight(head, context.view);
+      return handlePreflight(head, context.view);
     }
     if (exchange.session !== undefined)
       this.#options.authenticator.vouchFor(head, exchange.session);
@@ -382,7 +386,7 @@ export class Pipeline {
     const authenticated = await authenticator.authenticate(head, nowMs);
     const operationName = routeRequest(head);
     const operation = operations.get(operationName);
-    // Set it only now, so that only names of the API become label values.
+    // Set only after routing, so that only known operation names become metric label values.
     exchange.operation = operationName;
     const { principal, signature } = authenticated;
     exchange.principal = principal;
@@ -393,7 +397,7 @@ export class Pipeline {
     if (principal.kind !== 'anonymous') await ticket.acquireCpu(operationName);
     const { method, bucket, key, query, rawQuery, headers } = head;
     const { signal } = exchange.abort;
-    // Known fields come first: V8 takes 3 µs for fields after a spread, and almost nothing here.
+    // Spread last: V8 takes 3 µs to add fields after a spread, and almost nothing before one.
     const facts = { nowMs, headers, query, signature, ...client };
     const attempt = { operation: operationName, head, principal, facts, signal };
     const { bucketRecord, decision } = await requireOperationAccess(attempt, authorizer, context);
@@ -453,9 +457,9 @@ export class Pipeline {
   ): Promise<S3Response> {
     exchange.spans?.admit();
     try {
-      let answer = await operation.handle(s3Request, attributed(context, exchange, s3Request));
-      if (operation.isEndless === true) answer = this.#guard(answer, exchange, attempt, s3Request);
-      return charged(answer, s3Request);
+      let result = await operation.handle(s3Request, attributed(context, exchange, s3Request));
+      if (operation.isEndless === true) result = this.#guard(result, exchange, attempt, s3Request);
+      return charged(result, s3Request);
     } catch (error) {
       throw await concealMissing(error, attempt, s3Request.access, s3Request.bucketRecord);
     } finally {
@@ -464,13 +468,13 @@ export class Pipeline {
   }
 
   #guard(
-    answer: S3Response,
+    result: S3Response,
     { ticket, abort }: Exchange,
     attempt: AccessAttempt,
     { bucketRecord }: S3Request,
   ): S3Response {
     const requireAccess = () => requireSameAccess(attempt, bucketRecord, this.#options);
-    return this.#listeners.guard(answer, { sender: ticket.sender, abort, requireAccess });
+    return this.#listeners.guard(result, { sender: ticket.sender, abort, requireAccess });
   }
 
   #noteIgnored(name: string, { accountId }: Principal): void {
@@ -486,7 +490,7 @@ export class Pipeline {
     return { ...context, metadata };
   }
 
-  /** Serves the requests that are not for S3. Their signature covers a small body. */
+  /** Serves an IAM, STS, KMS or admin API request, whose signature covers a small body. */
   #handleQuery(
     exchange: Exchange,
     head: RequestHead,
@@ -514,7 +518,7 @@ export class Pipeline {
     });
   }
 
-  /** The headers of every response to this request. */
+  /** Returns the headers common to success and error responses: ids, server and CORS. */
   async #headersOf({ requestId, head, abort }: Exchange): Promise<Record<string, string>> {
     const { view } = this.#options.context;
     return {
@@ -526,40 +530,40 @@ export class Pipeline {
     };
   }
 
-  async #write(exchange: Exchange, answer: S3Response): Promise<number> {
+  async #write(exchange: Exchange, result: S3Response): Promise<number> {
     const { request, response, body, ticket, keepAlive } = exchange;
     const { clock } = this.#options;
     ticket.releaseCpu();
-    exchange.answer = answer;
-    exchange.answeredMs = clock.monotonicMs();
-    if (keepAlive?.hasBegun === true) return keepAlive.finish(answer);
+    exchange.result = result;
+    exchange.respondedMs = clock.monotonicMs();
+    if (keepAlive?.hasBegun === true) return keepAlive.finish(result);
     const baseHeaders = await this.#headersOf(exchange);
     const { positions } = exchange;
     if (positions !== null && positions.length > 0) {
       baseHeaders['x-azimuth-log-positions'] = formatPositions(positions);
     }
-    if (this.#sendsElsewhere(answer.status) || (!body.isComplete && !canKeepConnection(exchange))) {
+    if (this.#shouldFailOver(result.status) || (!body.isComplete && !canKeepConnection(exchange))) {
       baseHeaders['connection'] = 'close';
     }
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, ticket });
+    return writeResponse(response, result, { isHead, baseHeaders, clock, ticket });
   }
 
   /**
-   * Closes the connection, so that the retry reaches another gateway. A gateway that lost its watch
-   * will refuse the retry too. One that cannot reach one of several leaders still serves some keys,
-   * but requests for the other keys on a kept connection would all have to wait.
+   * Whether to close the connection, so that the client retries at another gateway. A gateway that
+   * lost its root watch would reject the retry too. One that cannot reach one Raft leader still
+   * serves some keys, but requests for the others would stall on a keep-alive connection.
    */
-  #sendsElsewhere(status: number): boolean {
-    return this.#isLeaderSilent || (status === 503 && this.isCutOff);
+  #shouldFailOver(status: number): boolean {
+    return this.#isLeaderUnresponsive || (status === 503 && this.isCutOff);
   }
 
   #errorResponse(exchange: Exchange, error: S3Error): S3Response {
     const { status } = error;
-    // Clients take the region to sign for from this header, not from the document (G-2).
-    const isRegionAsked = exchange.head?.bucket != null && (status === 400 || status === 403);
+    // Clients read the signing region from `x-amz-bucket-region`, not from the error body (G-2).
+    const needsRegion = exchange.head?.bucket != null && (status === 400 || status === 403);
     const region = { 'x-amz-bucket-region': this.#options.context.region };
-    const headers = isRegionAsked ? { ...error.headers, ...region } : error.headers;
+    const headers = needsRegion ? { ...error.headers, ...region } : error.headers;
     if (exchange.request.method === 'HEAD' || status === 304) return { status, headers };
     const document = errorDocument(error, {
       resource: resourceOf(exchange),
@@ -570,14 +574,14 @@ export class Pipeline {
     return { status, headers, body: { kind: 'xml', document } };
   }
 
-  /** Keeps the connection of a refused request if the rest of its body arrives soon. */
+  /** Drains a rejected request's body to reuse the connection, or closes it if that fails. */
   async #readRest({ request, response, body, client }: Exchange): Promise<void> {
-    // Send the answer now. Only its end waits for the rest of the body.
+    // Send the response headers now, and end the response once the body is drained.
     response.flushHeaders();
     const endWait = this.#admission.awaitBody(body, client?.sourceIp ?? '');
     const isRead = await body.discard(DISCARDED_BODY_BYTES_MAX);
     endWait();
-    endAnswer(response);
+    endResponse(response);
     if (!isRead) request.socket.destroySoon();
   }
 
@@ -601,10 +605,10 @@ export class Pipeline {
 }
 
 export function ignore(): void {
-  // We act on the 'close' event that follows.
+  // Stream errors are handled through the `close` event that follows them.
 }
 
-/** True when a person has typed the address of the endpoint. No S3 client asks for HTML. */
+/** True if a browser opened the endpoint's root URL. No S3 client requests HTML. */
 function isBrowserVisit({ method, rawPath, bucket, rawQuery, headers }: RequestHead): boolean {
   if (bucket !== null || rawPath !== '/' || method !== 'GET' || rawQuery.length > 0) return false;
   return !headers.has('authorization') && headers.get('accept')?.includes('text/html') === true;

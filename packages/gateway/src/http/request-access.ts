@@ -18,11 +18,11 @@ import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { withoutIgnoredAcl } from '../s3/acl/ignored-acl';
 import type { OperationContext } from '../s3/operation';
-import { atTime, pastOf } from '../s3/past-time';
+import { atTime, parsePointInTime } from '../s3/point-in-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
-/** Their NoSuchKey is about the source object. They conceal it themselves (P-3). */
+/** Operations whose NoSuchKey refers to the copy source. They mask that error themselves (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
 
@@ -35,12 +35,11 @@ export interface AccessAttempt {
   readonly signal: AbortSignal;
 }
 
-/** The result of the authorization. The operation uses these values without another lookup. */
+/** What authorization looked up, so that the operation acts on the same bucket and version. */
 export type GrantedAccess = Pick<S3Request, 'bucketRecord' | 'decision'>;
 
 /**
- * Requires every permission that the operation needs. Awaits nothing when the answer is already
- * known.
+ * Checks every permission that the operation needs, without awaiting synchronous decisions.
  *
  * @throws S3Error AccessDenied; NoSuchBucket, which every caller may learn.
  */
@@ -58,8 +57,12 @@ export async function requireOperationAccess(
   const versionId = head.query.get('versionId') ?? null;
   const locate = (): ObjectLocation => {
     const bucket = required(bucketRecord, 'bucket');
-    const past = pastOf(bucket, { headers: head.headers, principal: attempt.principal }, AT_HEADER);
-    return atTime(locateObject(bucket, required(head.key, 'key'), context), past);
+    const asOf = parsePointInTime(
+      bucket,
+      { headers: head.headers, principal: attempt.principal },
+      AT_HEADER,
+    );
+    return atTime(locateObject(bucket, required(head.key, 'key'), context), asOf);
   };
   const decision = decisionOn(locate, { versionId, signal }, context);
   const upload = (): Promise<UploadRecord | null> =>
@@ -72,17 +75,17 @@ export async function requireOperationAccess(
     if (pending !== undefined) await pending;
   }
   if (attempt.principal.kind === 'anonymous') {
-    await requireChance(attempt, bucketRecord, authorizer);
+    await requirePossibleAccess(attempt, bucketRecord, authorizer);
   }
   return { bucketRecord, decision };
 }
 
 /**
- * Authenticates and authorizes a request again, with the present keys and policies, while its
- * answer goes on. A signature in a header does not age. A presigned URL and a session expire.
+ * Re-authenticates and re-authorizes a streaming request against the current keys and policies.
+ * Presigned URLs and sessions can expire meanwhile, but a header signature does not.
  *
- * @param bucket the one that the request was first granted
- * @throws S3Error as for a new request; NoSuchBucket also when another bucket has the name now.
+ * @param bucket the bucket that the request was first authorized for
+ * @throws S3Error as for a new request; NoSuchBucket also if the bucket was recreated.
  */
 export async function requireSameAccess(
   attempt: AccessAttempt,
@@ -101,7 +104,7 @@ export async function requireSameAccess(
     throw new S3Error('NoSuchBucket', { BucketName: head.bucket ?? '' });
 }
 
-/** Returns undefined when the access is known to be allowed, without a wait. */
+/** Requires one permission. Returns undefined if it is granted synchronously. */
 function requireAccess(
   { action, conditions }: RequiredAccess,
   target: AccessTarget,
@@ -123,10 +126,10 @@ function requireAccess(
 }
 
 /**
- * Refuses an anonymous caller before the body is parsed, when no rule can allow any action on the
- * bucket. The names in the body are authorized after parsing.
+ * Rejects an anonymous caller before the body is parsed, if no rule could allow any action that the
+ * body may request. The keys in the body are authorized after parsing.
  */
-async function requireChance(
+async function requirePossibleAccess(
   { operation, head, principal, facts }: AccessAttempt,
   bucket: BucketRecord | null,
   authorizer: Authorizer,

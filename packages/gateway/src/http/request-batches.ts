@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** In a larger batch, requests would take their permits too late for a refusal. */
+/** Limit on a request batch. A larger one would delay admission, and with it load shedding. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {
@@ -10,9 +10,9 @@ interface Batch {
 }
 
 /**
- * Lets the requests that arrive in one round of the event loop begin together. They then take turns
- * at each `await`, so every step runs for all of them while its code is in the processor's caches.
- * A request alone waits for no time, only for the end of the round.
+ * Starts the requests that arrive in one event loop iteration together. They then interleave at
+ * each `await`, so every step runs for all of them while its code is in the CPU caches. A lone
+ * request waits only for the end of the iteration.
  *
  * @see Larus and Parkes, "Using Cohort Scheduling to Enhance Server Performance", 2002
  */
@@ -24,7 +24,7 @@ export class RequestBatches {
     this.#clock = clock;
   }
 
-  /** Resolves at the end of this round, or when the batch is full. Callers keep their order. */
+  /** Resolves, in call order, when this event loop iteration ends or the batch is full. */
   join(): Promise<void> {
     const batch = (this.#open ??= this.#create());
     batch.size += 1;

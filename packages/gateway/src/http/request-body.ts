@@ -53,7 +53,7 @@ export function openRequestBody(
   if (!isStreamed && (contentLength === undefined || contentLength === '0')) {
     if (payload.kind === 'hashed' && payload.sha256Hex !== EMPTY_SHA256) {
       const mismatch = hashMismatch(payload.sha256Hex, EMPTY_SHA256);
-      // An operation that needs a body must first report the missing length, so fail later.
+      // Without Content-Length, defer the mismatch: MissingContentLength takes precedence.
       if (contentLength !== undefined) throw mismatch;
       return { ...ABSENT_BODY, source: { readInto: () => Promise.reject(mismatch) } };
     }
@@ -67,7 +67,7 @@ export function openRequestBody(
   };
 }
 
-/** Fails when more than `bytesMax` bytes arrive. */
+/** Wraps a source so that reading fails after more than `bytesMax` bytes. */
 export function limitedSource(inner: ByteSource, bytesMax: number): ByteSource {
   return {
     readInto(sink: ByteSink): Promise<void> {
@@ -81,7 +81,7 @@ export function limitedSource(inner: ByteSource, bytesMax: number): ByteSource {
   };
 }
 
-/** Hashes the bytes that pass. Fails at the end if the client has signed another hash. */
+/** Wraps a source to verify the signed SHA-256 payload hash at the end of the body. */
 function hashedSource(inner: ByteSource, expectedHex: string): ByteSource {
   return {
     async readInto(sink: ByteSink): Promise<void> {
@@ -105,7 +105,7 @@ function hashMismatch(expectedHex: string, actualHex: string): S3Error {
 
 function parseLength(text: string | undefined): number {
   if (text === undefined) throw new S3Error('MissingContentLength');
-  // A number of 15 digits is exact, and every limit of S3 is far lower.
+  // Up to 15 digits fit a double exactly, and every S3 size limit is far lower.
   if (!/^\d{1,15}$/.test(text)) {
     throw new S3Error('InvalidArgument', { ArgumentName: 'Content-Length', ArgumentValue: text });
   }

@@ -18,18 +18,18 @@ export interface RequestMeasure {
 
 export type RequestMetrics = ReturnType<typeof createRequestMetrics>;
 
-/** Rate, errors and duration of every S3 operation. Label sets are looked up only once. */
+/** Creates rate, error and duration metrics per S3 operation. Label lookups are memoized. */
 export function createRequestMetrics(registry: Registry) {
   const { counter, gauge } = metricsIn(registry, 'azimuth_s3_');
   const requests = counter(
     'requests_total',
-    'Requests answered, by operation and HTTP status (0: the client went away).',
+    'Requests served, by operation and HTTP status (0: the client disconnected).',
     'operation',
     'status',
   );
   const duration = new Histogram({
     name: 'azimuth_s3_request_duration_seconds',
-    help: 'From the last header byte of the request to the last byte of the answer.',
+    help: 'From the last header byte of the request to the last byte of the response.',
     labelNames: ['operation'],
     buckets: SECONDS_BUCKETS,
     registers: [registry],
@@ -51,7 +51,7 @@ export function createRequestMetrics(registry: Registry) {
     'Requests that got SlowDown from an admission queue, by the setting that bounds it.',
     'limit',
   );
-  // `increase()` misses the first burst of a series that did not exist before it.
+  // Start at zero: PromQL's `increase()` misses the first increments of a new series.
   for (const limit of ADMISSION_LIMITS) rejections.inc({ limit }, 0);
   return {
     rejections,

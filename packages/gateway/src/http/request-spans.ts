@@ -5,7 +5,7 @@ import type { OperationContext } from '../s3/operation';
 
 /** Measures where one request spends its time, for `azimuth cluster trace`. */
 export class RequestSpans {
-  /** In ms by name. The names are ours, so there are only a few. */
+  /** Total ms by span name. The set of names is small and fixed. */
   readonly durations = new Map<string, number>();
   readonly #clock: Clock;
   readonly #startedMs: number;
@@ -15,12 +15,12 @@ export class RequestSpans {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** Ends the time of the signature, the permissions and the wait for a CPU permit. */
+  /** Ends the `admission` span: authentication, authorization and the wait for a CPU permit. */
   admit(): void {
     addTo(this.durations, 'admission', this.#clock.monotonicMs() - this.#startedMs);
   }
 
-  /** Returns a context whose calls count. A transfer includes the waits for the client. */
+  /** Returns a context that times metadata calls and transfers, including waits for the client. */
   watch(context: OperationContext): OperationContext {
     const { metadata: inner, dataPath: path } = context;
     const metadata: OperationContext['metadata'] = {

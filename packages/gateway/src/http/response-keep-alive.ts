@@ -6,7 +6,7 @@ import { XML_DECLARATION } from '@azimuth/s3-protocol';
 import type { S3Response } from '@azimuth/s3-protocol';
 
 const INTERVAL_MS = 5_000;
-/** nginx would otherwise buffer the whitespace, and its own client would time out. */
+/** Early response headers. They stop nginx from buffering the keep-alive whitespace. */
 const HEADERS = { 'content-type': 'application/xml', 'x-accel-buffering': 'no' };
 
 /**
@@ -47,11 +47,11 @@ export class ResponseKeepAlive {
     this.#cancelTimer();
   }
 
-  /** Sends the document of the result or the error. Returns the size of the body in bytes. */
+  /** Sends the final result or error document. Returns the total body size in bytes. */
   finish({ status, body }: S3Response): number {
     assert(body?.kind === 'xml', 'a long operation responds with a document');
     this.#write(body.document.slice(XML_DECLARATION.length));
-    // Metrics and traces read this field, and must count a failure as one.
+    // A 200 is already sent. Record the real status for metrics and traces.
     this.#response.statusCode = status;
     return this.#sentBytes;
   }

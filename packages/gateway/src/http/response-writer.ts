@@ -11,8 +11,8 @@ import { HttpConnection } from './connections/http-connection';
 import { limitTlsWrites } from './connections/limit-tls-writes';
 
 /**
- * Bodies up to this size are collected and sent with their headers in one write. So a failure while
- * they are read can still become an error answer.
+ * Response bodies up to this size are buffered and sent with their headers in one write, so a read
+ * failure can still become an error response.
  */
 const SINGLE_WRITE_BYTES_MAX = 64 * 1024;
 /**
@@ -21,31 +21,29 @@ const SINGLE_WRITE_BYTES_MAX = 64 * 1024;
  */
 const JOINED_WRITE_BYTES_MAX = 16 * 1024;
 /**
- * How long a client may take for one piece of a body. The kernel accepts the piece only when a
- * third of the send buffer has drained, which can be more than a megabyte however small the piece
- * is.
+ * Timeout for writing one body chunk to the client. It is long because the kernel accepts even a
+ * small chunk only once a third of the send buffer, possibly over a megabyte, has drained.
  */
 const WRITE_TIMEOUT_MS = 10 * 60_000;
-/** The same while other downloads wait for its admission. They give up a little later. */
+/** Write timeout while other downloads queue for a permit. They time out slightly later. */
 const CONTENDED_WRITE_TIMEOUT_MS = 40_000;
 const CONTENTION_CHECK_MS = 2_000;
 const READ_GRACE_MS = 30_000;
 
 export interface ResponseOptions {
   readonly isHead: boolean;
-  /** Headers of every answer: ids and server. */
+  /** Headers common to every response, such as request ids and `Server`. */
   readonly baseHeaders: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly ticket: { readonly isBlockingOthers: boolean };
 }
 
 /**
- * Sends an answer up to its last byte, but does not end it, because the rest of the request may
- * have to be read first. Returns the number of body bytes.
+ * Writes a complete response but does not end it, because the request body may have to be drained
+ * first. Returns the number of body bytes.
  *
- * @throws S3Error InvalidArgument when a header (from a `response-*` parameter) holds a line end;
- *   what the body's `write` throws; StoreError CANCELLED when the client is gone or reads too
- *   slowly.
+ * @throws S3Error InvalidArgument when a header (from a `response-*` parameter) has a line break;
+ *   errors of the body's `write`; StoreError CANCELLED when the client is gone or too slow.
  */
 export async function writeResponse(
   target: ServerResponse,
@@ -60,7 +58,7 @@ export async function writeResponse(
     return 0;
   }
   if (body === undefined) {
-    // A HEAD answer has the length of the GET answer. The operation may have set it already.
+    // A HEAD response carries the GET's Content-Length, which only the operation can set.
     if (!options.isHead) headers['content-length'] ??= '0';
     writeHead(target, status, headers);
     return 0;
@@ -107,14 +105,14 @@ export async function writeResponse(
   return body.sizeBytes;
 }
 
-/** Ends an answer. A client that does not read it holds its connection only for a limited time. */
-export function endAnswer(target: ServerResponse): void {
+/** Ends a response, with a socket timeout in case the client never reads it. */
+export function endResponse(target: ServerResponse): void {
   target.end();
   const { socket } = target;
   if (socket === null || unsentBytesOf(socket) === 0) return;
-  // Node closes the connection when no byte moves for this time.
+  // Node closes the socket after this long without activity.
   socket.setTimeout(READ_GRACE_MS);
-  // Run this before Node sets the timeout for the wait until the next request.
+  // Clear the timeout before Node's own `finish` listener sets the keep-alive timeout.
   target.prependOnceListener('finish', () => socket.setTimeout(0));
 }
 
@@ -135,7 +133,7 @@ async function collect(body: Extract<ResponseBody, { kind: 'bytes' }>): Promise<
   return bytes;
 }
 
-/** Sends the headers with the first byte, so that a failure before it can still be answered. */
+/** Returns a body sink that defers the headers to the first byte, so early errors get a status. */
 function socketSink(target: ServerResponse, start: () => void, options: ResponseOptions): ByteSink {
   let isStarted = false;
   return limitTlsWrites(target.req.socket, (chunk, hasMore) => {
@@ -144,7 +142,7 @@ function socketSink(target: ServerResponse, start: () => void, options: Response
       start();
     }
     if (hasMore === true && !target.destroyed && !target.writableEnded) {
-      // Node joins the writes of one tick, and the wait for the last chunk covers this one.
+      // No need to wait: Node coalesces a tick's writes, and the last chunk's callback covers all.
       target.write(chunk);
       return undefined;
     }
@@ -170,7 +168,7 @@ function socketSink(target: ServerResponse, start: () => void, options: Response
   });
 }
 
-/** Calls `onTimeout` for a write that stalls. Returns the function that ends the watch. */
+/** Calls `onTimeout` if a socket write stalls. Returns a function that cancels the timer. */
 export function watchWrite(
   { clock, ticket }: Pick<ResponseOptions, 'clock' | 'ticket'>,
   onTimeout: () => void,

@@ -16,15 +16,15 @@ interface Route {
   readonly scope: Scope;
   /** Empty for a route without a subresource. */
   readonly subresource: string;
-  /** A request with this header takes this route instead of the one without a header. */
+  /** A header that must be present for this route to match. */
   readonly header?: string;
-  /** A request with this query parameter takes this route instead of the one without it. */
+  /** A query parameter that must be present for this route to match. */
   readonly parameter?: string;
-  /** A request without these parameters is refused. */
+  /** Query parameters whose absence makes a matched request invalid. */
   readonly required?: readonly string[];
 }
 
-/** The operation for each method. */
+/** Operation names by HTTP method. */
 type Methods = Readonly<Record<string, string>>;
 
 const getPut = (name: string): Methods => ({ GET: `Get${name}`, PUT: `Put${name}` });
@@ -133,7 +133,7 @@ function identifiedRoutes([subresource, kind]: readonly [string, string]): Route
   ];
 }
 
-/** A request with only a part number must not reach PutObject, which would replace the object. */
+/** Routes for part uploads. A lone `partNumber` must not reach PutObject and replace the object. */
 function partRoutes(PUT: string, needs?: Needs): Route[] {
   const table = { uploadId: { PUT }, partNumber: { PUT } };
   return routesOf('object', table, { ...needs, required: PART_PARAMETERS });
@@ -147,7 +147,7 @@ export const ROUTES: readonly Route[] = [
     { '': { POST: 'WriteGetObjectResponse' } },
     { header: 'x-amz-request-route' },
   ),
-  // S3 Control.
+  // S3 Control API routes.
   ...routesOf('account', { '': getPutDelete('AccountPublicAccessBlock') }),
   ...routesOf('tags', {
     '': { GET: 'ListTagsForResource', POST: 'TagResource', DELETE: 'UntagResource' },
@@ -171,7 +171,7 @@ const ROUTES_BY_TARGET = groupBy(ROUTES, ({ scope, subresource }) => `${scope} $
 /** `uploadId` and `partNumber` select one API together. In a read, `partNumber` is a filter. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);
 
-/** The parameters that writes and reads of uploads take, by scope or subresource. */
+/** Extra query parameters allowed on writes and multipart reads, by scope or subresource. */
 const PARAMETERS = new Map<string, readonly string[]>([
   ['object', ['versionId']],
   ['tags', ['tagKeys']],
@@ -185,8 +185,8 @@ const PARAMETERS = new Map<string, readonly string[]>([
 const READS_UPLOAD = /^(?:max-parts|part-number-marker|encoding-type|[_\d]+)$/;
 
 /**
- * Signatures, and the headers that presigned URLs carry. S3 leaves other names with `x-` to clients
- * (UG Server access log format).
+ * Query parameters that never select an operation: signatures, headers in presigned URLs, and `x-`
+ * names, which S3 leaves to clients (S3 User Guide, "Server access log format").
  */
 const SELECTS_NOTHING =
   /^(?:(?:x|if|response)-|(?:awsaccesskeyid|signature|expires|cache-control|content-(?:disposition|encoding|language|md5|type))$)/i;
@@ -222,9 +222,9 @@ export function routeRequest(head: RequestHead): string {
 }
 
 /**
- * G-16. An unknown parameter may select a new operation of S3, and we would overwrite or delete
- * the object instead. Clients add cache busters to reads, so these pass. Reads of an upload do not:
- * a new one would get the list of parts as its bytes, as GetPart once did.
+ * Rejects unknown query parameters (G-16). One may select a new S3 operation, and we would
+ * overwrite or delete the object instead. Reads are exempt, because clients add cache busters.
+ * Reads with `uploadId` are not: a new operation would get the ListParts response as its data.
  */
 function refuseUnknownParameters(route: Route, { method, query }: RequestHead): void {
   const { scope, subresource, required = [] } = route;

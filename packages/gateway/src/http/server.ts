@@ -20,14 +20,14 @@ import type { ErrorBoundary } from './error-boundary';
 import type { RequestIds } from './request-id';
 
 export interface ServerOptions {
-  /** All servers of a process share these limits, because they share its descriptors. */
+  /** The connection limiter. All servers in a process share it, as they share file descriptors. */
   readonly connections: OpenConnections;
   readonly logger: Logger;
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
   readonly network: Network;
-  /** Default: that of `network`. */
+  /** Binds the server to its port. Defaults to `network.listen`. */
   readonly listen?: Listen;
   /** Time limit for the whole header section of a request, from its first byte. */
   readonly headersTimeoutMs: number;
@@ -57,31 +57,27 @@ export interface RequestHandler {
 export type GatewayServer = Awaited<ReturnType<typeof startGatewayServer>>;
 
 /**
- * Size of one read of the socket, and the most that we buffer. Further chunks that wait while a
- * body waits for the network would outlive the young generation. Their memory then returns only
- * when the whole heap is marked.
+ * Socket read size and high-water mark. More buffered chunks would outlive V8's young generation
+ * under backpressure, and be freed only by a full GC.
  */
 const SOCKET_BUFFER_BYTES = 64 * 1024;
-/**
- * Limit for request line and headers. The 8 KiB of G-13 for headers alone are checked by the parser
- * of the request head.
- */
+/** Limit for the request line plus headers. S3's 8 KiB header limit (G-13) is checked later. */
 const HEADER_BYTES_MAX = 16 * 1024;
 /**
- * Requests of one connection that wait for their answers. Node begins each one that it reads, and
- * all in one round of the event loop. apt sends 10 at a time, and S3 clients one. A client must
- * expect a close (RFC 9112, section 9.3.2).
+ * Limit on pipelined requests per connection, since Node starts all that it reads in one event loop
+ * iteration. apt sends 10 at a time, S3 clients one. Excess closes the connection, which clients
+ * must expect (RFC 9112, section 9.3.2).
  */
 const PIPELINED_MAX = 16;
 const CONNECTIONS_CHECK_MS_MAX = 5_000;
-/** How many ended connections may wait while their clients are still sending. */
+/** Limit on connections in lingering close, whose clients are still sending. */
 const LINGERING_MAX = 256;
 /**
- * How long such a connection may wait. A client sees the answer to a refused body only if it can
- * send the body in this time.
+ * Timeout for a lingering close. A client that reads only after sending its whole body must finish
+ * in this time to see the rejection.
  */
 const LINGERING_MS_MAX = 30_000;
-/** Time after the drain for the error answers to the aborted requests. */
+/** Grace period after the drain timeout, for sending error responses to the aborted requests. */
 const ABORT_GRACE_MS = 500;
 
 /** Listens for S3 requests and hands them to the handler. */
@@ -94,7 +90,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     return (request: IncomingMessage, response: ServerResponse): void => {
       const connection = open.of(request.socket);
       if (connection === undefined || connection.isRefused) return;
-      if (connection.answers.size >= PIPELINED_MAX) {
+      if (connection.responses.size >= PIPELINED_MAX) {
         connection.isRefused = true;
         dropHttpConnection(request.socket);
         return;
@@ -102,12 +98,12 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
       keepParsing(request.socket);
       const own = request.socket instanceof HttpConnection ? request.socket : null;
       if (isDraining) response.shouldKeepAlive = false;
-      open.beginAnswer(connection, response);
-      own?.beginAnswer(response);
+      open.beginResponse(connection, response);
+      own?.beginResponse(response);
       response.on('finish', () => {
-        open.endAnswer(connection, response);
-        own?.endAnswer(response);
-        // During a drain, end the connection: a kept one would delay `close`.
+        open.endResponse(connection, response);
+        own?.endResponse(response);
+        // During a drain, close the connection: keep-alive would delay `close`.
         if (closing !== null) request.socket.destroySoon();
       });
       serveGuarded(handler, { request, response, expectsContinue }, boundary);
@@ -115,7 +111,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
   };
   server.on('request', serve(false));
   server.on('checkContinue', serve(true));
-  // Clients send unusual expectations. S3 serves such requests as if there were none.
+  // Ignore unknown `Expect` values, as S3 does.
   server.on('checkExpectation', serve(false));
   const lingering = new PreAuthQueue({
     clientsMax: LINGERING_MAX,
@@ -130,7 +126,7 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
   server.on('secureConnection', (socket: Socket) => {
     socket.destroySoon = () => lingeringEnd(socket, lingering);
   });
-  // TLS decrypts into its own buffers.
+  // Only plain HTTP reads into our own buffers, because TLS decrypts into its own.
   const connections = certificate === undefined ? readIntoOwnBuffers(server, wire) : [];
   limitConnections(server, open);
   const port = await (options.listen ?? network.listen)(server, options);
@@ -142,13 +138,13 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
     get isDraining() {
       return isDraining;
     },
-    /** Still accepts connections, but ends each of them after its next answer. */
+    /** Keeps accepting connections, but closes each after its next response. */
     beginDrain() {
       isDraining = true;
     },
     /** Closes the connections that wait for a request. New ones are still accepted. */
     closeIdle: () => open.closeIdle(),
-    /** Applies to new connections. @throws when key and certificate do not fit. */
+    /** Sets the TLS certificate for new connections. @throws if the key does not match it */
     setCertificate(renewed: ServerCertificate) {
       replaceCertificate(server, renewed);
     },
@@ -173,7 +169,7 @@ function keepParsing(socket: Socket): void {
   if (isTlsSocket(socket)) (socket as { _paused?: boolean })._paused = false;
 }
 
-/** A bug in the handler, or in a listener of its request, ends only this connection. */
+/** Runs the handler inside the error boundary, so that a bug closes only this connection. */
 function serveGuarded(
   handler: RequestHandler,
   exchange: { request: IncomingMessage; response: ServerResponse; expectsContinue: boolean },
@@ -190,21 +186,21 @@ function serveGuarded(
   });
 }
 
-/** A bug in a listener of the server, or of one of its sockets, ends only that connection. */
+/** Guards server and socket event listeners, so that a bug closes only one connection. */
 function guardServer(server: Server, boundary: ErrorBoundary): void {
   boundary.guardEvents(server, destroyStreams);
   const guard = (socket: Socket): void => boundary.guardEvents(socket, () => socket.destroy());
   server.on('connection', guard).on('secureConnection', guard);
 }
 
-/** Ends the sockets and requests among the values of an event of the server. */
+/** Destroys the sockets and requests among a server event's arguments. */
 function destroyStreams(values: readonly unknown[]): void {
   for (const value of values) if (value instanceof Readable) value.destroy();
 }
 
 /**
- * Returns a function that repairs a request that Node's parser refused, and serves it. The function
- * returns false when that is not possible.
+ * Returns a `clientError` handler that repairs and serves a request with raw UTF-8 in its target.
+ * The handler returns false if the request cannot be repaired.
  */
 function repairOf(
   server: Server,
@@ -213,7 +209,7 @@ function repairOf(
 ): (error: ParserError, socket: Socket) => boolean {
   const [serveHttp] = server.listeners('secureConnection') as ((http: HttpConnection) => void)[];
   const serve = (http: HttpConnection): void => serveHttp?.call(server, http);
-  /** Node still knows the parsers that refused their requests, and reports a time-out for each. */
+  /** Sockets moved to a new parser. The timeouts that their old parsers report are ignored. */
   const repaired = new WeakSet<Socket>();
   return (error, socket) => {
     if (repaired.has(socket)) return true;
@@ -223,7 +219,7 @@ function repairOf(
     const request = repairedRequest(error, null);
     if (request === null || !isTlsSocket(socket)) return false;
     repaired.add(socket);
-    const last = [...connection.answers].at(-1) ?? null;
+    const last = [...connection.responses].at(-1) ?? null;
     readDecrypted(socket, request, last, { ...options, serve });
     return true;
   };
@@ -244,7 +240,7 @@ function createHttpServer({
     keepAliveTimeout: keepAliveTimeoutMs,
     connectionsCheckingInterval: Math.min(CONNECTIONS_CHECK_MS_MAX, headersTimeoutMs),
     noDelay: true,
-    // The parser of the request head reports a missing Host, with the error that S3 uses.
+    // `parseRequestHead` reports a missing Host header, with S3's error code.
     requireHostHeader: false,
     insecureHTTPParser: false,
   };
@@ -257,10 +253,7 @@ function createHttpServer({
   return server;
 }
 
-/**
- * Checks the limits before any listener sees the connection. A connection above the limits is
- * closed without an answer.
- */
+/** Closes connections over the limits, without a response, before any listener sees them. */
 function limitConnections(server: Server, open: OpenConnections): void {
   const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
   server.removeAllListeners('connection');
@@ -285,15 +278,15 @@ async function drain(
     cancelGrace = clock.schedule(ABORT_GRACE_MS, () => server.closeAllConnections());
   });
   await new Promise((resolve) => server.close(resolve));
-  // A server does not wait for connections that it has not accepted itself.
+  // `server.close` does not wait for sockets that another process accepted and handed over.
   await open.closed();
   cancelDrain();
   cancelGrace();
 }
 
 /**
- * Answers a request that Node's parser refused, but only after the answers to earlier requests. If
- * it overtook one of them, the client would take it for that answer.
+ * Responds to a request that Node's parser rejected, after all earlier pipelined responses.
+ * Otherwise the client would match the error to the wrong request.
  */
 function refuseMalformed(
   error: ParserError,
@@ -301,37 +294,36 @@ function refuseMalformed(
   connection: OpenConnection | undefined,
   options: ServerOptions,
 ): void {
-  // These bytes belong to what was refused already.
+  // Ignore further parse errors on a connection that is already rejected.
   if (connection?.isRefused === true) return;
-  // Go's pool keeps spare connections. Its next request would take our timeout for its answer.
+  // Send nothing on an unused connection: Go's pool would read it as the next request's response.
   const isUnused = socket.bytesRead === 0;
   if (error.code === 'ECONNRESET' || isUnused || !socket.writable || connection === undefined) {
     socket.destroy();
     return;
   }
   connection.isRefused = true;
-  const answer = (): void => answerMalformed(error, socket, options);
-  const last = [...connection.answers].at(-1);
+  const respond = (): void => writeParseError(error, socket, options);
+  const last = [...connection.responses].at(-1);
   if (last === undefined) {
-    answer();
+    respond();
   } else if (last.req.complete) {
-    last.once('finish', answer);
+    last.once('finish', respond);
   } else {
-    // The fault is in the body of the last request, so answer that request, unless its answer has
-    // already begun.
-    const answerLast = (): void => (last.headersSent ? socket.destroySoon() : answer());
-    if (last.socket === null) last.once('socket', answerLast);
-    else answerLast();
+    // The last request's body is malformed. Send the error unless its response has begun.
+    const respondToLast = (): void => (last.headersSent ? socket.destroySoon() : respond());
+    if (last.socket === null) last.once('socket', respondToLast);
+    else respondToLast();
   }
 }
 
-/** Writes an error answer to the socket, because there is no request object to answer. */
-function answerMalformed(
+/** Writes a raw HTTP error response, since an unparsable request has no `ServerResponse`. */
+function writeParseError(
   error: ParserError,
   socket: Socket,
   { hostId, requestIds, logger }: ServerOptions,
 ): void {
-  // The previous answer was the last one on this connection.
+  // The previous response has closed the connection.
   if (!socket.writable) return;
   const s3Error = new S3Error(codeOfParserError(error));
   const { status, code } = s3Error;
@@ -347,9 +339,9 @@ function answerMalformed(
   socket.destroySoon();
 }
 
-/** Methods of S3. The router knows which of them a resource allows. */
+/** The `Allow` header for an unknown HTTP method: every method that S3 uses. */
 const METHODS = 'GET, HEAD, PUT, POST, DELETE, OPTIONS';
-/** A request line whose method the parser does not know. */
+/** Matches a well-formed request line with any method, including ones that Node does not know. */
 const REQUEST_LINE = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]{1,32} \/[^ \r\n]* HTTP\/1\.[01]\r?\n/;
 
 const CODES_OF_PARSER: Readonly<Record<string, S3ErrorCode>> = {
@@ -365,7 +357,7 @@ function codeOfParserError(error: ParserError): S3ErrorCode {
   return lookUp(CODES_OF_PARSER, error.code ?? '') ?? 'BadRequest';
 }
 
-/** Returns the refused line. The packet may begin with a valid request. */
+/** Returns the packet from the rejected line on, skipping any valid request before it. */
 function refusedLine({ rawPacket, bytesParsed = 0 }: ParserError): string {
   const packet = rawPacket?.toString('latin1') ?? '';
   return packet.slice(packet.lastIndexOf('\n', bytesParsed) + 1);

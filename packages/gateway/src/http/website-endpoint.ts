@@ -13,12 +13,12 @@ import {
 } from '@azimuth/s3-protocol';
 import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/s3-protocol';
 
-import { answerPreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
+import { handlePreflight, crossOriginHeaders } from '../s3/headers/cross-origin';
 import type { Operation } from '../s3/operation';
 import { isRefused } from '../s3/operations';
 import { NO_BODY } from '../s3/request';
 import type { S3Request } from '../s3/request';
-import { answerWebsite, pageOf } from '../s3/website/website';
+import { serveWebsite, pageOf } from '../s3/website/website';
 import type { WebsiteObjects } from '../s3/website/website';
 import { clientFacts } from './client-facts';
 import type { ClientFacts } from './client-facts';
@@ -33,7 +33,7 @@ export type WebsiteEndpointOptions = Omit<
   'leaders' | 'authenticator' | 'queryApi' | 'minimumProgress' | 'tellsLogPositions'
 >;
 
-/** The headers of a reader that apply to an object. All others are dropped. */
+/** Website request headers that are passed on to GetObject. All others are dropped. */
 const PASSED_HEADERS: ReadonlySet<string> = new Set([
   'if-match',
   'if-modified-since',
@@ -43,7 +43,7 @@ const PASSED_HEADERS: ReadonlySet<string> = new Set([
 ]);
 const NO_HEADERS: Headers = new Map();
 
-/** One request while the endpoint serves it. */
+/** The state of one website request. */
 interface Visit {
   readonly request: IncomingMessage;
   readonly requestId: string;
@@ -52,11 +52,11 @@ interface Visit {
   /** Null until the request is parsed. */
   head: RequestHead | null;
   client: ClientFacts | null;
-  answer: S3Response | null;
+  result: S3Response | null;
   readonly notes: RequestNotes;
 }
 
-/** The bucket and the key that a request names, and the path below which the keys begin. */
+/** A website request's bucket and key, and the URL path that precedes the key. */
 interface Address {
   readonly bucket: string;
   readonly basePath: string;
@@ -95,7 +95,7 @@ export class WebsiteEndpoint {
       ticket: new AdmissionTicket(this.#options.admission, abort.signal),
       head: null,
       client: null,
-      answer: null,
+      result: null,
       notes: {},
     };
     request.on('error', ignore);
@@ -106,10 +106,10 @@ export class WebsiteEndpoint {
     this.#visits.add(abort);
     let sentBytes = 0;
     try {
-      sentBytes = await this.#answer(visit, response);
+      sentBytes = await this.#respond(visit, response);
       response.end();
     } catch (error) {
-      // The headers are sent. Only a closed connection can tell that the answer is incomplete.
+      // The headers are already sent, so only closing the connection can signal the failure.
       response.destroy();
       if (isBug(error)) boundary.report('request', error, { requestId });
       else logger.debug({ requestId, error }, 'website request cut off');
@@ -139,12 +139,12 @@ export class WebsiteEndpoint {
     }
   }
 
-  async #answer(visit: Visit, response: ServerResponse): Promise<number> {
+  async #respond(visit: Visit, response: ServerResponse): Promise<number> {
     const { hostId, logger, boundary } = this.#options;
     const { requestId } = visit;
     try {
-      visit.answer = await this.#handle(visit);
-      return await this.#write(visit, response, visit.answer);
+      visit.result = await this.#handle(visit);
+      return await this.#write(visit, response, visit.result);
     } catch (thrown) {
       if (response.headersSent) throw thrown;
       const error = toS3Error(thrown);
@@ -152,8 +152,8 @@ export class WebsiteEndpoint {
       else if (error.status >= 500)
         logger.warn({ requestId, error: thrown }, 'website request failed');
       visit.notes.errorCode = error.code;
-      visit.answer = pageOf(error, { requestId, hostId, customError: null });
-      return this.#write(visit, response, visit.answer);
+      visit.result = pageOf(error, { requestId, hostId, customError: null });
+      return this.#write(visit, response, visit.result);
     }
   }
 
@@ -167,7 +167,7 @@ export class WebsiteEndpoint {
     const { bucket: bucketName, basePath, key } = address;
     visit.head = headOf(method, address, key, headers);
     visit.client = clientFacts(request, headers, this.#options.trustedProxies);
-    if (method === 'OPTIONS') return answerPreflight(visit.head, context.view);
+    if (method === 'OPTIONS') return handlePreflight(visit.head, context.view);
     if (method !== 'GET' && method !== 'HEAD') {
       const allow = { allow: 'GET, HEAD, OPTIONS' };
       throw new S3Error('MethodNotAllowed', { Method: method }, { headers: allow });
@@ -182,10 +182,10 @@ export class WebsiteEndpoint {
     const scheme = visit.client.isSecure ? 'https' : 'http';
     const at = { scheme, host: headers.get('host') ?? '', basePath, key } as const;
     const objects = this.#objects(visit, address, headers);
-    return answerWebsite(website, at, objects, { requestId, hostId });
+    return serveWebsite(website, at, objects, { requestId, hostId });
   }
 
-  /** The bucket is a subdomain, a whole domain of its own, or the first part of the path. */
+  /** Resolves bucket and key. The bucket is a subdomain, the host, or the first path segment. */
   async #address(url: string, headers: Headers, domains: readonly string[]): Promise<Address> {
     const [rawPath = ''] = url.split('?', 1);
     if (!rawPath.startsWith('/')) throw new S3Error('InvalidURI');
@@ -271,7 +271,7 @@ export class WebsiteEndpoint {
   async #write(
     { request, requestId, head, signal, ticket }: Visit,
     response: ServerResponse,
-    answer: S3Response,
+    result: S3Response,
   ): Promise<number> {
     const { hostId, clock, context } = this.#options;
     ticket.releaseCpu();
@@ -281,10 +281,10 @@ export class WebsiteEndpoint {
       server: 'Azimuth',
       ...(head === null ? {} : await crossOriginHeaders(head, context.view, signal)),
     };
-    // Nobody reads the body, and its bytes must not be taken for the next request.
+    // Close the connection, so that the unread body is not parsed as the next request.
     if (!request.complete) baseHeaders['connection'] = 'close';
     const isHead = request.method === 'HEAD';
-    return writeResponse(response, answer, { isHead, baseHeaders, clock, ticket });
+    return writeResponse(response, result, { isHead, baseHeaders, clock, ticket });
   }
 }
 

@@ -1,19 +1,18 @@
 import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
 import type { EventRequest } from '@azimuth/records';
 
-/** The position in the log of an index group at which an answer of the metadata holds. */
+/** The position in an index group's Raft log at which a command or query took effect. */
 export interface LogPosition {
   /** Name of the command or the query. */
   readonly name: string;
   readonly group: string;
-  /** Null when the position is unknown. */
+  /** The Raft log index, or null if it is unknown. */
   readonly logIndex: number | null;
 }
 
 /**
- * Returns a metadata client for one S3 request that reports the positions in the logs of the index
- * groups at which its answers hold. A history with these positions can be checked by a replay in
- * their order.
+ * Wraps a metadata client to report the Raft log position of each index group call. A consistency
+ * checker can then replay a history in log order.
  */
 export function witnessedMetadata(
   metadata: MetadataClient,
@@ -49,8 +48,8 @@ export function attributedMetadata(
 }
 
 /**
- * Returns a client whose queries count for `sender` where the metadata nodes are shared. Each call
- * to an index group first waits for `step`, unless that returns undefined.
+ * Wraps a metadata client to tag queries with `sender`, for fair sharing on the metadata nodes.
+ * Each index group call first awaits `step`, unless that returns undefined.
  */
 export function meteredMetadata(
   metadata: MetadataClient,

@@ -14,7 +14,7 @@ import {
 import type { S3Response } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from './operation';
-import { atTime, requirePast } from './past-time';
+import { atTime, requirePointInTime } from './point-in-time';
 import type { S3Request } from './request';
 
 export const GROUPS_IN_FLIGHT_MAX = 8;
@@ -22,11 +22,10 @@ export const GROUPS_IN_FLIGHT_MAX = 8;
 const OWNER_ID = /^(?:[0-9]{12}|[0-9a-f]{64})$/;
 
 /**
- * The bucket of the request.
+ * Returns the request's bucket, after the expected owner and Requester Pays checks.
  *
- * @throws S3Error NoSuchBucket; AccessDenied when `x-amz-expected-bucket-owner` names an account
- *   that is not the owner, or when the requester pays and the request does not accept that;
- *   InvalidBucketOwnerAWSAccountID when the name cannot be an account.
+ * @throws S3Error NoSuchBucket; AccessDenied when `x-amz-expected-bucket-owner` does not match or
+ *   Requester Pays is not acknowledged; InvalidBucketOwnerAWSAccountID for a malformed account id.
  */
 export async function requireBucket(
   request: S3Request,
@@ -37,7 +36,7 @@ export async function requireBucket(
   return requireBucketNamed(name, expectedOwner, request, context);
 }
 
-/** As `requireBucket`, for a bucket that is not named by the path, such as the source of a copy. */
+/** Returns any bucket, such as a copy source, after the owner and Requester Pays checks. */
 export async function requireBucketNamed(
   name: string,
   expectedOwner: string | undefined,
@@ -47,7 +46,7 @@ export async function requireBucketNamed(
   if (expectedOwner !== undefined && !OWNER_ID.test(expectedOwner)) {
     throw new S3Error('InvalidBucketOwnerAWSAccountID');
   }
-  // Use the record that access was decided on. A second look-up could return another bucket.
+  // Reuse the record that was authorized. A second lookup could return a recreated bucket.
   const bucket =
     name === request.bucket
       ? request.bucketRecord
@@ -61,17 +60,16 @@ export async function requireBucketNamed(
   return bucket;
 }
 
-/** After the name of the old store has moved to this cluster, each read would ask itself. */
+/** Rejects this cluster's own import requests, which loop once the source's DNS points here. */
 function refuseOwnImport({ headers }: S3Request, { view }: OperationContext): void {
   if (headers.get('user-agent') !== importUserAgent(view.map().settings.clusterId)) return;
-  const message = 'The endpoint of the import leads to the cluster that imports.';
+  const message = 'The import source endpoint points to the importing cluster itself.';
   throw new S3Error('ServiceUnavailable', {}, { message });
 }
 
 /**
- * Checks requests to a bucket whose requester pays. Anybody but the owner must say in the request
- * that they accept this. Azimuth bills nothing, but it asks for the same header and answers as AWS
- * does.
+ * Enforces Requester Pays: anybody but the owner must send `x-amz-request-payer`. Azimuth bills
+ * nothing, but requires the same header as AWS.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/RequesterPaysBuckets.html
  */
@@ -90,7 +88,7 @@ export function chargedHeaders(
   return isCharged ? { 'x-amz-request-charged': 'requester' } : null;
 }
 
-/** The location of the object that a request reads. */
+/** Resolves the bucket, key, index group and point in time that a request addresses. */
 export async function requireObject(
   request: S3Request,
   context: OperationContext,
@@ -99,10 +97,13 @@ export async function requireObject(
   checkKeyLength(key);
   const bucket = await requireBucket(request, context);
   const named = { header: AT_HEADER, versionId: request.query.get('versionId') ?? null } as const;
-  return atTime(locateObject(bucket, key, context), requirePast(bucket, request, named, context));
+  return atTime(
+    locateObject(bucket, key, context),
+    requirePointInTime(bucket, request, named, context),
+  );
 }
 
-/** The location of the object that a request writes. */
+/** Checks that this gateway may accept the write, then locates the request's object. */
 export async function requireWritableObject(
   request: S3Request,
   context: OperationContext,
@@ -111,18 +112,15 @@ export async function requireWritableObject(
   return requireObject(request, context);
 }
 
-/** Asks every index group of the cluster, a few at a time. */
-export function inEachGroup<Answer>(
+/** Runs a call against every index group, with bounded concurrency. */
+export function inEachGroup<Result>(
   { view }: OperationContext,
-  ask: (group: string) => Promise<Answer>,
-): Promise<Answer[]> {
-  return overIndexGroups(view, (groups) => mapLimited(groups, GROUPS_IN_FLIGHT_MAX, ask));
+  call: (group: string) => Promise<Result>,
+): Promise<Result[]> {
+  return overIndexGroups(view, (groups) => mapLimited(groups, GROUPS_IN_FLIGHT_MAX, call));
 }
 
-/**
- * The header with the id of the version that an upload created. Suspended buckets do not send it
- * (V-24).
- */
+/** Returns an upload's `x-amz-version-id` header, only if versioning is enabled (V-24). */
 export function uploadedVersion(
   { versioning }: BucketRecord,
   versionId: string,
@@ -139,8 +137,8 @@ export function versionIdHeader(
   return isVersioned(bucket) ? { [name]: versionId } : {};
 }
 
-/** Returns the answer with the headers that tell its requester of a charge. */
-export function charged(answer: S3Response, request: S3Request): S3Response {
+/** Adds `x-amz-request-charged` to the response if the requester pays. */
+export function charged(response: S3Response, request: S3Request): S3Response {
   const more = chargedHeaders(request.bucketRecord, request);
-  return more === null ? answer : { ...answer, headers: { ...answer.headers, ...more } };
+  return more === null ? response : { ...response, headers: { ...response.headers, ...more } };
 }

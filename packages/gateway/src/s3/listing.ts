@@ -24,9 +24,9 @@ export function parseListingParameters(query: Query, limitName: 'max-keys' | 'ma
     delimiter: query.get('delimiter') ?? '',
     /** Maximum number of keys and common prefixes together; at most PAGE_LENGTH_MAX. */
     limit: parseLimit(query, limitName),
-    /** `url` when the client asked for URL-encoded keys. */
+    /** `url` if the client requested URL-encoded keys. */
     encodingType,
-    /** Encodes a key as the client asked. */
+    /** Encodes a key according to the request's `encoding-type`. */
     encode: encodingType === 'url' ? encodeKey : (key: string) => key,
   };
 }
@@ -107,7 +107,7 @@ export function decodeToken(token: string): ListPosition {
   return { key, isPrefix };
 }
 
-/** The region of the bucket. Clients that guessed another region learn it from any listing. */
+/** Returns `x-amz-bucket-region`, from which clients that guessed wrong learn the region. */
 export function regionHeaders({ region }: OperationContext): Readonly<Record<string, string>> {
   return { 'x-amz-bucket-region': region };
 }

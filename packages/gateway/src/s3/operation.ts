@@ -14,7 +14,7 @@ export interface OperationContext extends DeliveryContext {
   readonly destinations: DestinationInspector;
   readonly targets: Targets;
   readonly tails: EventTails;
-  /** Counts a copy for the rate limits of its source. @throws StoreError OVERLOADED */
+  /** Charges a copy to its source bucket's rate limits. @throws StoreError OVERLOADED */
   readonly onCopySource?: ((bucket: BucketRecord) => void) | undefined;
   readonly formUploads: FairSemaphore;
   readonly bulkDeletes: FairSemaphore;
@@ -23,28 +23,25 @@ export interface OperationContext extends DeliveryContext {
 }
 
 /**
- * One S3 operation: how to read the body, and how to answer. `http/pipeline.ts` does the rest for
- * all operations: parsing, authentication, authorization (`iam/access/operation-access.ts` lists
- * the permissions), rendering of errors, metrics and logs.
+ * The handler of one S3 operation. `http/pipeline.ts` does the shared work: parsing,
+ * authentication, authorization (see `iam/access/operation-access.ts`), error responses, metrics
+ * and logs.
  */
 export interface Operation {
-  /** The exact API name. */
+  /** The S3 operation name, such as `PutObject`. */
   readonly name: string;
   /**
-   * Set when the handler reads a whole document. Without it and `isStreamed`, a body is read and
-   * ignored up to a small limit.
+   * Size limit of the request document, for a handler that buffers one. If neither this nor
+   * `isStreamed` is set, a small body is read and discarded.
    */
   readonly documentBytesMax?: number;
-  /** The handler reads the bytes of an object, which no limit of the pipeline cuts. */
+  /** Set if the handler streams object data. The pipeline then applies no body size limit. */
   readonly isStreamed?: true;
-  /** The answer goes on until the client leaves. See `http/limits/listeners.ts`. */
+  /** The response streams until the client disconnects. See `http/limits/listeners.ts`. */
   readonly isEndless?: true;
-  /** Accepts copies of versions from another region. All other operations refuse their header. */
+  /** Set if the operation accepts the cross-region replica header. All others reject it. */
   readonly takesReplicas?: true;
-  /**
-   * The part of the API that is supported, when it is not all of it. Shown in
-   * docs/s3-compatibility.md.
-   */
+  /** What is supported, if only part of the operation is. Shown in docs/s3-compatibility.md. */
   readonly limitation?: string;
   handle(request: S3Request, context: OperationContext): Promise<S3Response>;
 }

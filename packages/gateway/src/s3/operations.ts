@@ -40,10 +40,10 @@ import { copyObject } from './object/write/copy-object';
 import { putObject } from './object/write/put-object';
 import type { Operation } from './operation';
 
-/** An operation of the S3 API that this gateway knows but answers with 501 NotImplemented. */
+/** A known S3 operation that this gateway rejects with 501 NotImplemented. */
 export interface RefusedOperation {
   readonly name: string;
-  /** Why it is refused, as a part of a sentence. */
+  /** Why the operation is unsupported, as a clause for the error message. */
   readonly reason: string;
 }
 
@@ -95,7 +95,7 @@ const DIRECTORY_BUCKETS =
 const METADATA_TABLES = 'metadata tables belong to S3 Tables';
 const ANNOTATIONS = 'annotations belong to the search services of AWS';
 
-/** Name → the reason why the operation is refused. */
+/** The reason for each unsupported S3 operation, by name. */
 const REFUSED: Readonly<Record<string, string>> = {
   CreateBucketMetadataConfiguration: METADATA_TABLES,
   CreateBucketMetadataTableConfiguration: METADATA_TABLES,

@@ -2,7 +2,7 @@ import type { AccountDirectory } from '@azimuth/iam';
 import { element, textElement } from '@azimuth/s3-protocol';
 import type { XmlFragment } from '@azimuth/s3-protocol';
 
-/** `<Owner>` or `<Initiator>`. An account that no longer exists is shown only by its id. */
+/** Renders an account as `<Owner>` or `<Initiator>`. A deleted account shows only its id. */
 export function accountElement(
   name: 'Owner' | 'Initiator',
   canonicalId: string,

@@ -6,10 +6,10 @@ import type { ExpectedDigests } from './checksums/checksum-headers';
 import type { S3Request } from './request';
 
 /**
- * `required`: Content-MD5 or a checksum must be sent (V-18) · `checked`: both are verified when
- * sent · `optional`: the same, and the request is also valid without a document · `content-md5`:
- * only Content-MD5 is verified, because `x-amz-checksum-*` is not about the document
- * (CompleteMultipartUpload).
+ * How a request document's integrity is checked.
+ * - `required`: Content-MD5 or a checksum must be sent (V-18).
+ * - `checked`: both are verified if sent. `optional`: the same, but the document may be absent.
+ * - `content-md5`: Content-MD5 only, as CompleteMultipartUpload's checksums describe the object.
  */
 export type Integrity = 'required' | 'checked' | 'optional' | 'content-md5';
 

@@ -34,7 +34,7 @@ export interface S3Request extends Caller, RequestParts {
 export interface SignedForm {
   /** Null for a form without a policy. Its sender is anonymous. */
   readonly signed: SignedPolicy | SignedPolicyV2 | null;
-  /** The form fields that stand for headers. Conditions on headers see these. */
+  /** The form fields as equivalent headers, for policy conditions. */
   readonly headers: Headers;
 }
 

@@ -6,13 +6,10 @@ import type { UploadRecord } from '@azimuth/records';
 import type { OperationContext } from './operation';
 import type { S3Request } from './request';
 
-/**
- * An id has 6 bytes of time, so that the uploads of a key are sorted by their start (M-9), and 16
- * random bytes.
- */
+/** An upload id is a 6-byte time, so that uploads sort by start (M-9), and 16 random bytes. */
 const TIME_BYTES = 6;
 const RANDOM_BYTES = 16;
-/** A text in any other form cannot be an id of this store. */
+/** Matches the upload ids that this store issues. */
 const UPLOAD_ID = new RegExp(`^[0-9a-f]{${2 * (TIME_BYTES + RANDOM_BYTES)}}$`);
 
 const TIME_MS_MAX = 2 ** (8 * TIME_BYTES) - 1;
@@ -21,7 +18,7 @@ export function newUploadId({ clock, random }: OperationContext): string {
   return uploadIdFrom(clock.wallMs(), random.bytes(RANDOM_BYTES));
 }
 
-/** An id with the first bytes of `name` instead of random ones. */
+/** Builds an upload id from a time and the first 16 bytes of `name`. */
 export function uploadIdFrom(timeMs: number, name: Uint8Array): string {
   const time = Buffer.alloc(TIME_BYTES);
   time.writeUIntBE(Math.min(Math.floor(timeMs), TIME_MS_MAX), 0, TIME_BYTES);

@@ -11,9 +11,8 @@ import { chunkedParts, joinChunked, presign, sha256, signHeaders } from '../supp
 import type { SignerOptions } from '../support/sigv4-signer';
 
 /**
- * Table rows 1 to 8 and 23: combines every route with every mode of bodies and with forgeries of
- * its head. The whole gateway must refuse all of them, and an object that all could reach must not
- * change.
+ * Combines every route and payload mode with forged headers. The
+ * gateway must reject them all, and the canary object that they target must not change.
  */
 const BUCKET = 'canary-bucket';
 const CANARY = Buffer.from('the canary sings as it always did');
@@ -203,7 +202,7 @@ const FORGERIES: Readonly<Record<string, Forge>> = {
   },
 };
 
-/** Every route gets this many forgeries in each mode. All forgeries take turns. */
+/** Forgeries tried per route and payload mode, chosen round-robin. */
 const FORGERIES_PER_MODE = 3;
 
 function of({ accessKeyId, secretAccessKey }: Keys): Partial<SignerOptions> {
@@ -224,12 +223,12 @@ function hostOf(): string {
   return `127.0.0.1:${gateway.service.httpPort}`;
 }
 
-interface Answer {
+interface TestResponse {
   readonly status: number;
   readonly text: string;
 }
 
-function send({ method, target, headers, body }: Attempt): Promise<Answer> {
+function send({ method, target, headers, body }: Attempt): Promise<TestResponse> {
   return new Promise((resolve, reject) => {
     const outgoing = request(
       {
@@ -260,7 +259,7 @@ async function expectCanary(): Promise<void> {
   expect(Metadata).toEqual({});
 }
 
-describe('forgeries (table rows 1 to 8 and 23)', () => {
+describe('forgeries', () => {
   it('are refused on every route, in every mode, and change nothing', async () => {
     const forgeries = Object.entries(FORGERIES);
     const cases: { readonly name: string; readonly attempt: Attempt }[] = [];
@@ -295,7 +294,7 @@ describe('forgeries (table rows 1 to 8 and 23)', () => {
     expect(gateway.metadata.view.identities().revision).toBe(before);
   }, 60_000);
 
-  it('are refused by every action of IAM and STS (table row 8)', async () => {
+  it('are refused by every action of IAM and STS', async () => {
     const before = gateway.metadata.view.identities().revision;
     const services = [
       { service: 'iam', version: '2010-05-08', actions: [...IAM_ACTIONS.keys()] },

@@ -17,7 +17,7 @@ import { codeOf } from '../support/test-gateway';
 import { ClusterGateway } from '../support/cluster-gateway';
 
 const Bucket = 'presigned';
-/** The types of the SDK expect one class for all commands. */
+/** A cast target for SDK commands, since `getSignedUrl` is typed for one command class. */
 type AnyCommand = Parameters<typeof getSignedUrl>[1];
 const STRANGER = '999999999999';
 
@@ -85,8 +85,8 @@ describe('presigned requests', () => {
     const ServerSideEncryption = 'aws:fsx';
     const command = new PutObjectCommand({ Bucket, Key: 'refused', ServerSideEncryption });
     const options = { hoistableHeaders: new Set(['x-amz-server-side-encryption']) };
-    const answer = await use(command, { method: 'PUT', body: 'x' }, options);
-    expect(answer).toMatchObject({ status: 400, code: 'InvalidArgument' });
+    const response = await use(command, { method: 'PUT', body: 'x' }, options);
+    expect(response).toMatchObject({ status: 400, code: 'InvalidArgument' });
     await expect(read('refused')).rejects.toMatchObject({ name: 'NoSuchKey' });
   });
 

@@ -148,9 +148,9 @@ describe('the AWS SDK', () => {
     );
     expect(new URL(url).hostname).toBe('sub.domain.localhost');
 
-    const answer = await fetchRaw(url, 'PUT');
+    const response = await fetchRaw(url, 'PUT');
 
-    expect(answer.status).toBe(200);
+    expect(response.status).toBe(200);
     expect([...gateway.store.objects.keys()]).toEqual(['sub.domain/a/b']);
   });
 

@@ -168,9 +168,9 @@ describe('Cross-origin requests', () => {
       'access-control-request-method': 'PUT',
       'access-control-request-headers': 'content-type,x-amz-date',
     };
-    const answer = await fetch(`${gateway.url}/${Bucket}/a/b`, { method: 'OPTIONS', headers });
-    expect(answer.status).toBe(200);
-    expect(Object.fromEntries(answer.headers)).toMatchObject({
+    const response = await fetch(`${gateway.url}/${Bucket}/a/b`, { method: 'OPTIONS', headers });
+    expect(response.status).toBe(200);
+    expect(Object.fromEntries(response.headers)).toMatchObject({
       'access-control-allow-origin': origin,
       'access-control-allow-methods': 'GET, PUT',
       'access-control-allow-headers': 'content-type, x-amz-date',
@@ -179,7 +179,7 @@ describe('Cross-origin requests', () => {
       'access-control-allow-credentials': 'true',
       vary: 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method',
     });
-    expect(answer.headers.get('x-amz-request-id')).toMatch(/^[0-9A-F]{16}$/);
+    expect(response.headers.get('x-amz-request-id')).toMatch(/^[0-9A-F]{16}$/);
     const refused = await fetch(`${gateway.url}/${Bucket}`, {
       method: 'OPTIONS',
       headers: { ...headers, origin: 'http://other.test' },
@@ -196,8 +196,8 @@ describe('Cross-origin requests', () => {
       [501, signed('GET', `/${Bucket}?session`, { headers: { origin } })],
       [200, signed('GET', `/${Bucket}?location`, { headers: { origin } })],
     ] as const) {
-      const answer = await call;
-      expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([
+      const response = await call;
+      expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([
         status,
         origin,
       ]);
@@ -230,17 +230,17 @@ describe('S3 Control', () => {
   });
 
   it('its path without the header is an object', async () => {
-    const answer = await signed('GET', target);
-    expect(await answer.text()).toContain('<Code>NoSuchBucket</Code>');
+    const response = await signed('GET', target);
+    expect(await response.text()).toContain('<Code>NoSuchBucket</Code>');
   });
 });
 
 describe('what we do not know', () => {
   const OBJECT = '/unknown/k';
-  const answerTo = async (...call: Parameters<typeof signed>): Promise<[number, string]> => {
-    const answer = await signed(...call);
-    const text = await answer.text();
-    return [answer.status, /<Code>(.*?)</.exec(text)?.[1] ?? text];
+  const responseTo = async (...call: Parameters<typeof signed>): Promise<[number, string]> => {
+    const response = await signed(...call);
+    const text = await response.text();
+    return [response.status, /<Code>(.*?)</.exec(text)?.[1] ?? text];
   };
   beforeAll(() => signed('PUT', '/unknown'));
   beforeEach(() => signed('PUT', OBJECT, { body: 'old' }));
@@ -272,20 +272,20 @@ describe('what we do not know', () => {
     ['DELETE', '', { 'if-future': '1' }],
     ['DELETE', '', { 'x-amz-object-if-match': '"other"' }],
   ])('G-16, G-17: %s %s %j is refused and changes nothing', async (method, query, headers) => {
-    expect(await answerTo(method, OBJECT + query, { headers })).toEqual([501, 'NotImplemented']);
-    expect(await answerTo('GET', OBJECT)).toEqual([200, 'old']);
+    expect(await responseTo(method, OBJECT + query, { headers })).toEqual([501, 'NotImplemented']);
+    expect(await responseTo('GET', OBJECT)).toEqual([200, 'old']);
   });
 
   it('G-16, G-17: harmless parameters and headers keep working', async () => {
     const headers = { 'x-amz-future-hint': '1' };
     await signed('PUT', `${OBJECT}?x-id=PutObject&x-user=a`, { headers, body: 'new' });
-    expect(await answerTo('GET', `${OBJECT}?1766620800&v=2`, { headers })).toEqual([200, 'new']);
+    expect(await responseTo('GET', `${OBJECT}?1766620800&v=2`, { headers })).toEqual([200, 'new']);
   });
 
   it.each(['If-None-Match=%2A', 'If-Match=other', 'if-none-match=%2A'])(
     'C-5, C-6: a write obeys %s in its query',
     async (query) => {
-      expect(await answerTo('PUT', `${OBJECT}?${query}`)).toEqual([412, 'PreconditionFailed']);
+      expect(await responseTo('PUT', `${OBJECT}?${query}`)).toEqual([412, 'PreconditionFailed']);
     },
   );
 
@@ -309,8 +309,8 @@ describe('what we do not know', () => {
       'PreconditionFailed',
     ],
   ])('C-12, G-17: %s %s %j gets %s', async (method, query, headers, code) => {
-    expect((await answerTo(method, OBJECT + query, { headers }))[1]).toBe(code);
-    expect(await answerTo('GET', OBJECT)).toEqual([200, 'old']);
+    expect((await responseTo(method, OBJECT + query, { headers }))[1]).toBe(code);
+    expect(await responseTo('GET', OBJECT)).toEqual([200, 'old']);
   });
 
   it('C-12: a read ignores an empty If-Match, and a write other empty headers', async () => {
@@ -322,8 +322,8 @@ describe('what we do not know', () => {
 
   it('computes the checksum that a PUT only names', async () => {
     const headers = { 'x-amz-checksum-algorithm': 'CRC32' };
-    const answer = await signed('PUT', OBJECT, { headers, body: '123456789' });
-    expect(answer.headers.get('x-amz-checksum-crc32')).toBe('y/Q5Jg==');
+    const response = await signed('PUT', OBJECT, { headers, body: '123456789' });
+    expect(response.headers.get('x-amz-checksum-crc32')).toBe('y/Q5Jg==');
   });
 
   it.each([
@@ -333,7 +333,7 @@ describe('what we do not know', () => {
     '/unknown?versions&prefix=%00&key-marker=%00',
     '/unknown?uploads&prefix=%00&key-marker=%00&upload-id-marker=%00',
   ])('the listing %s quotes control characters as valid XML', async (target) => {
-    const [status, text] = await answerTo('GET', target);
+    const [status, text] = await responseTo('GET', target);
     expect([status, text.includes('\ufffd'), text.includes('&#x')]).toEqual([200, true, false]);
   });
 
@@ -345,14 +345,14 @@ describe('what we do not know', () => {
 
   // Hadoop S3A 3.5 corrects its region by this header.
   it.each(['GET', 'PUT', 'HEAD'])('G-2: a refused %s names the region', async (method) => {
-    const answer = await fetch(gateway.url + OBJECT, { method });
-    expect(answer.headers.get('x-amz-bucket-region')).toBe(CLUSTER_REGION);
+    const response = await fetch(gateway.url + OBJECT, { method });
+    expect(response.headers.get('x-amz-bucket-region')).toBe(CLUSTER_REGION);
   });
 
-  // As AWS was recorded in December 2026.
+  // Matches AWS's behaviour as recorded in December 2026.
   it('refuses the bypass of a retention in a bucket without Object Lock', async () => {
     const headers = { 'x-amz-bypass-governance-retention': 'true' };
-    expect(await answerTo('DELETE', OBJECT, { headers })).toEqual([400, 'InvalidArgument']);
+    expect(await responseTo('DELETE', OBJECT, { headers })).toEqual([400, 'InvalidArgument']);
   });
 
   // The last row is how Ceph's s3-tests empty each bucket.
@@ -361,7 +361,7 @@ describe('what we do not know', () => {
     ['<Object><Key>k</Key><VersionId>null</VersionId></Object>', 400],
     ['<Object><Key>k</Key><VersionId>null</VersionId></Object><Quiet>true</Quiet>', 200],
   ])(
-    'answers the bypass in DeleteObjects of %s without Object Lock with %d',
+    'responds to the bypass in DeleteObjects of %s without Object Lock with %d',
     async (list, status) => {
       const body = `<Delete>${list}</Delete>`;
       const md5 = createHash('md5').update(body).digest('base64');
@@ -373,8 +373,8 @@ describe('what we do not know', () => {
 
   it('takes a tagging document without a TagSet for no tags', async () => {
     await signed('PUT', OBJECT, { headers: { 'x-amz-tagging': 'a=1' } });
-    expect(await answerTo('PUT', `${OBJECT}?tagging`, { body: '<Tagging/>' })).toEqual([200, '']);
-    expect((await answerTo('GET', `${OBJECT}?tagging`))[1]).toContain('<TagSet></TagSet>');
+    expect(await responseTo('PUT', `${OBJECT}?tagging`, { body: '<Tagging/>' })).toEqual([200, '']);
+    expect((await responseTo('GET', `${OBJECT}?tagging`))[1]).toContain('<TagSet></TagSet>');
   });
 
   it('gives new objects the default storage class of the bucket, unless they name one', async () => {
@@ -383,10 +383,10 @@ describe('what we do not know', () => {
       return (await signed('HEAD', OBJECT)).headers.get('x-amz-storage-class');
     };
     const target = '/unknown?default-storage-class';
-    const [, absent] = await answerTo('GET', target);
+    const [, absent] = await responseTo('GET', target);
     expect(absent).toContain('<DefaultStorageClass>STANDARD<');
     const put = (name: string) =>
-      answerTo('PUT', target, { body: absent.replace('STANDARD', name) });
+      responseTo('PUT', target, { body: absent.replace('STANDARD', name) });
     expect(await put('GLACIER')).toEqual([400, 'MalformedXML']);
     expect(await put('INTELLIGENT_TIERING')).toEqual([200, '']);
     expect(await classOf()).toBe('INTELLIGENT_TIERING');

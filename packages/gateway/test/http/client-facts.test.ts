@@ -17,7 +17,7 @@ function factsOf(
   return clientFacts(request, new Map(Object.entries(headers)), PROXIES);
 }
 
-describe('where a request comes from (P-9, row 32)', () => {
+describe('where a request comes from (P-9)', () => {
   it.each([
     ['198.51.100.7', undefined, '198.51.100.7'],
     ['::ffff:198.51.100.7', undefined, '198.51.100.7'],

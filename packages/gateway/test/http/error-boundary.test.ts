@@ -32,7 +32,7 @@ describe('a bug in a gateway', () => {
     ['a handler', bug, 500],
     ['the sink of a body', ({ body }) => body.source.readInto(bug).then(bug), 500],
     [
-      'an answer that has begun',
+      'a response that has begun',
       (): Awaited<ReturnType<Operation['handle']>> => ({
         status: 200,
         body: {

@@ -1,7 +1,7 @@
 /** Sends any operation to a bucket and an object on which it can succeed. */
 import { createHash } from 'node:crypto';
 
-import { sealText } from '@azimuth/common';
+import { encryptText } from '@azimuth/common';
 import { targetPurpose } from '@azimuth/jobs';
 import type { XmlElement } from '@azimuth/s3-protocol';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -30,14 +30,14 @@ export class ModelHarness {
     this.s3 = s3;
   }
 
-  /** The bucket has ACLs, targets for events and replicas, and what else `operation` needs. */
+  /** Creates a bucket with ACLs, event and replication targets, and whatever `operation` needs. */
   static async create(operation: string): Promise<ModelHarness> {
     const { s3, succeed, bucket } = await openReports(EMAIL);
     for (const name of ['DeletePublicAccessBlock', 'DeleteBucketOwnershipControls']) {
       await succeed(name, {});
     }
     await s3.context.targets.records.update('target', () => ({
-      sealedUrl: sealText(TEST_ROOT_KEY, targetPurpose('target'), 'http://hook'),
+      sealedUrl: encryptText(TEST_ROOT_KEY, targetPurpose('target'), 'http://hook'),
       ...{ shownUrl: '', topic: '', format: 's3', accounts: [OWNER.accountId] },
     }));
     await s3.metadata.root('SetBucketConfiguration', {

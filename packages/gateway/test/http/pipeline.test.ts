@@ -20,7 +20,7 @@ import {
   sendRaw,
   startTestGateway,
 } from '../support/test-gateway';
-import type { Answer, TestGateway } from '../support/test-gateway';
+import type { TestResponse, TestGateway } from '../support/test-gateway';
 
 const CRC32 = 'x-amz-checksum-crc32';
 
@@ -64,7 +64,7 @@ function call(
     readonly signer?: Partial<SignerOptions>;
     readonly payloadHash?: string;
   } = {},
-): Promise<Answer> {
+): Promise<TestResponse> {
   const { body, headers = {} } = options;
   const signed = signHeaders(
     {
@@ -84,7 +84,7 @@ function call(
 }
 
 describe('a request', () => {
-  it('puts and gets back bytes of every size, with ids on every answer', async () => {
+  it('puts and gets back bytes of every size, with ids on every response', async () => {
     for (const size of [0, 1, 65_536, 65_537, 3_000_000]) {
       const body = Buffer.alloc(size, 'azimuth');
       const put = await call('PUT', '/bucket/key', { body });
@@ -102,20 +102,20 @@ describe('a request', () => {
     }
   });
 
-  it('answers errors as a document with every element', async () => {
-    const answer = await call('GET', '/bucket/a%26b');
+  it('returns errors as a document with every element', async () => {
+    const response = await call('GET', '/bucket/a%26b');
 
-    expect(answer.status).toBe(404);
-    expect(answer.headers['content-type']).toBe('application/xml');
-    expect(answer.body.toString()).toBe(
+    expect(response.status).toBe(404);
+    expect(response.headers['content-type']).toBe('application/xml');
+    expect(response.body.toString()).toBe(
       '<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>NoSuchKey</Code><Message>The specified ' +
         'key does not exist.</Message><Key>a&amp;b</Key><Resource>/bucket/a&amp;b</Resource>' +
-        `<RequestId>${answer.headers['x-amz-request-id'] as string}</RequestId>` +
+        `<RequestId>${response.headers['x-amz-request-id'] as string}</RequestId>` +
         '<HostId>test-host</HostId></Error>',
     );
   });
 
-  it('answers HEAD errors and 204 without body, with ids', async () => {
+  it('returns HEAD errors and 204 without body, with ids', async () => {
     const missing = await call('HEAD', '/bucket/missing');
     const deleted = await call('DELETE', '/bucket/missing');
 
@@ -136,31 +136,31 @@ describe('a request', () => {
   });
 
   it('says 503 with Retry-After for what passes by itself, never 500', async () => {
-    const answer = await call('PUT', '/bucket/k', { headers: { 'x-amz-copy-source': '/b/k' } });
+    const response = await call('PUT', '/bucket/k', { headers: { 'x-amz-copy-source': '/b/k' } });
 
-    expect([answer.status, answer.code]).toEqual([503, 'ServiceUnavailable']);
-    expect(answer.headers['retry-after']).toMatch(/^\d+$/);
+    expect([response.status, response.code]).toEqual([503, 'ServiceUnavailable']);
+    expect(response.headers['retry-after']).toMatch(/^\d+$/);
   });
 
   it('says 500 for a bug, and nothing about it', async () => {
-    const answer = await call('GET', '/bucket?location');
+    const response = await call('GET', '/bucket?location');
 
-    expect([answer.status, answer.code]).toEqual([500, 'InternalError']);
-    expect(answer.body.toString()).not.toContain('secret');
+    expect([response.status, response.code]).toEqual([500, 'InternalError']);
+    expect(response.body.toString()).not.toContain('secret');
   });
 
   it('says 501 for operations of the API that are not here', async () => {
-    const answer = await call('GET', '/bucket?tagging');
+    const response = await call('GET', '/bucket?tagging');
 
-    expect([answer.status, answer.code]).toEqual([501, 'NotImplemented']);
-    expect(answer.body.toString()).toContain('GetBucketTagging');
+    expect([response.status, response.code]).toEqual([501, 'NotImplemented']);
+    expect(response.body.toString()).toContain('GetBucketTagging');
   });
 
-  it('refuses header injection (table row 44)', async () => {
-    const answer = await call('HEAD', '/bucket');
+  it('refuses header injection', async () => {
+    const response = await call('HEAD', '/bucket');
 
-    expect(answer.status).toBe(400);
-    expect(answer.headers['set-cookie']).toBeUndefined();
+    expect(response.status).toBe(400);
+    expect(response.headers['set-cookie']).toBeUndefined();
   });
 
   it('counts by operation and status', async () => {
@@ -177,10 +177,10 @@ describe('a request', () => {
 
   it('is refused at once when too many are in flight', async () => {
     const busy = await startTestGateway({ requestsInFlightMax: 0 });
-    const answer = await send(busy, { method: 'GET', target: '/', headers: {} });
+    const response = await send(busy, { method: 'GET', target: '/', headers: {} });
     await busy.close();
 
-    expect([answer.status, answer.code]).toEqual([503, 'SlowDown']);
+    expect([response.status, response.code]).toEqual([503, 'SlowDown']);
   });
 });
 
@@ -196,11 +196,14 @@ it('wakes a quiet cluster for S3 requests, but not for the polls of a console', 
 
 describe('a gateway that is cut off from the metadata', () => {
   it.each([
-    ['its view is old', { viewAgeMs: 3_500, leaderSilentMs: 0 }],
+    ['its view is old', { viewAgeMs: 3_500, leaderUnresponsiveMs: 0 }],
     // The gateway reaches the leader of `root`, but not the leader that its clients need.
-    ['a leader that others reach is silent (P3)', { viewAgeMs: 0, leaderSilentMs: 3_500 }],
+    [
+      'a leader that others reach is unresponsive (P3)',
+      { viewAgeMs: 0, leaderUnresponsiveMs: 3_500 },
+    ],
   ])('ends reads that wait in vain when %s: clients go elsewhere', async (_why, cut) => {
-    let ages = { viewAgeMs: 0, leaderSilentMs: 0 };
+    let ages = { viewAgeMs: 0, leaderUnresponsiveMs: 0 };
     const waiting = operation(
       'GetObject',
       'none',
@@ -215,47 +218,47 @@ describe('a gateway that is cut off from the metadata', () => {
       clock,
       operations: [waiting],
       viewAgeMs: () => ages.viewAgeMs,
-      leaderSilentMs: () => ages.leaderSilentMs,
+      leaderUnresponsiveMs: () => ages.leaderUnresponsiveMs,
     });
     try {
       const head = { method: 'GET', target: '/bucket/key' };
       const request = { ...head, headers: { host: cutOff.host }, payloadHash: sha256('') };
       const headers = { ...signHeaders(request, signer()), connection: 'keep-alive' };
-      const answer = send(cutOff, { ...head, headers });
+      const response = send(cutOff, { ...head, headers });
       while (cutOff.pipeline.requestsInFlight === 0) await systemClock.sleep(5);
       const pooled = connect(cutOff.port, '127.0.0.1');
       pooled.write(`OPTIONS / HTTP/1.1\r\nhost: ${cutOff.host}\r\n\r\n`);
       await once(pooled, 'data');
       nowMs += 3_000;
-      // While the view is current, an answer may still come.
+      // While the view is current, a response may still come.
       expect(cutOff.pipeline.endStuckRequests()).toBe(false);
       ages = cut;
       expect(cutOff.pipeline.endStuckRequests()).toBe(true);
       cutOff.server.closeIdle();
       await once(pooled, 'close');
-      const { status, headers: answered } = await answer;
-      expect([status, answered['connection']]).toEqual([503, 'close']);
+      const { status, headers: received } = await response;
+      expect([status, received['connection']]).toEqual([503, 'close']);
     } finally {
       await cutOff.close();
     }
   });
 
   it.each([
-    // With only a stale view, we still serve answers that need no leader, so connections stay open.
-    { viewAgeMs: 3_500, leaderSilentMs: 500, connections: ['keep-alive', 'keep-alive'] },
-    { viewAgeMs: 500, leaderSilentMs: 2_500, connections: ['keep-alive', 'keep-alive'] },
+    // With only a stale view, requests that need no leader still work, so connections stay open.
+    { viewAgeMs: 3_500, leaderUnresponsiveMs: 500, connections: ['keep-alive', 'keep-alive'] },
+    { viewAgeMs: 500, leaderUnresponsiveMs: 2_500, connections: ['keep-alive', 'keep-alive'] },
     // The client's next request could wait in vain for the leader.
-    { viewAgeMs: 500, leaderSilentMs: 3_500, connections: ['close', 'close'] },
+    { viewAgeMs: 500, leaderUnresponsiveMs: 3_500, connections: ['close', 'close'] },
   ])(
     'keeps no connection that would make requests wait: %j',
-    async ({ viewAgeMs, leaderSilentMs, connections }) => {
+    async ({ viewAgeMs, leaderUnresponsiveMs, connections }) => {
       const cutOff = await startTestGateway({
         viewAgeMs: () => viewAgeMs,
-        leaderSilentMs: () => leaderSilentMs,
+        leaderUnresponsiveMs: () => leaderUnresponsiveMs,
       });
       try {
         cutOff.store.objects.set('bucket/key', Buffer.from('x'));
-        const answers = [];
+        const responses = [];
         for (const [key, expected] of [
           ['key', 200],
           ['missing', 404],
@@ -263,11 +266,11 @@ describe('a gateway that is cut off from the metadata', () => {
           const head = { method: 'GET', target: `/bucket/${key}`, payloadHash: sha256('') };
           const signed = signHeaders({ ...head, headers: { host: cutOff.host } }, signer());
           const headers = { ...signed, connection: 'keep-alive' };
-          const answer = await send(cutOff, { ...head, headers });
-          expect(answer.status).toBe(expected);
-          answers.push(answer.headers['connection']);
+          const response = await send(cutOff, { ...head, headers });
+          expect(response.status).toBe(expected);
+          responses.push(response.headers['connection']);
         }
-        expect(answers).toEqual(connections);
+        expect(responses).toEqual(connections);
       } finally {
         await cutOff.close();
       }
@@ -316,7 +319,7 @@ describe('a gateway that is cut off from the metadata', () => {
   });
 });
 
-/** Table rows 1 to 8 and 23: every body mode with every way to break it. Nothing may be stored. */
+/** Combines every body mode with every way to break it. Nothing may be stored. */
 describe('the matrix of body modes and forgeries', () => {
   const DATA = Buffer.alloc(20_000, 'x');
   interface Attempt {
@@ -540,9 +543,9 @@ describe('the matrix of body modes and forgeries', () => {
   it.each(Object.keys(MODES))('%s: whole and signed, it is stored', async (name) => {
     const attempt = MODES[name]!(signer(), '/bucket/target');
 
-    const answer = await send(gateway, { method: 'PUT', ...attempt });
+    const response = await send(gateway, { method: 'PUT', ...attempt });
 
-    expect([answer.status, answer.body.toString()]).toEqual([200, '']);
+    expect([response.status, response.body.toString()]).toEqual([200, '']);
     expect(gateway.store.objects.get('bucket/target')?.equals(DATA)).toBe(true);
   });
 
@@ -554,15 +557,15 @@ describe('the matrix of body modes and forgeries', () => {
         for (const [forgery, apply] of Object.entries(FORGERIES)) {
           const attempt = MODES[name]!(signer(), target);
           if (!apply(attempt)) continue;
-          const answer = await send(gateway, { method: 'PUT', ...attempt });
+          const response = await send(gateway, { method: 'PUT', ...attempt });
           attempts += 1;
 
-          expect({ forgery, isRefused: answer.status >= 400 && answer.status < 500 }).toEqual({
+          expect({ forgery, isRefused: response.status >= 400 && response.status < 500 }).toEqual({
             forgery,
             isRefused: true,
           });
-          expect(answer.code).not.toBeNull();
-          expect(answer.body.toString()).not.toContain(SECRET_KEY);
+          expect(response.code).not.toBeNull();
+          expect(response.body.toString()).not.toContain(SECRET_KEY);
         }
       }
       expect(gateway.store.objects.size).toBe(0);
@@ -574,22 +577,22 @@ describe('the matrix of body modes and forgeries', () => {
     const targets = ['/', '/bucket', '/bucket/key', '/bucket?acl', '/bucket/key?uploadId=u'];
     for (const method of ['GET', 'PUT', 'POST', 'DELETE']) {
       for (const target of targets) {
-        const answer = await call(method, target, { signer: { secretKey: 'wrong' } });
+        const response = await call(method, target, { signer: { secretKey: 'wrong' } });
 
         // This request belongs to IAM or STS, where the missing action is reported first.
         const isQuery = method === 'POST' && target === '/';
         const code = isQuery ? 'InvalidAction' : 'SignatureDoesNotMatch';
-        expect([method, target, answer.code]).toEqual([method, target, code]);
+        expect([method, target, response.code]).toEqual([method, target, code]);
       }
     }
   });
 
   it('says how a body hash differs (G-4)', async () => {
-    const answer = await call('PUT', '/bucket/k', { body: DATA, payloadHash: sha256('other') });
+    const response = await call('PUT', '/bucket/k', { body: DATA, payloadHash: sha256('other') });
 
-    expect(answer.code).toBe('XAmzContentSHA256Mismatch');
-    expect(answer.body.toString()).toContain(sha256(DATA));
-    expect(answer.body.toString()).toContain(sha256('other'));
+    expect(response.code).toBe('XAmzContentSHA256Mismatch');
+    expect(response.body.toString()).toContain(sha256(DATA));
+    expect(response.body.toString()).toContain(sha256('other'));
   });
 });
 
@@ -701,12 +704,12 @@ describe('sockets', () => {
       400,
       'InvalidBucketName',
     ],
-  ])('%s: %s is answered and the gateway lives on', async (_name, bytes, status, code) => {
+  ])('%s: %s is handled and the gateway lives on', async (_name, bytes, status, code) => {
     const received = await sendRaw(gateway, bytes);
 
     expect(received).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
     expect(codeOf(received)).toBe(code);
-    // RFC 9110, section 15.5.6, requires this header.
+    // A 405 must have an Allow header (RFC 9110, section 15.5.6).
     expect(/^allow: \S/m.test(received)).toBe(status === 405);
     expect(received).toContain('x-amz-request-id');
     expect((await call('GET', '/')).status).toBe(200);
@@ -811,7 +814,7 @@ describe('sockets', () => {
 
   describe('a client that ends its side after the request', () => {
     /**
-     * Sends the bytes and ends our side. Resolves with the whole answer when the server has closed.
+     * Sends the bytes and half-closes. Resolves with the response once the server closes.
      * `hear` gets the text received so far.
      */
     function sendAndEnd(bytes: string, hear: (text: string) => void): Promise<string> {
@@ -829,7 +832,7 @@ describe('sockets', () => {
       ['a GET', signedHeadOf('GET', 0), /^(HTTP\/1.1 100 Continue\r\n\r\n)+HTTP\/1.1 200 OK/],
       ['a PUT', signedHeadOf('PUT', 10_000), /^(HTTP\/1.1 100 .*\r\n\r\n)+HTTP\/1.1 200 OK/],
       ['a large PUT', signedHeadOf('PUT', 200_000), /^(HTTP\/1.1 100 .*\r\n\r\n)+HTTP\/1.1 200/],
-    ])('is answered, then closed: %s', async (_what, requestOf, pattern) => {
+    ])('gets a response, then is closed: %s', async (_what, requestOf, pattern) => {
       const received = await sendAndEnd(requestOf(), (text) => {
         if (text.includes('100 Continue')) release();
       });
@@ -837,17 +840,17 @@ describe('sockets', () => {
       expect(gateway.pipeline.requestsInFlight).toBe(0);
     });
 
-    it('is answered without an interim answer in HTTP/1.0', async () => {
+    it('gets no interim response in HTTP/1.0', async () => {
       const request = signedHeadOf('GET', 0)().replace('HTTP/1.1', 'HTTP/1.0');
-      const answer = sendAndEnd(request, () => undefined);
+      const response = sendAndEnd(request, () => undefined);
       await waitFor(() => gateway.pipeline.requestsInFlight === 1);
       let turns = 0;
       await waitFor(() => (turns += 1) > 100);
       release();
-      expect(await answer).toMatch(/^HTTP\/1.1 200 OK/);
+      expect(await response).toMatch(/^HTTP\/1.1 200 OK/);
     });
 
-    it('is answered to all that it asked', async () => {
+    it('gets a response to each of its requests', async () => {
       const requests = signedHead('GET', '/', {}).repeat(3);
       const received = await sendAndEnd(requests, () => undefined);
       expect(received.match(/HTTP\/1.1 200 OK/g)).toHaveLength(3);
@@ -885,13 +888,13 @@ describe('sockets', () => {
       },
     );
 
-    it('is told from one that is gone when its turn comes behind another answer', async () => {
+    it('is distinguished from a disconnected one when queued behind another response', async () => {
       const socket = connect(gateway.port, '127.0.0.1');
-      // Read the answers: unread bytes would end the connection.
+      // Read the responses: unread bytes would end the connection.
       socket.resume();
       socket.end(signedHeadOf('GET', 0)().repeat(2));
       await waitFor(() => waiting.length === 2);
-      // After these turns, the server has seen that the client has ended its side.
+      // Wait some event loop iterations, so that the server sees the client's half-close.
       let turns = 0;
       await waitFor(() => (turns += 1) > 100);
       releases[0]?.();
@@ -945,7 +948,7 @@ describe('sockets', () => {
     expect(codeOf(received)).toBe('RequestTimeout');
   });
 
-  it('closes a connection that was never used without an answer (minio-go keeps spares)', async () => {
+  it('closes a connection that was never used without a response (minio-go keeps spares)', async () => {
     const strict = await startTestGateway({ headersTimeoutMs: 50 });
     const received = await sendRaw(strict, '');
     await strict.close();
@@ -974,7 +977,7 @@ describe('sockets', () => {
     expect(strict.store.objects.size).toBe(0);
   });
 
-  it('cuts off a client that does not read its answer (slow read, table row 43)', async () => {
+  it('cuts off a client that does not read its response (slow read)', async () => {
     const clock = new ManualClock(Date.now());
     const slow = await startTestGateway({ clock });
     slow.store.objects.set('bucket/k', Buffer.alloc(64 * 1024 * 1024));
@@ -1048,11 +1051,11 @@ describe('sockets', () => {
       },
       signer(),
     );
-    const answer = send(slow, { method: 'GET', target: '/bucket?policy', headers: signed });
+    const response = send(slow, { method: 'GET', target: '/bucket?policy', headers: signed });
     await waitFor(() => slow.pipeline.requestsInFlight === 1);
     await slow.close();
 
-    expect((await answer).status).toBe(503);
+    expect((await response).status).toBe(503);
     await expect(send(slow, { method: 'GET', target: '/', headers: {} })).rejects.toThrow();
     release();
   });

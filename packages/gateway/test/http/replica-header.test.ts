@@ -46,9 +46,9 @@ describe('the header that makes a version a replica', () => {
       ['GetObject', { method: 'GET', target: TARGET }],
     ])('%s', async (name, call) => {
       const headers = { ...call.headers, [REPLICA_HEADER]: 'anything' };
-      const answer = await gateway.call('owner', { ...call, headers });
-      expect(answer.code).toBe('InvalidRequest');
-      expect(answer.body.toString()).toContain(`${name} does not accept ${REPLICA_HEADER}`);
+      const response = await gateway.call('owner', { ...call, headers });
+      expect(response.code).toBe('InvalidRequest');
+      expect(response.body.toString()).toContain(`${name} does not accept ${REPLICA_HEADER}`);
     });
   });
 });

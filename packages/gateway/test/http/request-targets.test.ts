@@ -65,14 +65,14 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
     return `PUT ${target} HTTP/1.1\r\n${headers}\r\n${body}`;
   }
 
-  /** Sends each piece in a packet of its own, on one connection, and reads `count` answers. */
+  /** Sends each piece in a packet of its own, on one connection, and reads `count` responses. */
   async function statusesOf(
     pieces: readonly (string | Buffer)[],
     count: number,
   ): Promise<number[]> {
     const socket = await connect();
     let text = '';
-    const answered = new Promise<number[]>((resolve, reject) => {
+    const received = new Promise<number[]>((resolve, reject) => {
       const statuses = (): number[] =>
         (text.match(/HTTP\/1\.1 \d+/g) ?? []).map((line) => Number(line.slice(-3)));
       socket.on('error', reject);
@@ -86,7 +86,7 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
       socket.write(piece);
       for (let turn = 0; turn < 3; turn += 1) await new Promise((next) => setImmediate(next));
     }
-    return answered;
+    return received;
   }
 
   it.each([
@@ -105,8 +105,8 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
     const socket = await connect();
     for (const key of keys) {
       socket.write(request(`/bucket/${key}`));
-      const [answer] = (await once(socket, 'data')) as [Buffer];
-      expect(answer.toString()).toMatch(/^HTTP\/1\.1 200 /);
+      const [response] = (await once(socket, 'data')) as [Buffer];
+      expect(response.toString()).toMatch(/^HTTP\/1\.1 200 /);
       if (key !== 'é') continue;
       // Let a later head time out. The parser that refused `é` must not end this connection then.
       expect(await statusesOf(['GET / HT'], 1)).toEqual([400]);
@@ -118,8 +118,8 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
     await restart({ drainMs: 60_000 });
     const socket = await connect();
     socket.write(request('/bucket/é'));
-    const [answer] = (await once(socket, 'data')) as [Buffer];
-    expect(answer.toString()).toMatch(/^HTTP\/1\.1 200 /);
+    const [response] = (await once(socket, 'data')) as [Buffer];
+    expect(response.toString()).toMatch(/^HTTP\/1\.1 200 /);
     socket.once('end', () => socket.end());
     await gateway.close();
   });
@@ -130,7 +130,7 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
     expect(gateway.store.objects.get('bucket/é')?.toString()).toBe(body);
   });
 
-  it('requests behind unanswered ones', async () => {
+  it('requests behind pending ones', async () => {
     const keys = ['a', 'é', 'b', 'ü', 'ö'];
     const all = keys.map((key) => request(`/bucket/${key}`)).join('');
     expect(await statusesOf([all], keys.length)).toEqual(keys.map(() => 200));
@@ -140,7 +140,7 @@ describe.each(SCHEMES)('targets as few clients send them, over %s', (scheme) => 
   it('a target in several packets', async () => {
     const sent = Buffer.from(request('/bucket/aé/bü'));
     const firstRaw = sent.indexOf('é');
-    // Only our own connections remember what came before the first raw byte.
+    // Only plain HTTP connections buffer the packets before the first raw UTF-8 byte.
     for (let cut = scheme === 'HTTP' ? 1 : firstRaw + 1; cut < firstRaw + 10; cut += 1) {
       gateway.store.objects.clear();
       const pieces = [sent.subarray(0, cut), sent.subarray(cut)];

@@ -1,7 +1,7 @@
 import { policyText } from '../../../iam/test/access/policy/policy-fixture';
 import { AccountGateway, OTHER_ACCOUNT, OWNER } from '../../../iam/test/api/access/account-gateway';
 import type { Call } from '../../../iam/test/api/access/account-gateway';
-import type { Answer } from '../support/test-gateway';
+import type { TestResponse } from '../support/test-gateway';
 
 const NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
 const ACCOUNT = { 'x-amz-account-id': OWNER.accountId };
@@ -16,7 +16,12 @@ beforeAll(async () => {
 
 afterAll(() => gateway.close());
 
-function control(method: string, path: string, body = '', headers = ACCOUNT): Promise<Answer> {
+function control(
+  method: string,
+  path: string,
+  body = '',
+  headers = ACCOUNT,
+): Promise<TestResponse> {
   return gateway.call('owner', { method, target: `/v20180820/${path}`, body, headers });
 }
 
@@ -68,10 +73,10 @@ describe('the tags of a bucket, as Terraform reads and writes them', () => {
 
   it('none is lost when several are added at once', async () => {
     const names = Array.from({ length: 8 }, (_, index) => `tag-${index}`);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       names.map((name) => control('POST', `tags/${ARN}`, tagRequest({ [name]: 'x' }))),
     );
-    expect(answers.map(({ status }) => status)).toEqual(names.map(() => 204));
+    expect(responses.map(({ status }) => status)).toEqual(names.map(() => 204));
     expect(Object.keys(await tagsOf()).sort()).toEqual(names);
   });
 
@@ -176,8 +181,8 @@ describe('S3 Control', () => {
     ['PUT', 'storagelensgroup/one'],
     ['GET', 'configuration/other'],
   ])('%s %s is not implemented, and no object either', async (method, path) => {
-    const answer = await control(method, path);
-    expect(answer).toMatchObject({ status: 501, code: 'NotImplemented' });
+    const response = await control(method, path);
+    expect(response).toMatchObject({ status: 501, code: 'NotImplemented' });
   });
 
   // As AWS was recorded in https://github.com/getmoto/moto/pull/9716. OpenTofu waits for the first

@@ -18,7 +18,7 @@ const headersOf = (name: string): string[] =>
 const ALL_HEADERS = [...new Set(served.flatMap(({ name }) => headersOf(name)))];
 const WRITES = served.filter(({ method }) => !['GET', 'HEAD'].includes(method));
 
-/** Operations, headers, and why a success is right. */
+/** Operation and header pairs that may succeed, each with the reason. */
 const HARMLESS: readonly (readonly [RegExp, RegExp, string])[] = [
   [/./, /^(cache-control|content-(?!md5)|expires|x-amz-meta-)/, 'describes content'],
   [/./, /^range|checksum-mode|-parts|-marker|object-attributes/, 'chooses what a read shows'],

@@ -17,7 +17,7 @@ import { ModelHarness, treeOf } from './model-harness';
 import { CONTENT, KEY } from './sample-documents';
 import { elementsOf, enums, served } from './service-model';
 
-/** By operation. These get 501, whatever they contain. */
+/** XML elements that get 501 whatever they contain, by operation. */
 const REFUSED_ELEMENTS: Readonly<Record<string, readonly string[]>> = {
   CreateBucket: ['Bucket', 'Location'],
   PutBucketLogging: ['LoggingEnabled/TargetGrants/Grant'],
@@ -30,9 +30,9 @@ const OF_ACLS = {
   'AccessControlList/Grant/Grantee/EmailAddress': 'becomes the ID of its account, as in AWS',
 };
 
-/** By operation: what we accept, but neither return nor check, and why that is harmless. */
+/** XML elements that are accepted but ignored, by operation, with why that is harmless. */
 const UNRETURNED_ELEMENTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  DeleteObjects: { 'Object/Key': 'any key can be deleted, and the answer repeats it' },
+  DeleteObjects: { 'Object/Key': 'any key can be deleted, and the response repeats it' },
   PutBucketAcl: OF_ACLS,
   PutBucketLogging: { 'LoggingEnabled/TargetGrants': 'must be empty' },
   PutBucketVersioning: { MfaDelete: 'must be Disabled, which it always is' },
@@ -40,9 +40,9 @@ const UNRETURNED_ELEMENTS: Readonly<Record<string, Readonly<Record<string, strin
   RestoreObject: { Description: 'no operation returns it' },
 };
 
-/** By operation: what answers lack, besides the two tables above, and why. */
+/** Other XML elements that responses omit, by operation, with the reason. */
 const ABSENT_ELEMENTS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  GetBucketLocation: { LocationConstraint: 'is the root of the answer' },
+  GetBucketLocation: { LocationConstraint: 'is the root of the response' },
   ListBuckets: { 'Buckets/Bucket/BucketArn': 'only directory buckets have it' },
   ListMultipartUploads: { 'Upload/VersionId': 'a version gets its id when it is completed' },
   ListObjectAnnotations: {
@@ -52,7 +52,7 @@ const ABSENT_ELEMENTS: Readonly<Record<string, Readonly<Record<string, string>>>
   },
 };
 
-/** An attribute. The child of a grantee says the same, and `access-control-lists.test.ts` has it. */
+/** The grantee's redundant type attribute, which `access-control-lists.test.ts` covers. */
 const GRANTEE_TYPE = 'AccessControlList/Grant/Grantee/xsi:type';
 
 const OTHER_CLASSES = [
@@ -61,7 +61,7 @@ const OTHER_CLASSES = [
 ];
 const OTHER_ENCRYPTIONS = ['aws:fsx', 'aws:backup'];
 
-/** By operation and element. All other values of the model are accepted. */
+/** Enum values that are rejected, by operation and element. All others are accepted. */
 const REFUSED_VALUES: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   // A bucket is in the region of its cluster.
   CreateBucket: { LocationConstraint: enums.get('BucketLocationConstraint')! },
@@ -79,21 +79,21 @@ const REFUSED_VALUES: Readonly<Record<string, Readonly<Record<string, readonly s
 
 const UNKNOWN = 'Future';
 
-interface Place {
-  /** Empty for the root. */
+interface XmlPosition {
+  /** The element's path below the document root. Empty for the root itself. */
   readonly path: string;
   readonly found: XmlElement;
-  /** The whole document, with other elements in this place. */
+  /** Returns the whole document with this element replaced by `others`. */
   readonly replace: (...others: XmlElement[]) => XmlElement;
 }
 
-function placesIn(
+function positionsIn(
   found: XmlElement,
   path = '',
-  replace: Place['replace'] = (root) => root,
-): Place[] {
+  replace: XmlPosition['replace'] = (root) => root,
+): XmlPosition[] {
   const below = found.children.flatMap((child) =>
-    placesIn(child, path === '' ? child.name : `${path}/${child.name}`, (...others) =>
+    positionsIn(child, path === '' ? child.name : `${path}/${child.name}`, (...others) =>
       replace({
         ...found,
         children: found.children.flatMap((each) => (each === child ? others : each)),
@@ -103,7 +103,7 @@ function placesIn(
   return [{ path, found, replace }, ...below];
 }
 
-function withChild({ found, replace }: Place, name: string): XmlElement {
+function withChild({ found, replace }: XmlPosition, name: string): XmlElement {
   return replace({ ...found, children: [...found.children, treeOf(name, '')] });
 }
 
@@ -112,7 +112,7 @@ const sorted = (paths: Iterable<string>): string[] => [...new Set(paths)].sort()
 const isAccepted = ({ code, bytes }: Reply): boolean => code === null && !bytes.includes('<Error>');
 
 /** The outermost elements of the model that are not in `present`. */
-function missing(operation: string, side: 'request' | 'answer', present: ReadonlySet<string>) {
+function missing(operation: string, side: 'request' | 'response', present: ReadonlySet<string>) {
   const paths = elementsOf(operation, side).map(({ path }) => path);
   const isThere = (path: string): boolean =>
     path === '' || path === GRANTEE_TYPE || present.has(path);
@@ -125,10 +125,10 @@ async function open(operation: string) {
   const samples = await harness.samples(operation);
   const send = (document: XmlElement) =>
     harness.send(operation, { body: renderElement(document).xml });
-  return { harness, samples, send, places: samples.flatMap((sample) => placesIn(sample)) };
+  return { harness, samples, send, positions: samples.flatMap((sample) => positionsIn(sample)) };
 }
 
-const withDocuments = (side: 'request' | 'answer'): string[] =>
+const withDocuments = (side: 'request' | 'response'): string[] =>
   served.map(({ name }) => name).filter((name) => elementsOf(name, side).length > 0);
 const getterOf = (operation: string): string | null =>
   operation.startsWith('Put') ? operation.replace('Put', 'Get') : null;
@@ -139,26 +139,31 @@ describe.each(withDocuments('request'))('the document of %s', (operation) => {
   let at: Awaited<ReturnType<typeof open>>;
   beforeAll(async () => (at = await open(operation)));
 
-  /** Null when no operation returns the document. */
-  async function readBack(): Promise<Place[] | null> {
+  /** Fetches the stored document's elements. Null if no operation returns it. */
+  async function readBack(): Promise<XmlPosition[] | null> {
     const getter = getterOf(operation);
-    return getter === null ? null : placesIn(documentOf(await at.harness.s3.send(getter, CURRENT)));
+    return getter === null
+      ? null
+      : positionsIn(documentOf(await at.harness.s3.send(getter, CURRENT)));
   }
 
-  /** The paths of the places at which the changed document is accepted. */
-  async function accepted(places: readonly Place[], change: (place: Place) => XmlElement) {
+  /** Applies `change` to each element in turn, and returns the paths where that is accepted. */
+  async function accepted(
+    positions: readonly XmlPosition[],
+    change: (position: XmlPosition) => XmlElement,
+  ) {
     const paths: string[] = [];
-    for (const place of places)
-      if (isAccepted(await at.send(change(place)))) paths.push(place.path);
+    for (const position of positions)
+      if (isAccepted(await at.send(change(position)))) paths.push(position.path);
     return sorted(paths);
   }
 
   it('has a sample for each element, or refuses it with 501', async () => {
-    const refused = missing(operation, 'request', new Set(at.places.map(({ path }) => path)));
+    const refused = missing(operation, 'request', new Set(at.positions.map(({ path }) => path)));
     expect(refused).toEqual(REFUSED_ELEMENTS[operation] ?? []);
     for (const path of refused) {
       const name = path.split('/').at(-1)!;
-      const parent = at.places.find((place) => place.path === parentOf(path))!;
+      const parent = at.positions.find((position) => position.path === parentOf(path))!;
       const reply = await at.send(withChild(parent, name));
       expect(reply).toMatchObject({ status: 501, detail: { Element: name } });
     }
@@ -169,7 +174,7 @@ describe.each(withDocuments('request'))('the document of %s', (operation) => {
     for (const sample of at.samples) {
       const reply = await at.send(sample);
       expect([reply.message, isAccepted(reply), sample]).toEqual([null, true, sample]);
-      const leaves = placesIn(sample).filter(({ found }) => found.children.length === 0);
+      const leaves = positionsIn(sample).filter(({ found }) => found.children.length === 0);
       const returned = await readBack();
       if (returned === null) {
         lost.push(
@@ -185,13 +190,15 @@ describe.each(withDocuments('request'))('the document of %s', (operation) => {
     expect(sorted(lost)).toEqual(Object.keys(UNRETURNED_ELEMENTS[operation] ?? {}));
   });
 
-  it('is refused with an unknown element in any place', async () => {
-    expect(await accepted(at.places, (place) => withChild(place, UNKNOWN))).toEqual([]);
+  it('is refused with an unknown element in any position', async () => {
+    expect(await accepted(at.positions, (position) => withChild(position, UNKNOWN))).toEqual([]);
   });
 
   it('is refused with an element twice, unless both are items of a list and are kept', async () => {
     const dropped: string[] = [];
-    for (const { path, found, replace } of at.places.filter((place) => place.path !== '')) {
+    for (const { path, found, replace } of at.positions.filter(
+      (position) => position.path !== '',
+    )) {
       if (!isAccepted(await at.send(replace(found, found)))) continue;
       const isList = elements.some((each) => each.path === path && each.repeats);
       const kept = (await readBack())?.filter((each) => each.path === path);
@@ -201,7 +208,7 @@ describe.each(withDocuments('request'))('the document of %s', (operation) => {
   });
 
   it('is refused with text in the place of children', async () => {
-    const parents = at.places.filter(({ found }) => found.children.length > 0);
+    const parents = at.positions.filter(({ found }) => found.children.length > 0);
     expect(
       await accepted(parents, ({ found, replace }) => replace(treeOf(found.name, UNKNOWN))),
     ).toEqual([]);
@@ -210,10 +217,10 @@ describe.each(withDocuments('request'))('the document of %s', (operation) => {
   it('accepts each value of an enumeration but the listed ones, and no other', async () => {
     const refused: Record<string, string[]> = {};
     for (const { path, values } of elements) {
-      const places = at.places.filter((place) => place.path === path);
-      if (values.length === 0 || places.length === 0) continue;
+      const positions = at.positions.filter((position) => position.path === path);
+      if (values.length === 0 || positions.length === 0) continue;
       const isValid = async (text: string): Promise<boolean> => {
-        for (const { found, replace } of places) {
+        for (const { found, replace } of positions) {
           if (isAccepted(await at.send(replace({ ...found, text })))) return true;
         }
         return false;
@@ -238,7 +245,7 @@ it('S-6: refuses a restore with two different tiers', async () => {
   ]);
 });
 
-/** A call with this header or parameter, and with what must come with it. */
+/** Builds a call with this header or parameter, plus those that must accompany it. */
 async function callWith(name: string, value: string, body: string): Promise<Call> {
   if (name === 'encoding-type') return { query: { [name]: value } };
   const headers = { [name]: value };
@@ -285,16 +292,16 @@ it('accepts each value of a header or parameter but these, and no other', async 
     ]),
   );
   expect(sorted(ignored)).toEqual([
-    // Another value is no consent to pay, so a bucket that needs the consent refuses the request.
+    // An unknown value counts as no consent, which only a Requester Pays bucket rejects.
     'x-amz-request-payer',
   ]);
 });
 
-describe('answers', () => {
-  /** By operation, the paths in all its answers. */
+describe('responses', () => {
+  /** The XML paths seen in each operation's responses. */
   const written = new Map<string, Set<string>>();
 
-  /** Opens a harness whose answers go into `written`. */
+  /** Opens a harness whose responses go into `written`. */
   async function observed(operation: string): ReturnType<typeof open> {
     const at = await open(operation);
     const { s3 } = at.harness;
@@ -303,7 +310,7 @@ describe('answers', () => {
       const reply = await send(name, call);
       expect([name, reply.message]).toEqual([name, null]);
       if (reply.bytes.length === 0) return reply;
-      const paths = placesIn(parseXml(reply.bytes)).map(({ path }) => path);
+      const paths = positionsIn(parseXml(reply.bytes)).map(({ path }) => path);
       written.set(name, new Set([...(written.get(name) ?? []), ...paths]));
       return reply;
     };
@@ -425,20 +432,22 @@ describe('answers', () => {
     await readListings();
   });
 
-  // No bucket has metadata tables, so these operations answer 404.
-  const answering = withDocuments('answer').filter((name) => !name.startsWith('GetBucketMetadata'));
+  // No bucket has metadata tables, so these operations return 404.
+  const responding = withDocuments('response').filter(
+    (name) => !name.startsWith('GetBucketMetadata'),
+  );
 
-  it.each(answering)('of %s have each element but the listed ones, and no other', (operation) => {
+  it.each(responding)('of %s have each element but the listed ones, and no other', (operation) => {
     const put = operation.replace('Get', 'Put');
     const paths = written.get(operation) ?? new Set();
     const ofRequest = [
       ...(REFUSED_ELEMENTS[put] ?? []),
       ...Object.keys(UNRETURNED_ELEMENTS[put] ?? {}),
     ];
-    expect(missing(operation, 'answer', paths).filter((path) => !ofRequest.includes(path))).toEqual(
-      Object.keys(ABSENT_ELEMENTS[operation] ?? {}),
-    );
-    const known = new Set(['', ...elementsOf(operation, 'answer').map(({ path }) => path)]);
+    expect(
+      missing(operation, 'response', paths).filter((path) => !ofRequest.includes(path)),
+    ).toEqual(Object.keys(ABSENT_ELEMENTS[operation] ?? {}));
+    const known = new Set(['', ...elementsOf(operation, 'response').map(({ path }) => path)]);
     expect([...paths].filter((path) => !known.has(path))).toEqual([]);
   });
 });

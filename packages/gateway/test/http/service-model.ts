@@ -16,14 +16,14 @@ export interface ModelOperation {
   readonly uri: string;
   readonly headers: readonly string[];
   readonly parameters: readonly string[];
-  /** Of the headers and parameters. */
+  /** The names of the required headers and query parameters. */
   readonly required: readonly string[];
   /** The headers and parameters that have an enumeration. */
   readonly choices: readonly (readonly [name: string, enumeration: string])[];
   /** The name of the root element of the request. */
   readonly root?: string;
   readonly request: Content;
-  readonly answer: Content;
+  readonly response: Content;
 }
 
 const model = JSON.parse(readFileSync(join(__dirname, 'gen/s3-model.json'), 'utf8')) as {
@@ -38,7 +38,7 @@ export const served = operations.filter(({ name }) => {
   return operation !== undefined && !isRefused(operation);
 });
 
-/** These send the same request as another operation. */
+/** Operations that send the same request as another one, mapped to that operation. */
 export const ALIASES: Readonly<Record<string, string>> = {
   GetBucketLifecycle: 'GetBucketLifecycleConfiguration',
   PutBucketLifecycle: 'PutBucketLifecycleConfiguration',
@@ -51,12 +51,12 @@ export interface ModelElement {
   /** The names below the root, such as `Rule/Filter`. */
   readonly path: string;
   readonly repeats: boolean;
-  /** Empty when the element has no enumeration. */
+  /** The element's enum values. Empty if it is not an enum. */
   readonly values: readonly string[];
 }
 
-/** All elements of the request or the answer of an operation and its aliases. */
-export function elementsOf(operation: string, side: 'request' | 'answer'): ModelElement[] {
+/** All elements of the request or the response of an operation and its aliases. */
+export function elementsOf(operation: string, side: 'request' | 'response'): ModelElement[] {
   return operations
     .filter(({ name }) => (ALIASES[name] ?? name) === operation)
     .flatMap((each) => elementsIn(each[side], ''));

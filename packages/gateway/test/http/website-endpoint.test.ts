@@ -31,7 +31,7 @@ beforeAll(async () => {
 
 afterAll(() => gateway.close());
 
-/** A public website. */
+/** Sets up a bucket as a public website. */
 async function site(
   objects: Readonly<Record<string, string>>,
   configuration: WebsiteConfiguration = {
@@ -139,13 +139,13 @@ describe('a website', () => {
     expect([head.status, head.text, head.headers['content-length']]).toEqual([200, '', '4']);
   });
 
-  it('Q-3: answers errors with the error document, under their own status', async () => {
+  it('Q-3: reports errors with the error document, under their own status', async () => {
     const bucket = await site({ 'error.html': 'sorry' });
     const page = await visit(bucket, '/missing');
     expect([page.status, page.text]).toEqual([404, 'sorry']);
   });
 
-  it('Q-3: answers errors with a page where there is no error document', async () => {
+  it('Q-3: reports errors with a page where there is no error document', async () => {
     const bucket = await site({}, { IndexDocument: { Suffix: 'index.html' } });
     const page = await visit(bucket, '/%3Cscript%3E');
     expect(page.status).toBe(404);
@@ -203,7 +203,7 @@ describe('a website', () => {
     }
   });
 
-  it('Q-2: answers pages of other origins', async () => {
+  it('Q-2: serves pages of other origins', async () => {
     const bucket = await site({ 'index.html': 'home' });
     const CORSRules = [{ AllowedMethods: ['GET'], AllowedOrigins: ['http://a.test'] }];
     const input = { Bucket: bucket, CORSConfiguration: { CORSRules } };
@@ -266,7 +266,7 @@ describe('redirects of a website', () => {
     }
   });
 
-  it('Q-3: of an object that names another place', async () => {
+  it('Q-3: of an object that names another location', async () => {
     const bucket = await site({});
     const WebsiteRedirectLocation = '/elsewhere?a=b#c';
     const input = { Bucket: bucket, Key: 'here', Body: 'x', WebsiteRedirectLocation };

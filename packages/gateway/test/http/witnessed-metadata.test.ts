@@ -3,8 +3,8 @@ import type { CallOptions, MetadataClient } from '@azimuth/cluster-client';
 import { formatPositions, witnessedMetadata } from '../../src/http/witnessed-metadata';
 import type { LogPosition } from '../../src/http/witnessed-metadata';
 
-describe('where in the logs answers hold', () => {
-  it('tells each answer of an index group, and passes on what the operation asked for', async () => {
+describe('Raft log positions of responses', () => {
+  it('reports each index group response, and passes on the call options', async () => {
     const positions: LogPosition[] = [];
     const seen: CallOptions[] = [];
     const inner = {

@@ -20,8 +20,8 @@ import type {
   DestinationState,
   InspectedDestination,
 } from '../../src/s3/configuration/replication/destination-inspector';
-import { bulkDeleteSlots } from '../../src/s3/object/delete/delete-objects';
-import { formUploadSlots } from '../../src/s3/object/form/post-object';
+import { bulkDeleteLimiter } from '../../src/s3/object/delete/delete-objects';
+import { formUploadLimiter } from '../../src/s3/object/form/post-object';
 import type { OperationContext } from '../../src/s3/operation';
 import { isRefused, OPERATIONS } from '../../src/s3/operations';
 import type { FormSender, S3Request, SignedForm } from '../../src/s3/request';
@@ -57,11 +57,11 @@ export interface Call {
   readonly body?: string | Uint8Array;
   /** Trailers that are announced and sent after the body. */
   readonly trailers?: Readonly<Record<string, string>>;
-  /** Replaces the length of `body`. */
+  /** Overrides the declared body length. */
   readonly sizeBytes?: number | null;
   readonly principal?: Principal;
   readonly isSecure?: boolean;
-  /** By default everything is allowed. */
+  /** The caller's permissions. By default, everything is allowed. */
   readonly access?: RequestAccess;
   readonly authenticateForm?: S3Request['authenticateForm'];
   readonly signal?: AbortSignal;
@@ -136,8 +136,8 @@ export class Harness {
           }),
       }),
       tails: new EventTails({ metadata, view, clock }),
-      bulkDeletes: bulkDeleteSlots(),
-      formUploads: formUploadSlots(),
+      bulkDeletes: bulkDeleteLimiter(),
+      formUploads: formUploadLimiter(),
       accounts,
       committer: new IdentityCommitter({ metadata, view, clock }),
       destinations: {
@@ -213,26 +213,23 @@ export class Harness {
 
 const TIME_STEP_MS = 50;
 
-/**
- * Advances the clock of the harness until `sent` settles. Returns the reply and the time that it
- * took.
- */
+/** Advances the harness clock until `sent` settles. Returns the reply and the elapsed time. */
 export async function whileTimePasses(
   { clock }: Harness,
   sent: Promise<Reply>,
 ): Promise<{ readonly reply: Reply; readonly afterMs: number }> {
   const sentMs = clock.monotonicMs();
-  const answer: { reply?: Reply } = {};
-  const answered = sent.then((reply) => {
-    answer.reply = reply;
+  const response: { reply?: Reply } = {};
+  const received = sent.then((reply) => {
+    response.reply = reply;
   });
-  // When `answered` rejects, the test must fail.
-  await Promise.race([answered, new Promise((resolve) => setImmediate(resolve))]);
-  while (answer.reply === undefined) {
+  // When `received` rejects, the test must fail.
+  await Promise.race([received, new Promise((resolve) => setImmediate(resolve))]);
+  while (response.reply === undefined) {
     clock.advance(TIME_STEP_MS);
-    await Promise.race([answered, new Promise((resolve) => setImmediate(resolve))]);
+    await Promise.race([received, new Promise((resolve) => setImmediate(resolve))]);
   }
-  return { reply: answer.reply, afterMs: clock.monotonicMs() - sentMs };
+  return { reply: response.reply, afterMs: clock.monotonicMs() - sentMs };
 }
 
 function makeRequest(call: Call): Omit<S3Request, 'bucketRecord' | 'decision'> {
@@ -274,7 +271,7 @@ async function readReply({ status, headers = {}, body }: S3Response): Promise<Re
     const text = body.kind === 'xml' ? body.document : body.text;
     return { status, headers, bytes: Buffer.from(text), ...none };
   }
-  if (body.kind === 'stream') throw new Error('no S3 operation answers with a stream');
+  if (body.kind === 'stream') throw new Error('no S3 operation responds with a stream');
   const chunks: Buffer[] = [];
   await body.write((chunk) => {
     chunks.push(Buffer.from(chunk));

@@ -55,8 +55,7 @@ const CORPUS = [
 const TOO_LONG = ['x'.repeat(1025), 'é'.repeat(513), '\u{1f600}'.repeat(257)];
 
 function escapeText(key: string): string {
-  // Write every character as a reference. Characters that XML does not allow cannot be named at
-  // all.
+  // Encode every character as an XML reference. Those illegal in XML cannot be sent at all.
   return Array.from(key, (character) => `&#x${character.codePointAt(0)!.toString(16)};`).join('');
 }
 
@@ -81,7 +80,7 @@ async function listedBy(harness: Harness, name: string, path: string): Promise<s
   return texts(document, path, 'Key').map(decodeURIComponent);
 }
 
-describe('keys (table rows 9 to 13)', () => {
+describe('keys', () => {
   it('G-7: each names one object, for reads', async () => {
     const harness = await filled();
     await holdsAll(harness);
@@ -153,7 +152,7 @@ describe('keys (table rows 9 to 13)', () => {
     const harness = await filled();
     for (const key of CORPUS) {
       const created = await harness.send('CreateMultipartUpload', { key });
-      // Do not use an XML parser: a strict one refuses the answer when the key contains U+0000.
+      // Do not use an XML parser: a strict one refuses the response when the key contains U+0000.
       const uploadId = /<UploadId>([0-9a-f]+)</.exec(created.bytes.toString())![1]!;
       const query = { uploadId, partNumber: '1' };
       const body = `part of ${key}`;

@@ -11,7 +11,7 @@ beforeEach(async () => {
   await harness.put(KEY, 'bytes');
 });
 
-describe('what cannot be here is answered as what is not there', () => {
+describe('unsupported features are reported as absent', () => {
   it.each([
     ['GetBucketLifecycleConfiguration', 404, 'NoSuchLifecycleConfiguration'],
     ['GetBucketMetadataConfiguration', 404, 'MetadataConfigurationNotFound'],

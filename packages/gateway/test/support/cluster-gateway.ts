@@ -122,7 +122,7 @@ export class ClusterGateway {
     const parts = {
       metadata,
       view: metadata.view,
-      leaders: { noteRequests: () => undefined, silentMs: () => 0, close: () => undefined },
+      leaders: { noteRequests: () => undefined, unresponsiveMs: () => 0, close: () => undefined },
       dataPath,
       clock,
       random,
@@ -155,7 +155,7 @@ export class ClusterGateway {
     return this.#keep(new STSClient(this.settings(credentials)));
   }
 
-  /** The keys as another process of the cluster has them. */
+  /** Returns the encryption keys as a separate cluster process would load them. */
   keys(): ObjectKeys {
     const { metadata } = this;
     return new ObjectKeys(

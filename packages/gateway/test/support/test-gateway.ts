@@ -128,12 +128,12 @@ export interface TestGatewayOptions {
   readonly connectionsPerAddressMax?: number;
   readonly drainMs?: number;
   readonly certificate?: ServerCertificate;
-  /** For operations that need a context. Without it, every bucket exists. */
+  /** The operation context. Defaults to a stub in which every bucket exists. */
   readonly context?: OperationContext;
   /** Age of the view of the cluster. Default: 0. */
   readonly viewAgeMs?: () => number;
-  /** How long a leader of the metadata has been silent. Default: 0. */
-  readonly leaderSilentMs?: () => number;
+  /** How long a Raft leader has been unresponsive. Default: 0. */
+  readonly leaderUnresponsiveMs?: () => number;
   readonly noteRequests?: (count: number) => void;
 }
 
@@ -162,7 +162,7 @@ export async function startTestGateway(options: TestGatewayOptions = {}): Promis
     context: options.context ?? ({ region: REGION, view } as OperationContext),
     leaders: {
       noteRequests: options.noteRequests ?? (() => undefined),
-      silentMs: options.leaderSilentMs ?? (() => 0),
+      unresponsiveMs: options.leaderUnresponsiveMs ?? (() => 0),
     },
     authenticator,
     queryApi: new QueryApi({
@@ -251,7 +251,7 @@ function viewOfEveryBucket(owner: string, ageMs = (): number => 0): ClusterView 
   return { bucket, identities: () => identities, ageMs } as unknown as ClusterView;
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -267,7 +267,7 @@ export function send(
     readonly headers: Readonly<Record<string, string>>;
     readonly body?: Uint8Array;
   },
-): Promise<Answer> {
+): Promise<TestResponse> {
   return new Promise((resolve, reject) => {
     const { method, target, headers, body } = request;
     const outgoing = httpRequest(
@@ -322,7 +322,11 @@ export function sendRaw(gateway: TestGateway, bytes: string | Uint8Array): Promi
 }
 
 /** Sends a request for `/bucket/key` with a valid signature. */
-export function sendSigned(gateway: TestGateway, method: string, body?: Buffer): Promise<Answer> {
+export function sendSigned(
+  gateway: TestGateway,
+  method: string,
+  body?: Buffer,
+): Promise<TestResponse> {
   const request = { method, target: '/bucket/key', payloadHash: sha256(body ?? '') };
   const signer = { accessKeyId: ACCESS_KEY, secretKey: SECRET_KEY, region: REGION };
   const headers = signHeaders(

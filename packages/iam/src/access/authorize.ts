@@ -8,16 +8,14 @@ import type { Principal } from './principals/principal';
 
 /** The resource that an action applies to. */
 export interface AccessTarget {
-  /** Null for ListBuckets and for a bucket that does not exist yet. */
+  /** The target bucket. Null for ListBuckets and for a bucket that does not exist yet. */
   readonly bucket: BucketRecord | null;
   readonly bucketName: string | null;
   readonly key: string | null;
   readonly versionId: string | null;
   /** This request writes the object. Where ACLs are enabled, its writer will own it. */
   readonly isNew?: boolean;
-  /**
-   * Only the body names the object or its tags. The question is then whether any could be allowed.
-   */
+  /** True if only the unread body names the object or tags: checks whether any could be allowed. */
   readonly isUnknown?: boolean;
   /** ARN of the resource, for actions of other services than S3. */
   readonly arn?: string;
@@ -43,7 +41,7 @@ export const UNKNOWN_SOURCE_IP = 'unknown';
 export interface RequestFacts {
   readonly sourceIp: string;
   readonly isSecure: boolean;
-  /** Such as `1.3`. Absent when a proxy ended TLS, and without TLS. */
+  /** TLS version, such as `1.3`. Absent without TLS, or when a proxy terminated it. */
   readonly tlsVersion?: string;
   readonly nowMs: number;
   readonly headers: ReadonlyMap<string, string>;
@@ -52,7 +50,7 @@ export interface RequestFacts {
 }
 
 export interface SignatureFacts {
-  /** `AWS4-HMAC-SHA256` or `AWS`. */
+  /** The signature algorithm: `AWS4-HMAC-SHA256` or `AWS`. */
   readonly version: string;
   readonly type: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
   /** Milliseconds since the request was signed. */
@@ -63,7 +61,7 @@ export interface SignatureFacts {
 /** One action for which the principal needs permission. */
 export interface AccessRequest {
   readonly principal: Principal;
-  /** `s3:PutObject` */
+  /** The IAM action, such as `s3:PutObject`. */
   readonly action: string;
   readonly target: AccessTarget;
   readonly facts: RequestFacts;
@@ -72,10 +70,9 @@ export interface AccessRequest {
 }
 
 /**
- * A condition key of our own. It is true where a permission is asked for as a part of a request
- * that other permissions decide: the tags, ACL and lock of a new object or bucket, the tags of the
- * source of a copy, and the list of only those buckets that the caller may use. MinIO does not ask
- * there, and a translated policy needs the key to allow this and no more.
+ * Azimuth's condition key for secondary permission checks: a new object's or bucket's tags, ACL and
+ * lock, a copy source's tags, and listing only the buckets that the caller may use. MinIO skips
+ * these checks, so a translated policy uses the key to allow exactly them.
  */
 export const IMPLIED_KEY = 'azimuth:Implied';
 export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
@@ -90,7 +87,7 @@ export interface Authorizer {
  * also ask about the other objects that it touches (P-2: copy sources, each key of DeleteObjects).
  */
 export interface RequestAccess {
-  /** @throws S3Error AccessDenied */
+  /** Requires permission for the action. @throws S3Error AccessDenied */
   require(action: string, target: AccessTarget, conditions?: Conditions): Promise<void>;
   isAllowed(action: string, target: AccessTarget, conditions?: Conditions): Promise<boolean>;
 }
@@ -103,7 +100,7 @@ export function accessOf(
   facts: RequestFacts,
   clock: Clock,
 ): RequestAccess {
-  // Each request is a flow of its own, because it may ask about 1,000 keys.
+  // Each request is its own scheduler flow, because it may check 1,000 keys.
   const flow = {};
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await schedulerOf(clock).step(flow);

@@ -17,7 +17,7 @@ interface Caller {
 }
 
 export interface KeyUse {
-  /** `Decrypt`, without `kms:`. */
+  /** The KMS action without its `kms:` prefix, such as `Decrypt`. */
   readonly operation: string;
   readonly context?: EncryptionContext | undefined;
   /** `s3.REGION.amazonaws.com` when S3 uses the key for the caller. */
@@ -57,7 +57,7 @@ export async function isKeyUseAllowed(
     conditions[`kms:EncryptionContext:${name}`] = [value];
   const names = Object.keys(context);
   if (names.length > 0) conditions['kms:EncryptionContextKeys'] = names;
-  // Conditions ignore the case of names, so one such name could hide the other from a policy.
+  // Conditions ignore case, so context keys that differ only in case could evade a policy.
   const isAmbiguous = new Set(names.map((name) => name.toLowerCase())).size < names.length;
   const target = {
     ...NO_BUCKET,

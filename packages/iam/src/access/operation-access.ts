@@ -1,6 +1,6 @@
 import {
-  asksForBucketLock,
-  asksForBypass,
+  requestsBucketLock,
+  requestsBypass,
   AT_HEADER,
   LEGAL_HOLD,
   parseTaggingHeader,
@@ -14,7 +14,7 @@ import { requestTagConditions } from './request-tags';
 
 /** One permission that an operation needs. */
 export interface RequiredAccess {
-  /** `s3:GetObject` */
+  /** The IAM action, such as `s3:GetObject`. */
   readonly action: string;
   readonly on: 'service' | 'bucket' | 'object';
   /** This request writes the object, so the caller will own it. */
@@ -26,7 +26,7 @@ type RequestDetail = Pick<RequestHead, 'headers' | 'query'>;
 
 /** The permissions that an operation needs before it runs. */
 interface OperationAccess {
-  /** Empty when only the operation can know them. It then asks through `request.access`. */
+  /** Permissions checked up front. Empty if the operation checks them through `request.access`. */
   readonly required: readonly RequiredAccess[];
   /** Replaces `required` when the request names a version (V-13). */
   readonly requiredForVersion?: readonly RequiredAccess[];
@@ -34,7 +34,7 @@ interface OperationAccess {
   readonly requiredAtTime?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
-  /** Actions for which the operation may ask after it has read the body. */
+  /** Actions that the operation may check after it has read the body. */
   readonly actionsOfBody?: readonly string[];
   /** The tags in the headers are also condition values for writing the object. */
   readonly isTagged?: boolean;
@@ -54,7 +54,7 @@ function onObject(action: string, extra?: OperationAccess['extra']): OperationAc
   return { required: [objectAccess(action)], extra };
 }
 
-/** Each pair has the action without a version, and the action with a version. */
+/** Object permissions from pairs of actions: one without a version id, and one with it. */
 function onVersion(...pairs: readonly (readonly [string, string])[]): OperationAccess {
   return {
     required: pairs.map(([action]) => objectAccess(action)),
@@ -66,8 +66,8 @@ function objectAccess(action: string): RequiredAccess {
   return { action: `s3:${action}`, on: 'object' };
 }
 
-/** For permissions that depend on what the operation reads: keys, form, new tags or an upload. */
-function askedByOperation(...actionsOfBody: readonly string[]): OperationAccess {
+/** Declares actions that the operation checks itself, after reading its keys, form or tags. */
+function checkedByOperation(...actionsOfBody: readonly string[]): OperationAccess {
   return { required: [], actionsOfBody: actionsOfBody.map((action) => `s3:${action}`) };
 }
 
@@ -101,14 +101,14 @@ function extraOfNewObject(request: RequestDetail): readonly RequiredAccess[] {
 }
 
 function extraOfBypass({ headers }: RequestDetail): readonly RequiredAccess[] {
-  return asksForBypass(headers) ? [objectAccess('BypassGovernanceRetention')] : [];
+  return requestsBypass(headers) ? [objectAccess('BypassGovernanceRetention')] : [];
 }
 
 function extraOfNewBucket(request: RequestDetail): readonly RequiredAccess[] {
   const { headers } = request;
   const actions: string[] = [];
   if (hasAclHeader(request)) actions.push('PutBucketAcl');
-  if (asksForBucketLock(headers)) {
+  if (requestsBucketLock(headers)) {
     actions.push('PutBucketObjectLockConfiguration', 'PutBucketVersioning');
   }
   if (headers.has(OWNERSHIP)) actions.push('PutBucketOwnershipControls');
@@ -150,15 +150,15 @@ const LISTING: OperationAccess = {
 };
 
 const BUCKETS: Entries = [
-  ['ListBuckets', askedByOperation('ListAllMyBuckets')],
+  ['ListBuckets', checkedByOperation('ListAllMyBuckets')],
   ['ListDirectoryBuckets', onService('ListAllMyDirectoryBuckets')],
   ['GetAccountPublicAccessBlock', onService('GetAccountPublicAccessBlock')],
   ['PutAccountPublicAccessBlock', onService('PutAccountPublicAccessBlock')],
   ['DeleteAccountPublicAccessBlock', onService('PutAccountPublicAccessBlock')],
   ['ListTagsForResource', onBucket('ListTagsForResource')],
-  ['TagResource', askedByOperation('TagResource')],
-  ['UntagResource', askedByOperation('UntagResource')],
-  ['CreateBucket', { ...askedByOperation('CreateBucket'), extra: extraOfNewBucket }],
+  ['TagResource', checkedByOperation('TagResource')],
+  ['UntagResource', checkedByOperation('UntagResource')],
+  ['CreateBucket', { ...checkedByOperation('CreateBucket'), extra: extraOfNewBucket }],
   ['DeleteBucket', onBucket('DeleteBucket')],
   ['HeadBucket', onBucket('ListBucket')],
   ['GetBucketLocation', onBucket('GetBucketLocation')],
@@ -188,7 +188,7 @@ const BUCKETS: Entries = [
   ...configuration('BucketReplication', 'ReplicationConfiguration'),
   ...configuration('BucketRequestPayment', 'BucketRequestPayment'),
   ...configuration('BucketTagging', 'BucketTagging'),
-  ['PutBucketTagging', askedByOperation('PutBucketTagging')],
+  ['PutBucketTagging', checkedByOperation('PutBucketTagging')],
   ...configuration('BucketVersioning', 'BucketVersioning'),
   ...configuration('BucketWebsite', 'BucketWebsite', 'DeleteBucketWebsite'),
   ...['Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].flatMap(identified),
@@ -211,14 +211,14 @@ const OBJECTS: Entries = [
     onVersion(GET_OBJECT, ['GetObjectAttributes', 'GetObjectVersionAttributes']),
   ],
   ['SelectObjectContent', onObject('GetObject')],
-  ['GetPart', askedByOperation('GetObject', 'GetObjectVersion')],
+  ['GetPart', checkedByOperation('GetObject', 'GetObjectVersion')],
   ['GetObjectTorrent', onVersion(['GetObjectTorrent', 'GetObjectVersionTorrent'])],
   ['PutObject', { ...onObject('PutObject', extraOfNewObject), isTagged: true }],
   ['CopyObject', onObject('PutObject', extraOfNewObject)],
   ['RenameObject', onObject('PutObject')],
-  ['PostObject', askedByOperation()],
+  ['PostObject', checkedByOperation()],
   ['DeleteObject', { ...onVersion(['DeleteObject', 'DeleteObjectVersion']), extra: extraOfBypass }],
-  ['DeleteObjects', askedByOperation('DeleteObject', 'DeleteObjectVersion')],
+  ['DeleteObjects', checkedByOperation('DeleteObject', 'DeleteObjectVersion')],
   ['CreateMultipartUpload', { ...PREPARES_OBJECT, extra: extraOfNewObject, isTagged: true }],
   ['UploadPart', PREPARES_OBJECT],
   ['UploadPartCopy', PREPARES_OBJECT],
@@ -228,12 +228,12 @@ const OBJECTS: Entries = [
   ['GetObjectAcl', onVersion(['GetObjectAcl', 'GetObjectVersionAcl'])],
   ['PutObjectAcl', onVersion(['PutObjectAcl', 'PutObjectVersionAcl'])],
   ['GetObjectTagging', onVersion(['GetObjectTagging', 'GetObjectVersionTagging'])],
-  ['PutObjectTagging', askedByOperation('PutObjectTagging', 'PutObjectVersionTagging')],
+  ['PutObjectTagging', checkedByOperation('PutObjectTagging', 'PutObjectVersionTagging')],
   ['DeleteObjectTagging', onVersion(['DeleteObjectTagging', 'DeleteObjectVersionTagging'])],
   ['GetObjectRetention', onObject('GetObjectRetention')],
-  ['PutObjectRetention', askedByOperation('PutObjectRetention')],
+  ['PutObjectRetention', checkedByOperation('PutObjectRetention')],
   ['GetObjectLegalHold', onObject('GetObjectLegalHold')],
-  ['PutObjectLegalHold', askedByOperation('PutObjectLegalHold')],
+  ['PutObjectLegalHold', checkedByOperation('PutObjectLegalHold')],
   ['RestoreObject', onObject('RestoreObject')],
   ['UpdateObjectEncryption', onObject('UpdateObjectEncryption')],
   ['GetObjectAnnotation', onObject('GetObjectAnnotation')],

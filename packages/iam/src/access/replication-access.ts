@@ -50,8 +50,8 @@ export function replicationKeyGuard({ clusterId, region, view, clock }: Sources)
 }
 
 /**
- * Returns the role that new rules name, or their caller when there is no such role. An anonymous
- * caller gets an account that does not exist.
+ * Chooses the identity that new replication rules act as: the role `arn` or, if it does not exist,
+ * the caller. An anonymous caller gets a nonexistent account.
  */
 export function chooseReplicator(
   arn: string,
@@ -83,7 +83,7 @@ export function chooseReplicator(
   };
 }
 
-/** Null when the identity is gone. */
+/** The principal that a bucket's replication acts as; null if it was deleted. */
 function principalOf(
   bucket: BucketRecord,
   accounts: AccountDirectory,

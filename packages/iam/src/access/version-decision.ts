@@ -5,11 +5,11 @@ import type { VersionHead, VersionTraits } from '@azimuth/records';
 export type FindHead = () => Promise<VersionHead | null>;
 
 /**
- * Asks for one permission. Returns undefined when it is granted without a wait.
+ * Checks one permission. Returns undefined if it is granted synchronously.
  *
- * @throws S3Error the refusal.
+ * @throws S3Error if it is denied.
  */
-export type Ask = (object: FindHead) => Promise<void> | undefined;
+export type PermissionCheck = (object: FindHead) => Promise<void> | undefined;
 
 /** The part of a write that limits it to the version for which it was allowed. */
 export interface DecisionCondition {
@@ -31,18 +31,18 @@ const HOLDS_FOR_ALL: DecisionCondition = {};
  */
 export class VersionDecision {
   readonly #find: FindHead;
-  readonly #asked: Ask[] = [];
-  /** Undefined until a rule asks for the version. */
+  readonly #checks: PermissionCheck[] = [];
+  /** The version that was decided on. Undefined until a rule needs it. */
   #version: VersionHead | null | undefined;
 
   constructor(find: FindHead) {
     this.#find = find;
   }
 
-  /** Asks for a permission now, and again when the decision is repeated. @throws as `ask`. */
-  require(ask: Ask): Promise<void> | undefined {
-    this.#asked.push(ask);
-    return ask(this.#object);
+  /** Runs a permission check now, and again whenever `confirm` repeats the decision. */
+  require(check: PermissionCheck): Promise<void> | undefined {
+    this.#checks.push(check);
+    return check(this.#object);
   }
 
   get condition(): DecisionCondition {
@@ -59,11 +59,11 @@ export class VersionDecision {
   confirm(found: VersionHead | null): Promise<void> | undefined {
     if (this.#version === undefined || haveSameTraits(this.#version, found)) return undefined;
     this.#version = found;
-    return this.#askAgain();
+    return this.#recheck();
   }
 
-  async #askAgain(): Promise<void> {
-    for (const ask of this.#asked) await ask(this.#object);
+  async #recheck(): Promise<void> {
+    for (const check of this.#checks) await check(this.#object);
   }
 
   readonly #object: FindHead = async () => {

@@ -3,8 +3,8 @@ import { S3Error } from '@azimuth/s3-protocol';
 
 import {
   makeTokenKey,
-  openSessionToken,
-  sealSessionToken,
+  decryptSessionToken,
+  encryptSessionToken,
 } from '../../src/access/principals/session-token';
 import type { SessionContent } from '../../src/access/principals/session-token';
 
@@ -31,15 +31,15 @@ const CONTENT: SessionContent = {
 
 const keyOf = (keyId: string): typeof KEY | null => (keyId === KEY.keyId ? KEY : null);
 
-function seal(content = CONTENT, accessKeyId = 'ASIATEST'): string {
-  const token = sealSessionToken(KEY, accessKeyId, content);
+function encrypt(content = CONTENT, accessKeyId = 'ASIATEST'): string {
+  const token = encryptSessionToken(KEY, accessKeyId, content);
   if (token === null) throw new Error('too large');
   return token;
 }
 
 function refusalOf(token: string, accessKeyId = 'ASIATEST', keys = keyOf): string {
   try {
-    openSessionToken(token, accessKeyId, keys);
+    decryptSessionToken(token, accessKeyId, keys);
     return 'it was opened';
   } catch (error) {
     if (error instanceof S3Error) return error.code;
@@ -49,11 +49,11 @@ function refusalOf(token: string, accessKeyId = 'ASIATEST', keys = keyOf): strin
 
 describe('session tokens (P-12)', () => {
   it('open for the key that they were made for', () => {
-    expect(openSessionToken(seal(), 'ASIATEST', keyOf)).toEqual(CONTENT);
+    expect(decryptSessionToken(encrypt(), 'ASIATEST', keyOf)).toEqual(CONTENT);
   });
 
   it('show nothing of what they hold, and are never the same twice', () => {
-    const [a, b] = [seal(), seal()];
+    const [a, b] = [encrypt(), encrypt()];
 
     expect(a).not.toBe(b);
     const bytes = Buffer.from(a, 'base64url').toString('latin1');
@@ -62,7 +62,7 @@ describe('session tokens (P-12)', () => {
   });
 
   it('do not open after any bit of them was flipped (CVE-2026-39944)', () => {
-    const token = seal();
+    const token = encrypt();
     const bytes = Buffer.from(token, 'base64url');
     const opened: number[] = [];
     for (let bit = 0; bit < bytes.length * 8; bit += 1) {
@@ -74,7 +74,7 @@ describe('session tokens (P-12)', () => {
   });
 
   it('do not open after any letter of them was changed', () => {
-    const token = seal();
+    const token = encrypt();
     for (let at = 0; at < token.length; at += 1) {
       const letter = token[at] === 'A' ? 'B' : 'A';
       expect(refusalOf(`${token.slice(0, at)}${letter}${token.slice(at + 1)}`)).toBe(
@@ -84,7 +84,7 @@ describe('session tokens (P-12)', () => {
   });
 
   it('do not open when they are cut or longer', () => {
-    const token = seal();
+    const token = encrypt();
     for (let length = 0; length < token.length; length += 1) {
       expect(refusalOf(token.slice(0, length))).toBe('InvalidToken');
     }
@@ -95,19 +95,19 @@ describe('session tokens (P-12)', () => {
   });
 
   it('do not open for another access key, or under another token key', () => {
-    expect(refusalOf(seal(), 'ASIATEST2')).toBe('InvalidToken');
-    expect(refusalOf(seal(), '')).toBe('InvalidToken');
-    expect(refusalOf(seal(), 'ASIATEST', () => null)).toBe('InvalidToken');
-    expect(refusalOf(seal(), 'ASIATEST', () => OTHER)).toBe('InvalidToken');
+    expect(refusalOf(encrypt(), 'ASIATEST2')).toBe('InvalidToken');
+    expect(refusalOf(encrypt(), '')).toBe('InvalidToken');
+    expect(refusalOf(encrypt(), 'ASIATEST', () => null)).toBe('InvalidToken');
+    expect(refusalOf(encrypt(), 'ASIATEST', () => OTHER)).toBe('InvalidToken');
   });
 
   it('cannot be made without an expiry', () => {
     const rest = { ...CONTENT, expiresMs: undefined } as unknown as SessionContent;
-    expect(() => seal(rest)).toThrow();
+    expect(() => encrypt(rest)).toThrow();
   });
 
   it('are refused when their policies do not fit', () => {
     const policies = [random.bytes(20_000).toString('hex')];
-    expect(sealSessionToken(KEY, 'ASIATEST', { ...CONTENT, policies })).toBeNull();
+    expect(encryptSessionToken(KEY, 'ASIATEST', { ...CONTENT, policies })).toBeNull();
   });
 });

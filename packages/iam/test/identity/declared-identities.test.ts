@@ -65,6 +65,30 @@ describe('the plan', () => {
     expect(second).toEqual([{ ...before, record: { ...before?.record, path: '/moved/' } }]);
   });
 
+  it('keeps the access key of a web identity for as long as its role exists', () => {
+    const name = 'AKIAOFWEBUSER';
+    const session = { sessionName: 'dana', claims: {}, tags: {}, expiresMs: 9_000 };
+    const key: IdentityChange = {
+      kind: 'access-key',
+      name,
+      record: {
+        accessKeyId: name,
+        sealedSecretKey: 's',
+        accountId: ACCOUNT.id,
+        userName: 'AROAOFROLE:subject',
+        isActive: true,
+        createdMs: 1,
+        isDeclared: false,
+        webIdentity: { roleName: 'r', roleId: 'AROAOFROLE', ...session },
+      },
+    };
+    const stored = [...planFor(FILE), key];
+
+    expect(planFor(FILE, stored)).toEqual([]);
+    const withoutRole = { accounts: [{ ...ACCOUNT, roles: [] }] };
+    expect(planFor(withoutRole, stored)).toContainEqual({ ...key, record: null });
+  });
+
   it('removes what the file names no more, with the keys that the API made for it', () => {
     const first = planFor(FILE);
     const apiKey: IdentityChange = {

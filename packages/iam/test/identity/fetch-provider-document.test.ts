@@ -20,7 +20,7 @@ const TEST_RULES: FetchRules = {
 };
 
 const requests: string[] = [];
-const answer: RequestListener = (request, response) => {
+const response: RequestListener = (request, response) => {
   requests.push(request.url ?? '');
   switch (request.url) {
     case '/document':
@@ -49,8 +49,8 @@ beforeAll(async () => {
   authority = await createAuthority('c'.repeat(32), systemClock);
   const names = { dnsNames: ['localhost'], addresses: ['127.0.0.1'] };
   certificate = await issueServerCertificate(authority, names, systemClock);
-  http = createHttpServer(answer);
-  https = createHttpsServer({ cert: certificate.certPem, key: certificate.keyPem }, answer);
+  http = createHttpServer(response);
+  https = createHttpsServer({ cert: certificate.certPem, key: certificate.keyPem }, response);
   for (const server of [http, https]) {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   }

@@ -17,7 +17,7 @@ const DOCUMENT = `PolicyDocument=${allow('s3:*')}`;
 const random = seededRandom(1);
 let changes: IdentityChange[];
 
-/** Runs `Action form`. Returns the XML of its result, or the code of its refusal. */
+/** Runs `Action form`. Returns the result's XML, or the error code. */
 function run(line: string, accountId = OWN): string {
   const [name = '', form = ''] = line.split(' ');
   try {
@@ -27,7 +27,7 @@ function run(line: string, accountId = OWN): string {
       account: new AccountIdentities(identitiesOf(changes), accountId),
       nowMs: 0,
       random,
-      rootKey: { sealing: () => Buffer.alloc(32) } as unknown as RootKey,
+      rootKey: { encryptionKeys: () => Buffer.alloc(32) } as unknown as RootKey,
       allowsHttpProviders: false,
       storesLineage: true,
     });

@@ -101,7 +101,7 @@ it('asks three times at once and then every 30 seconds, however many unknown key
   expect(await provider.idsFor('a')).toEqual(['a']);
 });
 
-it('uses the last keys for a day while the provider does not answer', async () => {
+it('uses the last keys for a day while the provider does not respond', async () => {
   const provider = new Provider('a');
   await provider.idsFor('a');
   provider.documents = {};

@@ -28,7 +28,7 @@ function plan(files: Export, before: readonly IdentityChange[] = [], source = 'm
 
 const FIRST = plan(SOURCE).changes;
 
-/** What somebody makes here of a record of the first run. */
+/** A local edit to a record that the first import run created. */
 function edited<Kind extends IdentityKind>(kind: Kind, fields: Partial<IdentityRecords[Kind]>) {
   const change = FIRST.find((each) => each.kind === kind);
   return { ...change, record: { ...change?.record, ...fields } } as IdentityChange;

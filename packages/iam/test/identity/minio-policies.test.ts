@@ -1,4 +1,4 @@
-/** The texts and the reports. `imported-identities.test.ts` of the gateway has what they allow. */
+/** Translated policy texts and problems. `imported-identities.test.ts` tests what they allow. */
 import { POLICY_BYTES_MAX, translateMinioBucketPolicy } from '@azimuth/iam';
 
 import { DENY_ALL_POLICY, translatePolicy } from '../../src/identity/minio/translate-policy';

@@ -1,4 +1,4 @@
-import { openSessionToken } from '@azimuth/iam';
+import { decryptSessionToken } from '@azimuth/iam';
 import { S3Error } from '@azimuth/s3-protocol';
 import * as fc from 'fast-check';
 
@@ -113,9 +113,9 @@ describe('whatever anybody sends', () => {
         const verify = () => verifyWebIdentityToken(parseWebIdentityToken(candidate), null, 0);
         expect(codeOf(verify)).toBe('InvalidIdentityToken');
         const key = { keyId: '0'.repeat(16), secret: Buffer.alloc(32).toString('base64') };
-        expect(() => openSessionToken(candidate, 'ASIA', () => ({ ...key, createdMs: 0 }))).toThrow(
-          S3Error,
-        );
+        expect(() =>
+          decryptSessionToken(candidate, 'ASIA', () => ({ ...key, createdMs: 0 })),
+        ).toThrow(S3Error);
       }),
       { numRuns: 1_000 },
     );

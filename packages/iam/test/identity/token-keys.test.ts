@@ -20,7 +20,7 @@ describe('token keys', () => {
     });
   });
 
-  it('are replaced when another root key seals', () => {
+  it('are replaced when the root key is rotated', () => {
     const rootKey = Buffer.concat([Buffer.alloc(32, 2), ROOT_KEY]);
     const first = planTokenKey(identitiesOf([]), NOW, random, ROOT_KEY);
     const second = planTokenKey(identitiesOf(first.changes), NOW, random, rootKey);

@@ -8,7 +8,7 @@ import {
 } from '../../src/identity/sts/web-identity-token';
 import type { TokenIssuer } from '../../src/identity/sts/web-identity-token';
 
-/** Table row 39: tokens that prove nothing. Some other store has accepted each of them. */
+/** Forged and invalid web identity tokens. Some other store has accepted each of them. */
 const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
 const NOW_S = NOW / 1000;
 const ISSUER = 'https://idp.example.com/realm';
@@ -79,7 +79,7 @@ function without(claim: string): Json {
   return Object.fromEntries(Object.entries(CLAIMS).filter(([name]) => name !== claim));
 }
 
-describe('web identity tokens (table row 39)', () => {
+describe('web identity tokens', () => {
   it.each<[string, string, string]>([
     ['RS256', rs256(), 'alice for azimuth'],
     ['ES256', signed({ alg: 'ES256', kid: 'e' }, CLAIMS, ec.privateKey), 'alice for azimuth'],

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@azimuth/cluster-client';
-import { FairSemaphore, openSealedText, RateLimiter } from '@azimuth/common';
+import { FairSemaphore, decryptText, RateLimiter } from '@azimuth/common';
 import type { ByteSource, Clock, Network } from '@azimuth/common';
 import { accessOf, clusterRootPrincipal, VersionDecision } from '@azimuth/iam';
 import type { Authorizer } from '@azimuth/iam';
@@ -15,24 +15,24 @@ import type { SourceBucket } from './source/source-version';
 const PERMITS = 64;
 const PERMITS_PER_STREAM_MAX = 8;
 const BYTES_PER_PERMIT = 256 * 1024;
-/** Storage nodes give up on a write that stalls, so a limited rate goes to few streams. */
+/** Minimum rate per stream under a bandwidth limit. Storage nodes abort writes that stall. */
 const STREAM_BYTES_PER_SECOND_MIN = 1024 ** 2;
 
-/** What a gateway gives to the import. It has no `importSource`: the import sees only the index. */
+/** The import's dependencies. It has no `importSource`, so the import sees only local data. */
 export interface ImportContext extends ObjectContext {
   readonly authorizer: Authorizer;
   readonly network: Network;
 }
 
-/** One piece of work on one bucket. */
+/** The context for importing into one bucket: both sides, the connection and the caller. */
 export interface BucketWork {
   readonly context: ImportContext;
   readonly bucket: BucketRecord;
-  /** Also the options of each call to the metadata. */
+  /** The import's identity and abort signal, also used as options for metadata calls. */
   readonly caller: Caller & Pick<CallOptions, 'sender'>;
   readonly there: SourceBucket;
   readonly link: SourceLink;
-  /** Collects what versions lose on their way. */
+  /** Collects notes on the attributes that imported versions lose, such as a storage class. */
   readonly remarks: Set<string>;
 }
 
@@ -50,7 +50,7 @@ export class SourceLink {
     this.#limiter = bytesPerSecond === null ? null : new RateLimiter(clock, { bytesPerSecond });
   }
 
-  /** Runs a transfer when it is its turn. Buckets take turns. */
+  /** Runs a transfer once permits are free. Buckets are served round-robin. */
   transfer<Result>(
     { name, signal }: SourceBucket,
     sizeBytes: number,
@@ -62,7 +62,7 @@ export class SourceLink {
     return this.#permits.run(run, name, Math.max(1, bySize, byRate), signal);
   }
 
-  /** The same bytes, within the bandwidth limit. */
+  /** Wraps a body so that reading it obeys the import's bandwidth limit. */
   rateLimited(body: ByteSource, signal: AbortSignal): ByteSource {
     const limiter = this.#limiter;
     if (limiter === null) return body;
@@ -76,7 +76,7 @@ export class SourceLink {
   }
 }
 
-/** @throws StoreError DECRYPTION_FAILED for another root key */
+/** Opens a client for the import source. @throws StoreError DECRYPTION_FAILED for a wrong key */
 export function openSource(
   record: SourceRecord,
   {
@@ -88,12 +88,12 @@ export function openSource(
   limits?: ConstructorParameters<typeof SourceStore>[2],
 ): SourceStore {
   const { endpoint: url, sealedSecretKey } = record;
-  const secretKey = openSealedText(rootKey, sourceSecretPurpose(url), sealedSecretKey);
+  const secretKey = decryptText(rootKey, sourceSecretPurpose(url), sealedSecretKey);
   const { clusterId } = view.map().settings;
   return new SourceStore({ ...record, url, secretKey, clusterId }, { network, clock }, limits);
 }
 
-/** Keeps one link, and replaces it when an operator changes the source. */
+/** Caches the connection to the source, and replaces it when an operator changes the source. */
 export class SourceLinks {
   readonly #open: (record: SourceRecord) => SourceLink;
   #current: { readonly settings: string; readonly link: SourceLink } | null = null;
@@ -103,7 +103,7 @@ export class SourceLinks {
   }
 
   of(record: SourceRecord): SourceLink {
-    // Each `start` seals the secret anew.
+    // Each `import start` re-encrypts the secret, so the ciphertext identifies the settings.
     const settings = record.sealedSecretKey;
     if (this.#current?.settings === settings) return this.#current.link;
     this.close();
@@ -131,7 +131,7 @@ export function workOn(
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };
-  // Its listings take turns with those of clients and operators.
+  // As its own sender, the import shares listing capacity fairly with clients and operators.
   const caller = { principal, access, decision, signal, sender: 'import' };
   return { context, bucket, caller, there, link, remarks: new Set() };
 }

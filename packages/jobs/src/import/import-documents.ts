@@ -11,20 +11,20 @@ const NOTES_MAX = 50;
 const NOTE_LENGTH_MAX = 400;
 
 export interface SourceRecord {
-  /** Marks the identities that it brings. It is the first endpoint, also after a move. */
+  /** The source's first endpoint, unchanged by a move. Imported identities are tagged with it. */
   readonly name: string;
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;
   readonly sealedSecretKey: string;
   readonly isMinio: boolean;
-  /** True also takes the buckets that the source gets later. */
+  /** True to import all buckets, including those that the source gets later. */
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
-  /** Each state in which the last run may have left the imported identities, and their number. */
+  /** Digests of the states that the last identity sync may have left, and its user count. */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
-  /** False for a source whose ETags look like an MD5, but are none. */
+  /** False for a source whose ETags look like MD5 digests but are not. */
   readonly checksEtags: boolean;
   /** True once an operator has supplied the keys that are on the drives of the source. */
   readonly hasKeyList: boolean;
@@ -40,12 +40,12 @@ export type Depth = 'listing' | 'headers' | 'bytes';
 export interface PassRequest {
   readonly id: number;
   readonly depth: Depth;
-  /** Follows the source although it has lost much, or has gone back in time. */
+  /** True to mirror the source even after mass deletions or a rollback. */
   readonly acceptsDeletions: boolean;
 }
 
 export const NO_COUNTS = {
-  /** What the source has, with delete markers. */
+  /** Number of versions at the source, including delete markers. */
   versions: 0,
   bytes: 0,
   copiedVersions: 0,
@@ -68,8 +68,8 @@ export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
   /**
-   * The position in ListObjectsV2, with which a requested pass begins; null once that is done. It
-   * is no `phase`, because a gateway of 1.0 would skip the keys after an unknown phase.
+   * The cursor of the ListObjectsV2 cross-check that starts a requested pass; null once done. It is
+   * not a `phase`, because a 1.0 gateway would skip the keys after an unknown phase.
    */
   readonly crossCheck?: ListCursor | null;
   /** All keys up to this one are done. */
@@ -85,13 +85,13 @@ export interface BucketImport extends Disagreements {
   readonly last: (Pass & { readonly endedMs: number }) | null;
   /** The most versions that a pass has seen since deletions were last followed. */
   readonly peakVersions: number;
-  /** Why the last `count` turns have failed. */
+  /** The latest error, and the number of consecutive failures. */
   readonly failure: { readonly reason: string; readonly count: number } | null;
   /** For each setting: a digest of what the source had, and why it was refused here. */
   readonly settings: readonly (readonly [name: string, digest: string, refusal?: string])[];
-  /** The settings that did not come along. */
+  /** Notes on the bucket settings that were not imported. */
   readonly notes: readonly string[];
-  /** What versions have lost on their way, such as a storage class. */
+  /** Notes on the attributes that imported versions have lost, such as a storage class. */
   readonly remarks: readonly string[];
   readonly quotaBytes: number | null;
   readonly isClosing: boolean;
@@ -99,7 +99,7 @@ export interface BucketImport extends Disagreements {
 
 export class ImportDocuments {
   readonly sources: Documents<SourceRecord>;
-  /** By the name of the bucket. */
+  /** The import state of each bucket, by bucket name. */
   readonly buckets: Documents<BucketImport>;
 
   constructor(access: DocumentAccess) {
@@ -118,7 +118,7 @@ export class ImportDocuments {
   }
 }
 
-/** A sealed secret opens only for its endpoint, so no change of the record sends it elsewhere. */
+/** The encryption context of a source's secret. It binds the secret to its endpoint. */
 export function sourceSecretPurpose(endpoint: string): string {
   return `import ${endpoint}`;
 }
@@ -129,14 +129,14 @@ export function addCounts(sum: PassCounts, more: Partial<PassCounts>): PassCount
   return added;
 }
 
-/** Makes sentences fit into a document. */
+/** Deduplicates and truncates notes, so that they fit in a stored document. */
 export function boundedLines(lines: Iterable<string>, linesMax = NOTES_MAX): string[] {
   const all = [...new Set(lines)].map((line) => wellFormed(line.slice(0, NOTE_LENGTH_MAX)));
   if (all.length <= linesMax) return all;
   return [...all.slice(0, linesMax - 1), `and ${all.length - linesMax + 1} more`];
 }
 
-/** A cut may have split a surrogate pair. */
+/** Replaces lone surrogates, which truncation may have left. */
 function wellFormed(text: string): string {
   return Buffer.from(text).toString();
 }

@@ -4,7 +4,7 @@ import { JobOwnership, JobRunner } from '@azimuth/runtime';
 import type { Job, JobHost, OwnershipTerm, Partition } from '@azimuth/runtime';
 import { toS3Error } from '@azimuth/s3-protocol';
 
-import { isRequested, takeTurn } from './buckets/bucket-pass';
+import { isRequested, runTimeSlice } from './buckets/bucket-pass';
 import { followSettings } from './buckets/follow-settings';
 import type { Configure } from './buckets/follow-settings';
 import { openNewBuckets } from './buckets/open-buckets';
@@ -18,11 +18,11 @@ const POLL_MS = 250;
 const BUCKET_SLOTS = 16;
 const SETTINGS_MS = 60_000;
 const FAILURE_PAUSE_MS = 3_000;
-/** After a pass that had nothing to copy, the source lists for at most a fifth of the time. */
+/** Pause after a routine pass, as a multiple of its duration: a duty cycle of 20 %. */
 const REST_FACTOR = 4;
 const REST_MS_MIN = 10_000;
 const REST_MS_MAX = 3_600_000;
-/** Each pass ends with a change to the root group, which wakes all processes. */
+/** Minimum pause per imported bucket. Each pass writes to the root group, waking all processes. */
 const REST_MS_PER_BUCKET = 1_000;
 
 export interface ImporterParts extends Pick<JobHost, 'logger'> {
@@ -31,7 +31,7 @@ export interface ImporterParts extends Pick<JobHost, 'logger'> {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The job that copies. Each gateway has one, and the one with the lease works. */
+/** The background import job. Every gateway has one, but only the lease holder works. */
 export class Importer {
   readonly #context: ImportContext;
   readonly #parts: ImporterParts;
@@ -49,7 +49,7 @@ export class Importer {
     this.#parts = parts;
     this.#documents = new ImportDocuments(context);
     this.#links = new SourceLinks((record) => {
-      const rootKey = context.keys.kms.keyring.rootKey.opening();
+      const rootKey = context.keys.kms.keyring.rootKey.decryptionKeys();
       return new SourceLink(record, openSource(record, { ...context, rootKey }), clock);
     });
     const onFailure: JobHost['onFailure'] = (error, fields) =>
@@ -76,7 +76,7 @@ export class Importer {
     await this.#running;
   }
 
-  /** They share a name, so that one pause stops them all. */
+  /** The pass, settings and discovery jobs. They share a name, so that one pause stops them all. */
   #jobs(): Job[] {
     const each = { name: 'import', intervalMs: POLL_MS, slots: 2 * BUCKET_SLOTS };
     const discover = async (signal: AbortSignal): Promise<void> => {
@@ -85,7 +85,10 @@ export class Importer {
         await openNewBuckets({ ...this.#context, documents: this.#documents, source, signal });
     };
     return [
-      { ...each, partitions: () => this.#due('pass', (work, record) => this.#turn(work, record)) },
+      {
+        ...each,
+        partitions: () => this.#due('pass', (work, record) => this.#runSlice(work, record)),
+      },
       { ...each, partitions: () => this.#due('settings', (work) => this.#followSettings(work)) },
       {
         name: 'import',
@@ -107,7 +110,7 @@ export class Importer {
       const isAwaited = kind === 'pass' && isRequested(record) && record.failure === null;
       return isAwaited || clock.monotonicMs() >= (dueMs.get(record.bucketId) ?? 0);
     });
-    // One account gets half of the slots.
+    // All buckets run as one account, which gets half of the job's slots: `BUCKET_SLOTS`.
     return due.map(([name, { bucketId }]) => ({
       ...{ id: name, account: 'import' },
       run: async (signal) => {
@@ -125,13 +128,13 @@ export class Importer {
     }));
   }
 
-  /** Returns the time to rest. */
-  async #turn(work: BucketWork, record: BucketImport): Promise<number> {
+  /** Runs one time slice of a bucket's pass. Returns the milliseconds to wait before the next. */
+  async #runSlice(work: BucketWork, record: BucketImport): Promise<number> {
     const { clock, view } = this.#context;
     if (record.last === null || isRequested(record)) await this.#followSettings(work);
     const bucket = view.knownBucket(work.bucket.name) ?? work.bucket;
     const now = workOn(bucket, work.link, this.#context, work.caller.signal);
-    const pass = await takeTurn(now, this.#documents, record);
+    const pass = await runTimeSlice(now, this.#documents, record);
     if (pass === null) return 0;
     const isPlain = record.last !== null && pass.depth === 'listing';
     const shareMs = isPlain ? REST_FACTOR * (clock.wallMs() - pass.startedMs) : 0;

@@ -19,8 +19,8 @@ import type { SourceEntry } from './source/source-listing';
 import { SourceError } from './source/source-store';
 import { attributesIn, headVersion, isPlainKey, readVersion } from './source/source-version';
 
-/** The requests that the gateway admits are the real limit. */
-const LIMITS = { silentMsMax: 10_000, socketsMax: 4_096 };
+/** Source client limits for read-through. Gateway admission is the real bound on sockets. */
+const LIMITS = { idleTimeoutMs: 10_000, socketsMax: 4_096 };
 /** After the source has failed a probe, requests do not wait for it for this time. */
 const DOWN_MS = 30_000;
 const DOWN_WITHOUT_COPY_MS = 1_000;
@@ -46,7 +46,7 @@ export class ReadThrough implements ImportSource {
     this.#context = context;
     this.#documents = new ImportDocuments(context);
     this.#links = new SourceLinks((record) => {
-      const rootKey = context.keys.kms.keyring.rootKey.opening();
+      const rootKey = context.keys.kms.keyring.rootKey.decryptionKeys();
       const source = openSource(record, { ...context, rootKey }, LIMITS);
       // A client waits, so the bandwidth limit does not apply.
       return new SourceLink({ ...record, bytesPerSecond: null }, source, context.clock);
@@ -60,7 +60,7 @@ export class ReadThrough implements ImportSource {
     if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
     const find = async (work: BucketWork): Promise<SourceVersion | null> => {
       const found = await headVersion(work.there, key, versionId).catch((error: unknown) => {
-        // AWS answers so to an id that is not one of its own.
+        // AWS returns a bare 400 for a version id that is not in its format.
         const isUnknownId =
           error instanceof SourceError && error.status === 400 && error.code === '';
         if (isUnknownId && versionId !== null) return null;
@@ -77,7 +77,7 @@ export class ReadThrough implements ImportSource {
           : readVersion(work.there, entry, range, (body) => body.readInto(sink)).catch(unavailable);
       return { head: { ...headOf(entry, bucket), ...attributes }, body: null, read };
     };
-    return this.#ask(bucket, signal, find, here === null ? undefined : null);
+    return this.#request(bucket, signal, find, here === null ? undefined : null);
   }
 
   list(...[bucket, query, signal]: Args<'list'>): Promise<ListObjectsResult> {
@@ -109,7 +109,7 @@ export class ReadThrough implements ImportSource {
       // With more than `limit` items, the merged page ends before this one does.
       return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
     };
-    return this.#ask(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
+    return this.#request(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
   }
 
   async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
@@ -132,7 +132,7 @@ export class ReadThrough implements ImportSource {
     await this.#sync(at, waitMs);
   }
 
-  /** Copies a key, once for all concurrent callers. Returns null for a sealed key. */
+  /** Imports a key once for concurrent callers. Null for a key closed to the import. */
   async #sync(
     { bucket, key }: Args<'fetch'>[0],
     waitMs = FETCH_WAIT_MS,
@@ -146,12 +146,12 @@ export class ReadThrough implements ImportSource {
         throw new SourceError('a version of this key cannot be copied from the source');
       return outcome;
     };
-    const run = () => this.#ask(bucket, signal, sync);
+    const run = () => this.#request(bucket, signal, sync);
     const fetching =
       this.#fetching.get(id) ??
       this.#fetches.run(run, bucket.name, 1, signal).finally(() => this.#fetching.delete(id));
     this.#fetching.set(id, fetching);
-    // The copy goes on, so a retry finds it done.
+    // The copy continues after the timeout, so the client's retry finds it done.
     return withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
       const message = 'The key is being copied from the source of the import. Please try again.';
       throw hasCode(error, 'TIMEOUT') ? new S3Error('SlowDown', {}, { message }) : error;
@@ -163,11 +163,11 @@ export class ReadThrough implements ImportSource {
     this.#links.close();
   }
 
-  /** @param fallback the result when the source fails; without it, that is an error */
-  async #ask<Result>(
+  /** Runs a request against the source. If that fails, returns `fallback` or else throws. */
+  async #request<Result>(
     bucket: BucketRecord,
     signal: AbortSignal,
-    ask: (work: BucketWork) => Promise<Result>,
+    request: (work: BucketWork) => Promise<Result>,
     fallback?: Result,
   ): Promise<Result> {
     const { clock, view } = this.#context;
@@ -178,9 +178,9 @@ export class ReadThrough implements ImportSource {
       const record = await this.#documents.sources.find(SOURCE);
       const downMs = fallback === undefined ? DOWN_WITHOUT_COPY_MS : DOWN_MS;
       if (record === null || clock.monotonicMs() - this.#failedMs < downMs)
-        throw new SourceError('the source does not answer');
+        throw new SourceError('the source does not respond');
       link = this.#links.of(record);
-      const result = await ask(workOn(bucket, link, this.#context, signal));
+      const result = await request(workOn(bucket, link, this.#context, signal));
       this.#failedMs = -Infinity;
       return result;
     } catch (error) {
@@ -190,7 +190,7 @@ export class ReadThrough implements ImportSource {
     }
   }
 
-  /** A tenant can store an object whose requests fail. That must not cut others off the source. */
+  /** Marks the source as down only if a probe fails too: one tenant's object must not do that. */
   async #probe({ source }: SourceLink): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;
@@ -206,33 +206,33 @@ export class ReadThrough implements ImportSource {
 
   async #statesOf({ bucketId }: BucketRecord, keys: readonly string[], signal: AbortSignal) {
     const { metadata, view } = this.#context;
-    const ask = async ([group, own]: readonly [string, string[]]) => {
+    const request = async ([group, own]: readonly [string, string[]]) => {
       const query = { bucketId, keys: own };
       const states = await metadata.queryIndex(group, 'GetKeyStates', query, { signal });
       return own.map((key, at) => [key, states[at]] as const);
     };
     const groupOf = (key: string): string => listingGroupOf({ bucketId, key }, view.map());
-    const answers = await overIndexGroups(view, () =>
-      Promise.all([...groupBy(keys, groupOf)].map(ask)),
+    const responses = await overIndexGroups(view, () =>
+      Promise.all([...groupBy(keys, groupOf)].map(request)),
     );
-    const states = new Map(answers.flat());
+    const states = new Map(responses.flat());
     return keys.map((key) => states.get(key));
   }
 }
 
-/** A source may not tell the time of a delete marker. */
+/** True if the source version supersedes ours. A delete marker without a time counts as newer. */
 function isNewer(entry: SourceEntry, here: VersionHead): boolean {
   const isTimeless = entry.isDeleteMarker && entry.lastModifiedMs === 0;
   return !isSameVersion(entry, here) && (isTimeless || !isOlderVersion(entry, here));
 }
 
-/** No listing may ever show this key. */
+/** Queues a key for the next pass, because the source's listings may never show it. */
 async function noteUnseen(work: BucketWork, key: string): Promise<void> {
   const { bucket, context, caller } = work;
   const location = locateObject(bucket, key, context);
   if ((await recordOf(work, location)) !== undefined) return;
   const args = { ...location.address, report: UNSEEN };
-  // A full cluster still serves reads.
+  // Ignore a failed write, so that a full cluster still serves reads.
   await context.metadata.index(location.group, 'ReportImportedKey', args, caller).catch(() => null);
 }
 
@@ -251,7 +251,7 @@ function headOf(entry: SourceEntry, { owner }: BucketRecord): VersionHead {
   };
 }
 
-/** The client may be anonymous, so it does not learn where the source is or what it said. */
+/** Rethrows a SourceError as a generic 503, which hides the source from anonymous clients. */
 function unavailable(error: unknown): never {
   if (!(error instanceof SourceError)) throw error;
   const message = 'The bucket is being imported, and its source cannot serve this request.';

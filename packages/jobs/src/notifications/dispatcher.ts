@@ -6,22 +6,22 @@ import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 
 /**
- * Each reader holds one batch of events. A dead target takes only its own readers, and an account
- * gets its first reader of a target however many the other accounts hold.
+ * Maximum concurrent log readers per account and target. Each holds one batch of events. A dead
+ * target blocks only its own readers, and every account always gets at least one.
  */
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
 /**
- * A scan reads all logs, to count the backlog and to register missing consumers. The more
- * subscriptions there are, the more rounds lie between two scans, so their cost stays the same.
+ * Subscriptions scanned per dispatch round, amortized. A full scan counts the backlog and registers
+ * missing consumers; with more subscriptions, scans become rarer.
  */
 const SCANNED_PER_ROUND = 500;
 /**
- * A log with this many waiting events calls for help. Far fewer keep the helpers, because each
- * change of the owner repeats some events.
+ * Backlog at which a log requests help from other gateways (`alone`), or keeps it (`shared`). The
+ * hysteresis is wide because each ownership change repeats some events.
  */
 const BEHIND_EVENTS = { alone: 2_000, shared: 20 };
-/** Stands for all blocked subscriptions. Tenants choose their names, so those are no labels. */
+/** The metric label for all blocked subscriptions, because tenants choose their target names. */
 const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
 /** A consumer of the events of one bucket. */
@@ -44,9 +44,9 @@ interface DispatcherOptions {
   /** The subscriptions of the present configurations: the same array until they change. */
   readonly subscriptions: () => readonly Subscription[];
   readonly logger: Logger;
-  /** Hears of a bug that ended the round of a reader. */
+  /** Called when a log reader fails because of a bug. */
   readonly onBug: (error: Error) => void;
-  /** Hears that a target takes its events, and that other processes should send some. */
+  /** Called when a working target has a backlog, so that other gateways should share the work. */
   readonly onBehind: () => void;
 }
 
@@ -65,17 +65,17 @@ interface Subscribed {
 }
 
 /** A subscription in one index group. */
-interface Place {
+interface Backlog {
   readonly group: string;
   readonly subscription: Subscription;
-  /** The number of events; null when the consumer is not registered. */
+  /** The number of undelivered events; null if the consumer is not registered. */
   readonly waiting: number | null;
 }
 
 const targetOf = ({ consumer, isBlocked }: Subscription): string =>
   isBlocked ? BLOCKED : consumer;
 
-/** Hands the event logs to their subscriptions (N-5). Processes share that by index group. */
+/** Feeds the event logs to their subscriptions (N-5). Gateways divide the work by index group. */
 export class Dispatcher {
   /** The events that wait, by consumer or `BLOCKED`, as of the last scan. */
   backlog: ReadonlyMap<string, number> = new Map();
@@ -112,9 +112,9 @@ export class Dispatcher {
     const waitingFor = isScan
       ? undefined
       : pools
-          .filter((each) => this.#hasRoom(each))
+          .filter((each) => this.#hasCapacity(each))
           .map(({ owner, consumer }) => [owner, consumer] as const);
-    // A group without a leader must not stop the others.
+    // An index group without a leader must not stop the others.
     const logs = await Promise.all(
       groups.map((group) =>
         readEventLogs(metadata, group, signal, { waitingFor }).catch(() => null),
@@ -125,20 +125,20 @@ export class Dispatcher {
       const isChanged = this.#present(subscription)?.isBlocked !== subscription.isBlocked;
       if (isChanged || !groups.includes(group)) abort.abort();
     }
-    const places = groups.flatMap((group, index) =>
-      logs[index] == null ? [] : this.#placesIn(group, logs[index], isScan),
+    const backlogs = groups.flatMap((group, index) =>
+      logs[index] == null ? [] : this.#backlogsIn(group, logs[index], isScan),
     );
-    const due = places
+    const due = backlogs
       .filter(
         ({ subscription, waiting }) => waiting === null || (waiting > 0 && !subscription.isBlocked),
       )
-      .map((place) => {
-        const name = `${place.group} ${place.subscription.bucketId} ${place.subscription.consumer}`;
-        return { ...place, name, round: this.#servedRounds.get(name) ?? 0 };
+      .map((entry) => {
+        const name = `${entry.group} ${entry.subscription.bucketId} ${entry.subscription.consumer}`;
+        return { ...entry, name, round: this.#servedRounds.get(name) ?? 0 };
       });
     if (isScan) {
       this.#scanRound = this.#round;
-      this.backlog = backlogOf(places);
+      this.backlog = backlogOf(backlogs);
       this.#servedRounds = new Map(due.map(({ name, round }) => [name, round]));
     }
     for (const { name, group, subscription, waiting } of due.sort((a, b) => a.round - b.round))
@@ -174,8 +174,8 @@ export class Dispatcher {
       ?.find((each) => each.consumer === consumer);
   }
 
-  /** A scan also covers the buckets that have no log yet. */
-  #placesIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Place[] {
+  /** Each subscription's backlog in one index group. A scan includes buckets without a log. */
+  #backlogsIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Backlog[] {
     const { byBucket } = this.#subscribed();
     const logOf = new Map(logs.map((log) => [log.bucketId, log]));
     return [...(isScan ? byBucket : logOf).keys()].flatMap((bucketId) => {
@@ -189,7 +189,7 @@ export class Dispatcher {
 
   #start(name: string, group: string, subscription: Subscription, isRegistered: boolean): void {
     const { bucketId, owner, consumer } = subscription;
-    if (this.#readers.has(name) || !this.#hasRoom(subscription)) return;
+    if (this.#readers.has(name) || !this.#hasCapacity(subscription)) return;
     this.#count(subscription, 1);
     const abort = new AbortController();
     const { signal } = abort;
@@ -218,7 +218,7 @@ export class Dispatcher {
     this.#servedRounds.set(name, this.#round);
   }
 
-  #hasRoom(subscription: Subscription): boolean {
+  #hasCapacity(subscription: Subscription): boolean {
     const [ofTarget = 0, ofAccount = 0] = poolsOf(subscription).map((pool) =>
       this.#counts.of(pool),
     );
@@ -240,7 +240,7 @@ export class Dispatcher {
     const cursor = await log.open(group, { signal });
     const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
-    // After the read: older rules could drop an event that a new rule asks for.
+    // Look the subscription up after the read: stale rules could drop an event that new ones want.
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();
@@ -264,8 +264,8 @@ function indexSubscriptions(all: readonly Subscription[]): Subscribed {
   return { all, byBucket: groupBy(all, ({ bucketId }) => bucketId), pools: [...pools.values()] };
 }
 
-function backlogOf(places: readonly Place[]): ReadonlyMap<string, number> {
+function backlogOf(backlogs: readonly Backlog[]): ReadonlyMap<string, number> {
   const backlog = new Map<string, number>();
-  for (const place of places) addTo(backlog, targetOf(place.subscription), place.waiting ?? 0);
+  for (const entry of backlogs) addTo(backlog, targetOf(entry.subscription), entry.waiting ?? 0);
   return backlog;
 }

@@ -24,7 +24,7 @@ import type { TargetRecord } from './targets';
 /** The requester of changes that no client has asked for. */
 const SERVICE = 's3.amazonaws.com';
 const NOBODY = { operation: '', requestId: '', principalId: '', sourceIp: '' };
-/** The names that depend on the operation of the request. They come before the plain ones. */
+/** Event names that depend on the request's operation. They override `PLAIN_NAMES`. */
 const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<string, string>>>> = {
   created: {
     PostObject: 'ObjectCreated:Post',
@@ -36,7 +36,7 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'part-stored': { UploadPartCopy: 'MultipartUpload:PartCopied' },
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
-/** Without DeleteObjects: a thousand commands would carry its request, for the absent keys. */
+/** Operations that change an event's name. Not DeleteObjects: 1,000 commands would carry it. */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)
     .flatMap((names) => Object.keys(names))
@@ -55,7 +55,7 @@ const PLAIN_NAMES: Readonly<Partial<Record<VersionEventKind, string>>> = {
   'copy-overdue': 'Replication:OperationMissedThreshold',
   'copy-arrived-late': 'Replication:OperationReplicatedAfterThreshold',
 };
-/** By the name of an event, or by its family. EventBridge gets no others. */
+/** EventBridge detail types by event name or family. Other events are not sent there. */
 const DETAIL_TYPES: Readonly<Record<string, string>> = {
   ObjectCreated: 'Object Created',
   ObjectRemoved: 'Object Deleted',
@@ -144,7 +144,7 @@ export function namesItsEvents(operation: string): boolean {
   return NAMING_OPERATIONS.has(operation);
 }
 
-/** N-4. */
+/** Builds the `s3:TestEvent` message that checks a target (N-4). */
 export function testMessage(bucket: string, requestId: string, nowMs: number): Message {
   const body = {
     Service: 'Amazon S3',
@@ -157,7 +157,7 @@ export function testMessage(bucket: string, requestId: string, nowMs: number): M
   return { id: requestId, key: bucket, body: JSON.stringify(body) };
 }
 
-/** N-1, N-2, N-8. */
+/** The S3 event name, such as `ObjectCreated:Put`; undefined if there is none (N-1, N-2, N-8). */
 function eventNameOf(
   { event, cause }: Pick<VersionEvent, 'event' | 'cause'>,
   details: EventDetails,
@@ -193,7 +193,7 @@ function retentionOf({ retention, timeMs }: Occurrence): readonly [mode?: string
   return [retention.mode, new Date(retainUntilMs(retention, timeMs))];
 }
 
-/** N-2. */
+/** The `eventVersion` of a record, which depends on the event name (N-2). */
 function eventVersionOf(name: string): string {
   if (/^Object(Created|Removed|Restore:(Post|Completed))/.test(name)) return '2.1';
   if (/^(ObjectRetention|MultipartUpload):/.test(name)) return '2.6';
@@ -219,7 +219,7 @@ function s3Record(occurrence: Occurrence, configurationId: string) {
     },
     IntelligentTiering: { intelligentTieringEventData: { destinationAccessTier: accessTier } },
   };
-  // N-6.
+  // Keys are form-encoded, except for slashes (N-6).
   const key = new URLSearchParams({ '': occurrence.key })
     .toString()
     .slice(1)

@@ -34,7 +34,7 @@ export function notificationConsumer(target: string): string {
   return DETAILED_CONSUMER + target;
 }
 
-/** Delivers events at least once. An event waits until the one before it of its key has arrived. */
+/** Delivers events at least once, and in order for each key. */
 export class Notifier {
   readonly #options: NotifierOptions;
   /** The targets whose last attempt has failed. */
@@ -68,7 +68,7 @@ export class Notifier {
     }));
   }
 
-  /** Rejects only when `signal` aborts. */
+  /** Retries an event until it is delivered or dead-lettered. Rejects only if `signal` aborts. */
   async #deliver(
     source: EventSource,
     event: VersionEvent,
@@ -112,11 +112,11 @@ export class Notifier {
     eventMs: number,
   ): Promise<Outcome> {
     const { targets, writeDeadLetter, clock } = this.#options;
-    // The events of the dead letters themselves wait. Otherwise each would cause the next one.
+    // Never dead-letter the dead-letter bucket's own events: each would cause the next.
     const isOwnLetter = message.key.startsWith(`${target.deadLetters?.name ?? ''}/`);
     const deadLetters = isOwnLetter ? undefined : target.deadLetters;
     const isOverdue = clock.wallMs() - eventMs >= (deadLetters?.afterMs ?? Infinity);
-    // A time-out for each overdue event would let the backlog of a silent target grow.
+    // Overdue events skip a target that just failed: a timeout for each would grow the backlog.
     let reason = isOverdue ? this.#recentFailure(name) : null;
     if (reason === null) {
       try {

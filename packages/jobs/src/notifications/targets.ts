@@ -1,6 +1,6 @@
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
-import { openSealedText, withTimeout } from '@azimuth/common';
+import { decryptText, withTimeout } from '@azimuth/common';
 import type { Clock, Network } from '@azimuth/common';
 
 import { BROKER_TIMEOUT_MS } from './brokers/broker';
@@ -9,15 +9,15 @@ import { connectBroker } from './brokers/connect';
 
 /** A receiver of events. Only an operator creates one, so no client can make us call an address. */
 export interface TargetRecord {
-  /** Sealed by the root key for {@link targetPurpose}, because it may have credentials. */
+  /** The URL, which may have credentials, encrypted with the root key for {@link targetPurpose}. */
   readonly sealedUrl: string;
-  /** Protocol and host, for lists. */
+  /** The URL's protocol and host, which are safe to display. */
   readonly shownUrl: string;
   readonly topic: string;
   readonly format: 's3' | 'eventbridge';
-  /** The ids of the accounts whose buckets may use it, or `*`. */
+  /** Ids of the accounts whose buckets may use the target, or `*`. */
   readonly accounts: readonly string[];
-  /** Takes the events that are still not delivered after `afterMs`. Without it they wait. */
+  /** The dead-letter bucket for events undelivered after `afterMs`. If absent, they stay queued. */
   readonly deadLetters?:
     { readonly name: string; readonly bucketId: string; readonly afterMs: number } | undefined;
 }
@@ -41,7 +41,7 @@ export class TargetRegistry {
     this.records = new Documents(access, 'notification-target');
   }
 
-  /** Null when there is no such target, or the account may not use it. */
+  /** Returns a target by name; null if it does not exist or the account may not use it. */
   find(name: string, accountId: string): TargetRecord | null {
     const target = this.records.all().get(name);
     return target?.accounts.some((each) => each === '*' || each === accountId) === true
@@ -63,7 +63,7 @@ export class Targets extends TargetRegistry {
     this.#options = options;
   }
 
-  /** Tries once. @throws MessageRefused, and any error of a client library */
+  /** Publishes a message without retries. @throws MessageRefused, or a client library's error */
   async publish(name: string, target: TargetRecord, message: Message): Promise<void> {
     const { sealedUrl } = target;
     if (this.#connections.get(name)?.sealedUrl !== sealedUrl) this.#disconnect(name);
@@ -91,7 +91,7 @@ export class Targets extends TargetRegistry {
     if (rootKey == null) throw new Error('the setting rootKey is missing');
     return connect(
       {
-        url: new URL(openSealedText(rootKey, targetPurpose(name), sealedUrl)),
+        url: new URL(decryptText(rootKey, targetPurpose(name), sealedUrl)),
         topic,
       },
       this.#options,

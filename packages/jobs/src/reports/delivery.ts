@@ -49,7 +49,7 @@ export interface Delivery {
   readonly contentType?: string;
   /** The account id or canonical id that must own the destination. */
   readonly expectedOwner?: string | undefined;
-  /** Absent for the default of the destination. */
+  /** Encryption of the delivered object. Absent for the destination bucket's default. */
   readonly encryption?:
     { readonly mode: 'SSE-S3' | 'SSE-KMS'; readonly keyId?: string } | undefined;
 }
@@ -123,9 +123,9 @@ export async function authorizeDelivery(
   if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: delivery.bucket });
   const { principal, asService, asAccount } = senderOf(delivery, context);
   const access: RequestAccess = {
-    isAllowed: async (...question) => (await asService(...question)) || asAccount(...question),
-    async require(...question) {
-      if (!(await access.isAllowed(...question))) throw new S3Error('AccessDenied');
+    isAllowed: async (...args) => (await asService(...args)) || asAccount(...args),
+    async require(...args) {
+      if (!(await access.isAllowed(...args))) throw new S3Error('AccessDenied');
     },
   };
   const location = locateObject(bucket, key, context);
@@ -138,15 +138,15 @@ export async function authorizeDelivery(
   checkKeyLength(key);
   const isExpected =
     expectedOwner === undefined || isOwnedBy(bucket, expectedOwner, context.accounts);
-  // Nobody has agreed to pay for a delivery.
+  // Deny a Requester Pays destination too: nobody has agreed to pay for the delivery.
   if (!isExpected || paysForRequests(bucket, principal.canonicalId))
     throw new S3Error('AccessDenied');
   return { location, caller };
 }
 
 /**
- * A delivery has the permissions of the whole account. So a user may configure one only to a place
- * that the user could write to, or that its owner has opened to the service.
+ * Checks that the caller may configure a delivery, which runs with the whole account's rights. The
+ * destination must be writable by the caller, or open to the service principal.
  *
  * @throws S3Error AccessDenied
  */
@@ -205,7 +205,7 @@ function senderOf(delivery: Delivery, { accounts, authorizer, clock }: DeliveryC
   return { principal, asService: as({ ...ANONYMOUS, service }), asAccount: as(principal) };
 }
 
-/** The headers of an equal PUT, for the conditions of policies. */
+/** The headers that an equivalent PUT would have, for policy conditions. */
 function headersOf({ contentType, expectedOwner, encryption }: Delivery): Headers {
   const headers = Object.entries({
     'content-type': contentType,

@@ -21,7 +21,7 @@ export interface ReportContext {
   readonly boundary: { report(scope: 'background', error: unknown): void };
   /** True for a path among the files of this server, where no report may be written. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
-  /** `dropped` counts lines or events, the other outcomes count deliveries. */
+  /** Counts a report outcome. `dropped` is in lines or events, the others are in deliveries. */
   readonly count: (
     report: (typeof REPORT_KINDS)[number],
     outcome: (typeof REPORT_OUTCOMES)[number],
@@ -32,7 +32,7 @@ export interface ReportContext {
 /** A bucket that an operator has chosen. A later bucket with its name is another one. */
 export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
 
-/** @throws as `deliver` */
+/** Writes a report to an operator's bucket, unless it was recreated. @throws as `deliver` */
 export async function deliverToChosen(
   { name, bucketId }: ChosenBucket,
   key: string,

@@ -29,17 +29,17 @@ import { AuditTrail } from './trail/audit-trail';
 
 const DISPATCH_MS = 200;
 const SWEEP_MS = 30_000;
-/** Inventories at a time. Each holds a file in memory, and a scan in each index group. */
+/** Maximum concurrent inventories. Each holds a file in memory and a scan per index group. */
 const INVENTORY_SLOTS = 4;
 const INVENTORY_TRANQUILITY = 10;
 const FAILURE_PAUSE_MS = 10_000;
-/** The lease outlasts the last configuration, so that the sweeps clean up after it. */
+/** How long the lease is held after the last configuration is removed, so sweeps can clean up. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
 const LAST_FLUSH_MS = 3_000;
 
 interface ReportsOptions {
   readonly logIntervalMs: number;
-  /** One worker of each server is enough. Each candidate for the lease asks for it all the time. */
+  /** Whether this worker competes for the lease. One per server is enough: candidates poll. */
   readonly mayLead: boolean;
 }
 
@@ -155,14 +155,14 @@ export class Reports {
       const notifications = this.#notifier.subscriptionsOf({ bucket, region, accountId });
       return [...notifications, ...this.#logs.subscriptionsOf(bucket)];
     };
-    // The targets are documents.
+    // Notification targets are stored as documents, so those are a dependency too.
     return memoized(
       () => [sources(), view.documents(), view.identities()],
       () => sources().flatMap(subscriptionsOf),
     );
   }
 
-  /** A cluster without such work pays for no lease. */
+  /** Runs the leased jobs, but competes for the lease only while there is work for them. */
   #keepLease(signal: AbortSignal): Promise<unknown> {
     const { context, logger } = this.#reports;
     const { clock, view } = context;
@@ -216,7 +216,7 @@ export class Reports {
 }
 
 function ownershipOf({ context, logger, nodeId }: ReportContext): JobOwnership {
-  // Without the root key, a gateway can neither open the URL of a target nor write a report.
+  // Without the root key, a gateway can neither decrypt a target's URL nor write a report.
   const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
   const leader = { holder: `${nodeId}/${context.random.bytes(4).toString('hex')}`, isFit };
   const member = { holder: nodeId, isFit };

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Principal, RequestFacts, SignatureFacts } from '@azimuth/iam';
 import type { RequestHead, RequestNotes, S3Response } from '@azimuth/s3-protocol';
 
-/** A request after its answer, for the access log and the audit trail. */
+/** A request after its response, for the access log and the audit trail. */
 export interface ServedRequest {
   readonly request: Pick<IncomingMessage, 'url' | 'httpVersion'>;
   readonly requestId: string;
@@ -16,10 +16,10 @@ export interface ServedRequest {
     readonly cipher?: string | undefined;
   };
   readonly notes: RequestNotes;
-  /** Null when the client left before it. */
-  readonly answer: S3Response | null;
+  /** The response; null if the client disconnected first. */
+  readonly result: S3Response | null;
   readonly durationMs: number;
-  /** Until the first byte of the answer. */
+  /** Time to the first byte of the response. */
   readonly turnAroundMs: number;
   readonly receivedBytes: number;
   readonly sentBytes: number;

@@ -52,7 +52,7 @@ it.each<[string, Error[], TargetRecord['deadLetters'], string]>([
   ],
   ['a refused event is a dead letter at once', [REFUSED], LETTERS, 'dead-lettered delivered'],
   [
-    'overdue events do not wait for a silent target',
+    'overdue events do not wait for an unresponsive target',
     [AWAY, AWAY],
     LETTERS,
     'retried retried dead-lettered dead-lettered',

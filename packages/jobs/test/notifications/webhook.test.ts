@@ -36,9 +36,9 @@ it.each([
   [204, 'delivered'],
   [400, 'refused'],
   [413, 'refused'],
-  [401, 'the webhook answered 401'],
-  [503, 'the webhook answered 503'],
-  [307, 'the webhook answered 307'],
+  [401, 'the webhook returned 401'],
+  [503, 'the webhook returned 503'],
+  [307, 'the webhook returned 307'],
 ])('the status %d means: %s', async (status, outcome) => {
   const host = await serve((_, response) => response.writeHead(status, { location: '/x' }).end());
 
@@ -61,7 +61,7 @@ it.each([
   expect(seen).toEqual(['POST', '/hook?a=b', 'id-1', authorization]);
 });
 
-it('counts the status, however long the answer is', async () => {
+it('counts the status, however long the response is', async () => {
   const host = await serve((_, response) => response.write(Buffer.alloc(1024 * 1024)));
 
   expect(await outcomeAt(`http://${host}`)).toBe('delivered');

@@ -20,10 +20,13 @@ async function flushed(): Promise<string> {
 }
 
 it('I-6, I-7: delivers a line in the format of AWS when its time has come', async () => {
-  const answer = { status: 206, headers: { 'content-range': 'bytes 0-4/99' } };
+  const response = { status: 206, headers: { 'content-range': 'bytes 0-4/99' } };
   const client = { sourceIp: '192.0.2.3', tlsVersion: '1.3', cipher: 'TLS_AES_128_GCM_SHA256' };
   logs.record(
-    served('GET /a%20b?versionId=null', { answer, client, sentBytes: 5 }, ['User-Agent', 'curl 8']),
+    served('GET /a%20b?versionId=null', { result: response, client, sentBytes: 5 }, [
+      'User-Agent',
+      'curl 8',
+    ]),
   );
   await logs.flush(signal);
   await at.store.advance(30_000);

@@ -25,7 +25,7 @@ async function open(dataEvents: TrailSettings['dataEvents']) {
   return { ...at, anchors, setProbe, trail: new AuditTrail(at.reports, 0) };
 }
 
-/** Each request gets a file. The first attempt to deliver it fails. */
+/** Records requests, each in its own trail file whose first delivery attempt fails. */
 async function record(dataEvents: TrailSettings['dataEvents']) {
   const { store, delivered, anchors, trail } = await open(dataEvents);
   for (const request of REQUESTS) {

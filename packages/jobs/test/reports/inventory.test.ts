@@ -138,7 +138,7 @@ it.each([
   }
 });
 
-it('counts for the account that owns the bucket, so that accounts take turns', async () => {
+it('counts for the account that owns the bucket, so that accounts go round-robin', async () => {
   await at.store.createBucket('other', STRANGER);
   await configure(DOCUMENT.replace(TARGET, 'other'), 'other');
   await configure(DOCUMENT);

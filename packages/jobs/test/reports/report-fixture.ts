@@ -87,7 +87,7 @@ export function served(
     signature: { version: 'AWS4-HMAC-SHA256', type: 'REST-HEADER', ageMs: 0, contentSha256: '' },
     client: { sourceIp: '192.0.2.3' },
     notes: {},
-    answer: { status: 200 },
+    result: { status: 200 },
     durationMs: 7,
     turnAroundMs: 3,
     receivedBytes: 0,

@@ -1,5 +1,5 @@
 import { EventConsumer, indexGroupsOf, ObjectKeys } from '@azimuth/cluster-client';
-import { sealText, systemFiles, systemNetwork } from '@azimuth/common';
+import { encryptText, systemFiles, systemNetwork } from '@azimuth/common';
 import { notificationConsumer, targetPurpose, Targets } from '@azimuth/jobs';
 import type { TargetRecord } from '@azimuth/jobs';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -10,7 +10,7 @@ import { openReports } from './report-fixture';
 
 const RULE = { id: '', kind: 'Queue', arn: 'arn:aws:sqs:::queue', events: ['s3:ObjectCreated:*'] };
 const TARGET: TargetRecord = {
-  sealedUrl: sealText(TEST_ROOT_KEY, targetPurpose('queue'), 'http://hook'),
+  sealedUrl: encryptText(TEST_ROOT_KEY, targetPurpose('queue'), 'http://hook'),
   shownUrl: '',
   topic: '',
   format: 's3',

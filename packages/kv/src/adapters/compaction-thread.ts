@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 
-/** A tenth of the share of another thread. With none at all, a full memory table would stop writes. */
+/** Niceness for compaction: a tenth of a thread's CPU share. Starving it would stall writes. */
 const NICE_STEP = 10;
 
-/** The threads before the first store was opened. Null once the new one was looked for. */
+/** Thread ids from before the first open. Null after the search for the compaction thread. */
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**
@@ -32,11 +32,11 @@ function lowerNewThread(): void {
   try {
     setPriority(thread, Math.min(getPriority(thread) + NICE_STEP, constants.priority.PRIORITY_LOW));
   } catch {
-    // A sandbox may forbid it, and nothing depends on it.
+    // A sandbox may forbid setpriority(2). The lower priority is only an optimization.
   }
 }
 
-/** Empty on other systems than Linux. */
+/** Lists this process's thread ids. Empty except on Linux. */
 function threadIds(): number[] {
   try {
     return readdirSync('/proc/self/task').map(Number);

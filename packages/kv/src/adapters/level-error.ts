@@ -1,7 +1,7 @@
 import { KvError } from '../kv-error';
 import type { KvErrorCode } from '../kv-error';
 
-/** LevelDB reports only the text of `strerror`: that of glibc and macOS, or that of musl. */
+/** Maps error text to codes, as LevelDB reports only `strerror` (of glibc, macOS or musl). */
 const MESSAGES: readonly (readonly [RegExp, KvErrorCode])[] = [
   // The index of a table names a block beyond the end of the file.
   [/^IO error: .*\.ldb: Invalid argument$/, 'KV_CORRUPT'],

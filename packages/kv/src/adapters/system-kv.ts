@@ -15,7 +15,7 @@ import { WriteBuffer } from '../write-buffer';
 import { openWithLowPriority } from './compaction-thread';
 import { toKvError } from './level-error';
 
-/** With the members of `classic-level` that the types of `level` do not declare. */
+/** `Level`, plus the `classic-level` methods that its types do not declare. */
 interface NativeLevel extends Level<Buffer, Buffer> {
   approximateSize(from: Buffer, to: Buffer): Promise<number>;
   compactRange(from: Buffer, to: Buffer): Promise<void>;
@@ -52,7 +52,7 @@ export const systemKv: KvEngine = {
     try {
       await openWithLowPriority({ open: () => level.open(), flush: () => database.flush() });
     } catch (error) {
-      // It may have failed after it took its lock.
+      // The open may have failed after taking the database lock, so release it.
       await database.close();
       throw toKvError(error);
     }
@@ -78,7 +78,7 @@ async function loadLevel(): Promise<NativeLevelClass> {
 }
 
 function databaseOf(level: NativeLevel, { writeBuffer }: KvOptions): KvDatabase {
-  // Every compaction flushes first, also that of a range without keys.
+  // Compacting an empty range flushes the memtable and does nothing else.
   const flush = () => translated(() => level.compactRange(NO_KEY, NO_KEY));
   const sizeBytes = () => level.approximateSize(...ALL_KEYS);
   const buffer = new WriteBuffer({ sizeBytes, flush }, writeBuffer);
@@ -128,9 +128,8 @@ function readerOf(level: NativeLevel, view: object): KvReader {
 }
 
 /**
- * An iterator of LevelDB skips a table that it cannot open or read, and `classic-level` reports
- * that only when the iterator ends. Until then, keys are missing and deleted keys are back. So each
- * page gets an iterator of its own, which runs to its end.
+ * Reads a page with its own iterator, run to its end. LevelDB silently skips unreadable tables,
+ * which hides keys and revives deleted ones, and `classic-level` reports that only at the end.
  */
 async function readPage(level: NativeLevel, range: KvRange, limit: number): Promise<KvPage> {
   const options = { ...range, limit: NATIVE_LIMIT_OFFSET + limit, highWaterMarkBytes: PAGE_BYTES };

@@ -1,8 +1,8 @@
-/** The program of the thread that `Planner` starts. */
+/** Entry point of the thread in which `Planner` plans placement groups. */
 import { parentPort } from 'node:worker_threads';
 
-import { answerPlanRequests } from '../control/planner';
+import { createPlanHandler } from '../control/planner';
 import type { PlanRequest } from '../control/planner-protocol';
 
-const answer = answerPlanRequests();
-parentPort?.on('message', (request: PlanRequest) => parentPort?.postMessage(answer(request)));
+const handle = createPlanHandler();
+parentPort?.on('message', (request: PlanRequest) => parentPort?.postMessage(handle(request)));

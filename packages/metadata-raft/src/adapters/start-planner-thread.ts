@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import type { PlannedCommand } from '../control/control-plan';
 import type { PlannerThread } from '../control/planner-protocol';
 
-/** The built file. We run from `packages/NAME/src/…`, or from a bundle in `packages/NAME/dist`. */
+/** Returns the thread's bundle path, whether we run from `packages/NAME/src` or from `dist`. */
 function threadPath(): string {
   const packages = __dirname.replace(/[\\/][^\\/]+[\\/](src|dist)([\\/]adapters)?$/, '');
   return join(packages, 'metadata-raft', 'dist', 'planner-thread.bundle.js');
@@ -12,7 +12,7 @@ function threadPath(): string {
 
 /** Starts the thread that plans for a large cluster. No simulated cluster has enough disks. */
 export function startPlannerThread(): PlannerThread {
-  // The flags of a test runner could load our sources or its own hooks.
+  // Do not inherit Node's flags: a test runner's could load our sources or its own hooks.
   const worker = new Worker(threadPath(), { execArgv: [] });
   let waiting: { resolve(plan: PlannedCommand[]): void; reject(error: Error): void } | undefined;
   let failure: Error | undefined;
@@ -22,7 +22,7 @@ export function startPlannerThread(): PlannerThread {
   };
   worker.on('message', (plan: PlannedCommand[]) => waiting?.resolve(plan));
   worker.on('error', fail);
-  worker.on('exit', (code) => fail(new Error(`the thread ended with code ${code}`)));
+  worker.on('exit', (code) => fail(new Error(`the thread exited with code ${code}`)));
   return {
     plan: (request) =>
       new Promise((resolve, reject) => {

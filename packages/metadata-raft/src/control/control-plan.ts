@@ -18,31 +18,31 @@ export type PlannedCommand = {
 export interface ControlInput {
   readonly map: ClusterMap;
   readonly sightings: ReadonlyMap<string, NodeSighting>;
-  /** Incarnations whose process is known to have ended. */
+  /** Storage node incarnations whose process is known to have exited. */
   readonly ended?: ReadonlySet<string>;
-  /** The incarnations in one zone that did not answer a probe while its metadata node was silent. */
+  /** The incarnations that failed a probe while their zone's metadata node was unresponsive. */
   readonly probed?:
-    { readonly startedMs: number; readonly silent: ReadonlySet<string> } | undefined;
-  /** When the leader first saw each incarnation in the map. Its silence counts from then. */
+    { readonly startedMs: number; readonly unresponsive: ReadonlySet<string> } | undefined;
+  /** When the leader first saw each incarnation in the map. Its heartbeat timeout starts then. */
   readonly registeredMs?: ReadonlyMap<string, number>;
   readonly nowMs: number;
-  /** Silence counts from this time: the election, or the end of a stall of this process. */
+  /** Earliest start of any heartbeat timeout: the election, or the end of a local stall. */
   readonly listeningSinceMs: number;
   readonly heartbeatTimeoutMs: number;
-  /** A node that was down once must send heartbeats without a gap for this long. */
+  /** Base hold-down: how long a down node must send uninterrupted heartbeats to be marked up. */
   readonly steadyMs: number;
 }
 
-/** The reason of a command that follows from C5. */
-export const FAILED_PROBE = 'it does not answer a probe';
+/** The logged reason when a node is marked down for a failed probe (C5). */
+export const FAILED_PROBE = 'it failed a probe';
 
-/** The longest hold-down of a node that goes up and down, counted from its last gap. */
+/** The longest hold-down of a flapping node, counted from its last missed heartbeat. */
 const HOLD_DOWN_MAX_MS = 60_000;
 /** This many restarts cause no hold-down, for example one restart by an operator. */
 const RESTARTS_FORGIVEN = 1;
 /** The result of a probe is valid for this long, which is enough for an election. */
 const PROBE_VALID_MS = 1_500;
-/** A node that was down this often recently gets the whole time-out. */
+/** After this many recent downs, a failed probe is ignored and the full timeout applies. */
 const QUICK_DOWNS_MAX = 2;
 /** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
 const WRITE_ZONES_MIN = 2;
@@ -50,16 +50,17 @@ const WRITE_ZONES_MIN = 2;
 /**
  * Plans the commands that the root leader should propose now for nodes and disks. Pure.
  *
- * C1 Silence counts from `listeningSinceMs`, so a new leader gives every node the whole time-out.
+ * C1 The timeout counts from `listeningSinceMs`, so a new leader gives every node the whole
+ *    time-out.
  * C2 Only heartbeats of the registered incarnation count. A process that was replaced cannot speak
  *    for its successor.
  * C3 Each time a node is marked down, the time that it must be steady before it comes back doubles,
  *    because every flap moves writes to other groups and back. A node that registers again and
- *    again, each time before its silence is noticed, flaps as well. It is held down from the second
+ *    again, each time before its timeout expires, flaps as well. It is held down from the second
  *    time on.
- * C4 A node whose process has ended is down at once. Only later heartbeats bring it back.
- * C5 A node that fails a probe while the metadata node of its zone is silent is down at once. It
- *    may only be overloaded, so its next heartbeat brings it back without a hold-down. This rule
+ * C4 A node whose process has exited is down at once. Only later heartbeats bring it back.
+ * C5 A node that fails a probe while the metadata node of its zone is unresponsive is down at once.
+ *    It may only be overloaded, so its next heartbeat brings it back without a hold-down. This rule
  *    does not apply to a node that flaps.
  * C6 A node that announces its stop is down at once, so that requests leave it while it still
  *    serves them.
@@ -96,18 +97,18 @@ type NodeRule = (
   sighting: NodeSighting | null,
 ) => string | null;
 
-/** C1, C4. */
+/** Fails a node whose process has exited (C4) or whose heartbeats have timed out (C1). */
 const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
   if (input.ended?.has(incarnation) === true) return 'it refuses connections';
-  const silentSinceMs = Math.max(
+  const unresponsiveSinceMs = Math.max(
     sighting?.lastSeenMs ?? -Infinity,
     input.registeredMs?.get(incarnation) ?? -Infinity,
     input.listeningSinceMs,
   );
-  return input.nowMs - silentSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
+  return input.nowMs - unresponsiveSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
 };
 
-/** C3, C7. */
+/** Marks a live node up once its hold-down ends (C3), or sooner if it cannot be spared (C7). */
 const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
   if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
   if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
@@ -115,7 +116,7 @@ const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, 
   return canBeSpared(map, node) ? null : 'it sends heartbeats and cannot be spared';
 };
 
-/** C7. */
+/** Takes out a stopping, frozen or flapping node, if the cluster can spare it (C7). */
 const reasonToAvoid: NodeRule = (input, node, sighting) => {
   const reason = reasonToSuspect(input, node, sighting);
   return reason !== null && canBeSpared(input.map, node) ? reason : null;
@@ -127,13 +128,13 @@ const reasonToSuspect: NodeRule = (input, node, sighting) => {
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
 };
 
-/** C5. */
+/** True if the node just failed a probe, sent no heartbeat since, and is not flapping (C5). */
 function isFrozen(
   { probed, nowMs }: ControlInput,
   node: StorageNodeEntry,
   sighting: NodeSighting | null,
 ): boolean {
-  if (probed?.silent.has(node.incarnation) !== true) return false;
+  if (probed?.unresponsive.has(node.incarnation) !== true) return false;
   if (nowMs - probed.startedMs > PROBE_VALID_MS) return false;
   if (sighting === null) return true;
   return sighting.lastSeenMs < probed.startedMs && sighting.downs < QUICK_DOWNS_MAX;
@@ -150,7 +151,7 @@ function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
     if (nodeId !== node.nodeId && isDiskWritable(map, diskId)) writableZones.add(zone);
   }
   if (writableZones.size < WRITE_ZONES_MIN) return false;
-  // A failed disk stays in the map after its slots have been rebuilt elsewhere.
+  // A failed disk stays in the map, but matters only while it still holds shard slots.
   return (
     failedDisks.size === 0 ||
     ![...map.groups.values()].some(({ slots }) => slots.some((id) => failedDisks.has(id)))
@@ -196,7 +197,7 @@ function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
   return commands;
 }
 
-/** What a plan depends on beside the map. */
+/** The inputs of a placement plan besides the cluster map. */
 export type PlacementFacts = Pick<
   GroupPlanOptions,
   'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'
@@ -210,7 +211,7 @@ export function planPlacement(map: ClusterMap, facts: PlacementFacts): PlannedCo
     ...DEFAULT_GROUP_PLAN_OPTIONS,
     ...facts,
     oneZoneClasses: [...STORAGE_CLASSES.keys()].filter((name) => spreadOf(name) === 'one-zone'),
-    // The curator verifies that a group is drained and then removes it.
+    // Empty, because the curator verifies and removes drained placement groups itself.
     drainedGroups: new Set(),
   });
   const commands: PlannedCommand[] = [];

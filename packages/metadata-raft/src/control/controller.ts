@@ -15,19 +15,19 @@ import { Planner } from './planner';
 const ROUND_MS = 500;
 /** If a round is this late, the process was stalled and heartbeats may be waiting unread. */
 const STALL_MS = 1_000;
-/** The kernel closes the sockets of a dead process one after the other. */
+/** Delay before probing a disconnected node: the kernel closes a dead process's sockets in turn. */
 const PROBE_DELAY_MS = 20;
-/** The job `placement` runs when a round wakes it. */
+/** Fallback interval of the `placement` job, which normally runs when a control round wakes it. */
 const PLACEMENT_INTERVAL_MS = 3_600_000;
 
 export interface ControllerOptions {
   readonly root: GroupEndpoint<RootCommandSet>;
-  readonly driver: { readonly isQuiet: boolean };
+  readonly driver: { readonly isQuiesced: boolean };
   readonly monitor: NodeMonitor;
   readonly settings: ClusterSettings;
   readonly heartbeatTimeoutMs: number;
   readonly steadyMs: number;
-  /** After a node is down for this long, its slots move, unless its whole zone is down. */
+  /** Downtime after which a node's shard slots move, unless its entire zone is down. */
   readonly nodeGraceMs: number;
   /** Checks whether the process of the node runs. Never rejects. */
   readonly probe: (node: StorageNodeEntry) => Promise<PortState>;
@@ -52,7 +52,7 @@ export class Controller {
   #probed: ControlInput['probed'];
   /** Callers that wait for the end of a round that has not begun yet. */
   #waiting: (() => void)[] = [];
-  /** Those of them whose round has ended but for its plan of the placement groups. */
+  /** Callers whose control round has finished, and who still wait for its placement plan. */
   #waitingForPlan: (() => void)[] = [];
   readonly #planner: Planner;
   readonly #placement: PlacementControl;
@@ -63,7 +63,7 @@ export class Controller {
     const job = {
       name: 'control',
       get intervalMs() {
-        return options.driver.isQuiet ? untilBeatMs(options.clock) : ROUND_MS;
+        return options.driver.isQuiesced ? untilBeatMs(options.clock) : ROUND_MS;
       },
       run: () => this.#runAwaitedRound(),
     };
@@ -105,7 +105,7 @@ export class Controller {
     });
   }
 
-  /** Checks whether the process of a storage node has ended, without waiting for its silence. */
+  /** Probes whether a storage node's process has exited, ahead of the heartbeat timeout. */
   suspect(nodeId: string, delayMs = PROBE_DELAY_MS): void {
     const { root, clock, probe } = this.#options;
     if (!root.isLeader || this.#rounds.isClosed) return;
@@ -119,8 +119,8 @@ export class Controller {
   }
 
   /**
-   * Probes the storage nodes of a zone whose metadata node is silent. Followers do this too, so
-   * that the winner of the election has the result at once.
+   * Probes the storage nodes of a zone whose metadata node is unresponsive. Followers do this too,
+   * so that the winner of the election has the result at once.
    */
   suspectZone(zone: string): void {
     const { root, clock, probe } = this.#options;
@@ -130,8 +130,11 @@ export class Controller {
       (node) => node.zone === zone && node.state === 'up',
     );
     void Promise.all(nodes.map(probe)).then((states) => {
-      const silent = nodes.filter((_, index) => states[index] !== 'answers');
-      this.#probed = { startedMs, silent: new Set(silent.map(({ incarnation }) => incarnation)) };
+      const unresponsive = nodes.filter((_, index) => states[index] !== 'responds');
+      this.#probed = {
+        startedMs,
+        unresponsive: new Set(unresponsive.map(({ incarnation }) => incarnation)),
+      };
       this.wake();
     });
   }
@@ -139,7 +142,7 @@ export class Controller {
   async close(): Promise<void> {
     for (const resolve of [...this.#waiting, ...this.#waitingForPlan]) resolve();
     const closed = this.#rounds.close();
-    this.#planner.rest();
+    this.#planner.stop();
     await closed;
   }
 
@@ -155,7 +158,7 @@ export class Controller {
     }
   }
 
-  /** A job of its own, so that a large plan does not delay the notice of a dead node. */
+  /** Plans placement groups, in a separate job so that it cannot delay failure detection. */
   async #runPlacement(): Promise<void> {
     const waiting = this.#waitingForPlan.splice(0);
     try {
@@ -169,7 +172,7 @@ export class Controller {
     const { root, monitor, clock, settings } = this.#options;
     if (!root.isLeader) {
       this.#listeningSinceMs = null;
-      this.#planner.rest();
+      this.#planner.stop();
       return;
     }
     const startedMs = clock.monotonicMs();
@@ -177,8 +180,8 @@ export class Controller {
     this.#lastRoundMs = startedMs;
     if (this.#listeningSinceMs === null) {
       monitor.clear();
-      // Storage nodes may have died together with the last leader. After a start of the whole
-      // cluster, they are only still opening their disks.
+      // Probe the storage nodes, which may have died with the last leader. Skip that right after
+      // startup, when they may still be opening their disks.
       if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
         for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId, 0);
       }
@@ -223,7 +226,7 @@ export class Controller {
     return this.#registeredMs;
   }
 
-  /** Most plans are empty, so the quorum is asked only when there seems to be work. */
+  /** Proposes a plan's commands. Most plans are empty, and then need no leadership check. */
   async #carryOut(plan: () => readonly PlannedCommand[]): Promise<void> {
     if (plan().length === 0) return;
     await this.#options.root.confirm();

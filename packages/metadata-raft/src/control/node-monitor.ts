@@ -20,10 +20,10 @@ export function isStopping(sighting: NodeSighting | null): boolean {
   return sighting?.heartbeat.isStopping === true;
 }
 
-/** Limit of remembered nodes. Only nodes with a certificate are heard at all. */
+/** Maximum number of tracked nodes. Only nodes with a certificate can send heartbeats. */
 const SIGHTINGS_MAX = 10_000;
 
-/** The count of a node starts again when it was not marked down for this long. */
+/** A node's flap count resets after it has not been marked down for this long. */
 const DOWNS_FORGIVEN_MS = 10 * 60_000;
 
 /** The last heartbeat of each node. Times come from the monotonic clock. */
@@ -62,14 +62,11 @@ export class NodeMonitor {
     });
   }
 
-  /**
-   * Counts that a node was marked down. The higher the count, the longer it must be steady to come
-   * back.
-   */
+  /** Records that a node was marked down. Each such flap lengthens its next hold-down. */
   noteDown(nodeId: string, nowMs: number, { isOnlySuspected = false } = {}): void {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return;
-    // A restart has been counted already.
+    // Do not count a flap twice: `hear` may have counted it as a restart.
     const isCounted = !isOnlySuspected && sighting.lastDownMs >= sighting.steadySinceMs;
     const count =
       isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);

@@ -4,7 +4,7 @@ import type { Clock, Logger } from '@azimuth/common';
 import type { RootCommands } from '@azimuth/records';
 
 const RETRY_MS = 1_000;
-/** A new cluster refuses its founders too, until its leader has recorded them. */
+/** Refusals before a hint is logged. A new cluster briefly refuses its initial members too. */
 const REFUSALS_BEFORE_HINT = 5;
 
 export interface NodeRegistrationOptions {

@@ -9,19 +9,16 @@ import type { PlacementFacts, PlannedCommand } from './control-plan';
 import type { Planner } from './planner';
 
 const SETTLE_MS = 30_000;
-/**
- * The first groups are created when no new node has joined for this long, so that they use all
- * nodes.
- */
+/** Time without a new node before the first placement groups are made, so they use all nodes. */
 const FORMING_MS = 1_500;
-/** These share their writes to the log. */
+/** Placement commands proposed concurrently, so that they share Raft log writes. */
 const PROPOSALS_IN_PARALLEL = 32;
 
 export interface PlacementControlOptions {
   readonly root: Pick<GroupEndpoint<RootCommandSet>, 'commands' | 'confirm' | 'nowMs'>;
   readonly planner: Pick<Planner, 'plan'>;
   readonly propose: (command: PlannedCommand) => Promise<void>;
-  /** After a node is down for this long, its slots move, unless its whole zone is down. */
+  /** Downtime after which a node's shard slots move, unless its entire zone is down. */
   readonly nodeGraceMs: number;
   readonly clock: Clock;
 }
@@ -29,7 +26,7 @@ export interface PlacementControlOptions {
 interface PlanInput {
   readonly map: ClusterMap;
   readonly facts: PlacementFacts;
-  /** All that the facts and the time can change in a plan. */
+  /** A fingerprint of the inputs other than the map, to detect when replanning is needed. */
   readonly summary: string;
 }
 
@@ -51,7 +48,7 @@ export class PlacementControl {
     this.#rested = null;
   }
 
-  /** True when a plan may have something to do. It visits no group and no disk. */
+  /** True if the plan's inputs have changed. Cheap: it visits no placement group or disk. */
   isDue(): boolean {
     const input = this.#input();
     if (input === null) return false;
@@ -67,16 +64,16 @@ export class PlacementControl {
     const input = this.#input();
     if (input === null) return;
     const plan = await planner.plan(input.map, input.facts);
-    // The curator changes groups all the time, and each command checks its group. But a plan for
-    // other disks could seal the groups that an outage needs now.
+    // Discard the plan if the hardware changed: it could seal placement groups that an outage
+    // needs. Changes to placement groups are routine, and each command validates its own.
     if (!isSameHardware(input.map, root.commands.state.map())) return;
     this.#rested = plan.length === 0 ? input : null;
-    // Groups are opened before those are sealed that they replace.
+    // Run one command kind at a time, so that new placement groups open before old ones are sealed.
     for (const commands of groupBy(plan, ({ name }) => name).values())
       await mapLimited(commands, PROPOSALS_IN_PARALLEL, (command) => propose(command));
   }
 
-  /** Null while the cluster forms. */
+  /** Collects the planner's input; null while the cluster is still bootstrapping. */
   #input(): PlanInput | null {
     const { root, nodeGraceMs, clock } = this.#options;
     const { state } = root.commands;
@@ -86,11 +83,11 @@ export class PlacementControl {
       this.#knownNodes = map.nodes.size;
       this.#lastJoinMs = clock.monotonicMs();
     }
-    const quietMs = clock.monotonicMs() - this.#lastJoinMs;
-    if (map.groups.size === 0 && quietMs < FORMING_MS && !awaitsZones(map)) return null;
+    const sinceJoinMs = clock.monotonicMs() - this.#lastJoinMs;
+    if (map.groups.size === 0 && sinceJoinMs < FORMING_MS && !awaitsZones(map)) return null;
     const { stuckMoves = [] } = state.get('repair', '')?.report ?? {};
     const stuck = stuckMoves.map(({ pgId }) => pgId);
-    const isSettled = quietMs >= SETTLE_MS;
+    const isSettled = sinceJoinMs >= SETTLE_MS;
     const facts = { isSettled, nowMs: root.nowMs(), nodeGraceMs, stuckGroups: new Set(stuck) };
     return { map, facts, summary: JSON.stringify([isSettled, stuck, pastGrace(map, facts)]) };
   }

@@ -2,7 +2,7 @@ import type { ClusterMap, PlacementGroup } from '@azimuth/placement';
 
 import type { PlacementFacts, PlannedCommand } from './control-plan';
 
-/** A map for the thread. It has the groups of the last request, and gets only their changes. */
+/** A request to the planner thread. Placement groups are a delta against the previous request. */
 export interface PlanRequest {
   readonly map: Omit<ClusterMap, 'groups'>;
   readonly changed: readonly PlacementGroup[];
@@ -10,7 +10,7 @@ export interface PlanRequest {
   readonly facts: PlacementFacts;
 }
 
-/** Answers one request at a time. */
+/** A handle to the planner's thread, which serves one request at a time. */
 export interface PlannerThread {
   plan(request: PlanRequest): Promise<PlannedCommand[]>;
   close(): void;

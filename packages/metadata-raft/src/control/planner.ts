@@ -7,10 +7,10 @@ import { planPlacement } from './control-plan';
 import type { PlacementFacts, PlannedCommand } from './control-plan';
 import type { PlannerThread, PlanRequest } from './planner-protocol';
 
-/** A plan for so few disks takes a few milliseconds. A thread would cost more than it saves. */
+/** Up to this many disks, plan on the main thread: it takes only a few milliseconds. */
 export const INLINE_DISKS_MAX = 24;
 
-/** Plans placement groups. For a large cluster it uses a thread, so that Raft keeps its pace. */
+/** Plans placement groups. A large cluster is planned in a thread, so as not to stall Raft. */
 export class Planner {
   readonly #logger: Logger;
   readonly #startThread: () => PlannerThread;
@@ -21,7 +21,7 @@ export class Planner {
     this.#startThread = startThread;
   }
 
-  /** Calls must not overlap. @throws StoreError NOT_LEADER after {@link rest} */
+  /** Plans placement, one call at a time. @throws StoreError NOT_LEADER if stopped meanwhile */
   async plan(map: ClusterMap, facts: PlacementFacts): Promise<PlannedCommand[]> {
     if (map.disks.size <= INLINE_DISKS_MAX) return planPlacement(map, facts);
     const running = (this.#running ??= { thread: this.#startThread(), groups: new Map() });
@@ -34,22 +34,22 @@ export class Planner {
       return await running.thread.plan({ map: rest, changed, removed, facts });
     } catch (error) {
       if (this.#running !== running) throw new StoreError('NOT_LEADER', {}, error);
-      this.rest();
-      // Without a plan, writes would stop in an outage. That is worse than an election.
+      this.stop();
+      // Plan inline. That may stall Raft into an election, but no plan could stop all writes.
       this.#logger.error({ error }, 'the thread of the planner failed; planning without it');
       return planPlacement(map, facts);
     }
   }
 
-  /** Ends the thread, because this node leads no more. The next plan starts another one. */
-  rest(): void {
+  /** Stops the thread when this node is no longer leader. The next plan starts a new one. */
+  stop(): void {
     this.#running?.thread.close();
     this.#running = null;
   }
 }
 
-/** Returns the other end of a {@link Planner}: it keeps the groups between the requests. */
-export function answerPlanRequests(): (request: PlanRequest) => PlannedCommand[] {
+/** Returns the thread's request handler, which caches placement groups between requests. */
+export function createPlanHandler(): (request: PlanRequest) => PlannedCommand[] {
   let groups = new Map<number, PlacementGroup>();
   return ({ map, changed, removed, facts }) => {
     groups = new Map(groups);

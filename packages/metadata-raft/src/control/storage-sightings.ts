@@ -3,10 +3,7 @@ import type { StorageSighting } from '@azimuth/records';
 import { holdDownLeftMs } from './control-plan';
 import type { ControlInput } from './control-plan';
 
-/**
- * Returns what the root leader knows about the storage nodes that sent heartbeats, for `azimuth
- * status`. Pure.
- */
+/** Reports each storage node's last heartbeat and hold-down, for `azimuth status`. Pure. */
 export function storageSightings({
   map,
   sightings,
@@ -18,8 +15,8 @@ export function storageSightings({
     const { heartbeat, lastSeenMs, downs } = sighting;
     const node = map.nodes.get(heartbeat.nodeId);
     const ageMs = Math.round(nowMs - lastSeenMs);
-    const isAnswering = ageMs <= heartbeatTimeoutMs && node?.incarnation === heartbeat.incarnation;
-    if (!isAnswering || node.state !== 'down') return { ...heartbeat, ageMs };
+    const isResponsive = ageMs <= heartbeatTimeoutMs && node?.incarnation === heartbeat.incarnation;
+    if (!isResponsive || node.state !== 'down') return { ...heartbeat, ageMs };
     const leftMs = Math.round(holdDownLeftMs(sighting, steadyMs));
     return { ...heartbeat, ageMs, holdDown: { leftMs, downs } };
   });

@@ -3,15 +3,12 @@ import type { Finding } from '@azimuth/raft';
 import type { MetadataFinding } from '@azimuth/records';
 
 const FINDINGS_MAX = 50;
-/**
- * When a replica differs again within this time after a rebuild, a rebuild does not solve the
- * problem.
- */
+/** Minimum time between rebuilds of a replica. If it diverges sooner, rebuilding does not help. */
 const REBUILD_INTERVAL_MS = 10 * 60_000;
 
 /**
- * The damage that this process found. It also lists precautionary rebuilds, but does not count
- * them. It outlives the node objects, which may be closed and opened again.
+ * Records the corruption that this process found, across reopenings of the node. Precautionary
+ * rebuilds are listed but not counted.
  */
 export class FindingsLog {
   readonly #clock: Clock;
@@ -39,10 +36,7 @@ export class FindingsLog {
     this.#counts.set(finding.problem, this.count(finding.problem) + 1);
   }
 
-  /**
-   * Returns false when `group` was rebuilt a short while ago, because another rebuild would not
-   * help.
-   */
+  /** Rate-limits rebuilds: false if `group` was rebuilt recently, else records this rebuild. */
   mayRebuild(group: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     const lastMs = this.#rebuiltMs.get(group);

@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 import type { MetadataStatus } from '@azimuth/records';
 
-/** The replicas of one group on the voters that answered, by node. */
+/** The replicas of one group on the voters that responded, by node. */
 export type Replicas = ReadonlyMap<
   string,
   Pick<MetadataStatus['groups'][number], 'lastApplied' | 'failedEntry'>
@@ -17,8 +17,8 @@ export function majorityPast(index: number, replicas: Replicas, voterCount: numb
 }
 
 /**
- * An entry may be skipped only when a majority has failed on it. Every other replica that has
- * applied it must be rebuilt, and a majority cannot be.
+ * Checks that a majority has halted at an entry, which allows skipping it. Every replica that did
+ * apply it must be rebuilt, and a majority cannot be.
  *
  * @throws StoreError PRECONDITION_FAILED
  */

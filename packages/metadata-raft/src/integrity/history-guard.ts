@@ -6,23 +6,23 @@ import type { Clock, FileSystem, Logger } from '@azimuth/common';
 import { ABSTAIN, NO_FLOOR } from '@azimuth/raft';
 import type { LogPosition, Message, MetadataDriver, RaftNode } from '@azimuth/raft';
 import { recoveryEpochOfTerm } from '@azimuth/records';
-import type { Greeting, History, SessionRequest } from '@azimuth/records';
+import type { Handshake, History, SessionRequest } from '@azimuth/records';
 import { JobRunner } from '@azimuth/runtime';
 
 import type { GroupEndpoint } from '../group-endpoint';
-import type { PeerGreeter } from '../membership/peer-questions';
+import type { HandshakeClient } from '../membership/peer-queries';
 import { includes, isForked, isStale, isSuperseded, wasFurther } from './history';
 import { planVotes, VOTERS_WAIT_MS } from './vote-plan';
 import type { GroupVote } from './vote-plan';
 
 const ROUND_MS = 1_000;
-/** A running node greets the others this seldom. It remembers their progress for their next start. */
-const ROUNDS_PER_GREETING = 5;
-/** With more nodes than this, each greets less often. */
-const NODES_PER_GREETING = 5;
-/** Each greeting costs a TLS handshake, and a quiet cluster makes no progress that matters. */
-const QUIET_ROUNDS_PER_GREETING = 600;
-const ASK_INTERVAL_MS = 100;
+/** Rounds between handshakes. They record each peer's progress, to detect a later rollback. */
+const ROUNDS_PER_HANDSHAKE = 5;
+/** The handshake interval is multiplied by the member count divided by this, rounded up. */
+const NODES_PER_HANDSHAKE = 5;
+/** Rounds between handshakes while quiesced: nothing progresses, and each costs a TLS setup. */
+const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
+const POLL_INTERVAL_MS = 100;
 
 /**
  * Why a node has stopped serving sessions. Several reasons can apply, and each lasts until restart.
@@ -40,45 +40,45 @@ export interface HistoryGuardOptions {
   readonly rpcPort: number;
   readonly clusterId: string;
   readonly dataDirectory: string;
-  /** See `HistoryFile`. */
+  /** An entry that must exist in the data directory, to detect a lost mount. See `HistoryFile`. */
   readonly requiredName?: string;
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly driver: Pick<
     MetadataDriver,
-    'isQuiet' | 'logs' | 'droppedEnds' | 'setVoteFloor' | 'seekLeaders'
+    'isQuiesced' | 'logs' | 'droppedEnds' | 'setVoteFloor' | 'seekLeaders'
   >;
-  /** What the other roles of this process and their disks have seen. */
+  /** The newest `root` history that this process's other roles and their disks have seen. */
   readonly seen: SeenHistory;
-  /** Changes when a group commits that this node does not hold (H6). */
+  /** Sums the commit indexes of the Raft groups that this node does not host (H6). */
   readonly commitsElsewhere: () => number;
-  readonly greeter: Pick<PeerGreeter, 'greet' | 'hangUp'>;
-  /** Receives the greetings of nodes on the same history. */
-  readonly onPeer: (greeting: Greeting) => void;
-  /** Called at most once. From then on this node answers nobody. */
+  readonly handshakes: Pick<HandshakeClient, 'exchange' | 'disconnect'>;
+  /** Receives the handshakes of nodes on the same history. */
+  readonly onPeer: (handshake: Handshake) => void;
+  /** Called once if this node turns out to be stale. It serves no sessions from then on. */
   readonly onStale: (staleness: Staleness) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Protects the cluster from a node that runs on an old copy of its directory.
+ * Protects the cluster from a rolled-back replica: a node whose directory was restored from a copy.
  *
  * H1 Raft messages pass only between nodes whose histories have not forked.
- * H2 A node answers a session only when it has all that the caller had seen at the session's start.
- * H3 After a start, a node votes only for a log that is as new as those of the nodes it can reach.
- *    If it has provably forgotten entries, it must reach all voters of the group.
- *    In a group that the record has given to other hosts, it must reach most of those.
- * H4 A node that learns that it is stale answers nobody any more.
+ * H2 A node serves a session only when it has all that the caller had seen at the session's start.
+ * H3 After startup, a node votes only for a log that is as new as those of the nodes it can reach.
+ *    If it has provably lost entries, it must reach all voters of the Raft group. For a group that
+ *    `root` has assigned to other hosts, it must reach a majority of those.
+ * H4 A node that learns that it is stale stops serving.
  * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
- *    which no history shows. And `root` may fork after the greeting that opened a stream. The node
+ *    which no history shows. And `root` may fork after the handshake that opened a stream. The node
  *    then leaves Raft as in H4, and keeps its replica.
  * H6 Within two rounds after an index group has committed, `root` gets an entry. So the history of
- *    `root` also exposes a copy that lacks only objects.
+ *    `root` also exposes a rollback that lost only objects.
  * H7 A replica from before a recovery is stale, whatever it has and whoever agrees with it.
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
-  /** After a crash the state begins at an old snapshot. The file remembers what came after it. */
+  /** Persists the applied history, since a crash resets the state machine to an older snapshot. */
   readonly #file: HistoryFile;
   readonly #kept: History;
   readonly #keptEnd: LogPosition;
@@ -88,20 +88,17 @@ export class HistoryGuard {
   readonly #loggedMessages = new Set<string>();
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
-  /** By index group. Raft itself forgets in a crash what was committed. */
+  /** Each index group's last committed entry. Raft does not persist its commit index. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
-  /** Null once this node votes by its own log. */
+  /** The startup task that restricts this node's votes (H3); null once it has finished. */
   #electing: Promise<void> | null = null;
-  /**
-   * What this node says until the others have told what they remember of it. They must not hear of
-   * progress first.
-   */
+  /** The history advertised until the first handshakes end, so progress cannot mask a rollback. */
   #historyAtStart: History | null = null;
   #roundCount = 0;
-  /** Since the last greeting. */
-  #wasAlert = false;
-  /** The sum of the commit indexes of the index groups at the last mark (H6). */
+  /** True if the cluster has been active since the last handshake. */
+  #wasActive = false;
+  /** The sum of the index groups' commit indexes at the last `MarkHistory` (H6). */
   #markedSum = 0;
   #isMarking = false;
 
@@ -119,8 +116,13 @@ export class HistoryGuard {
     this.#rounds = new JobRunner(
       [
         { name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
-        // Apart, because a peer that hangs must not delay the record of what is committed.
-        { name: 'greetings', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#greetIfDue() },
+        // A separate job, so that a hanging peer cannot delay persisting the commit indexes.
+        {
+          name: 'greetings',
+          intervalMs: ROUND_MS,
+          isDelayed: true,
+          run: () => this.#handshakeIfDue(),
+        },
       ],
       {
         clock,
@@ -139,12 +141,12 @@ export class HistoryGuard {
     return this.#fences.has('older-than-disks');
   }
 
-  /** False while this node is fenced, or has not asked the others about its past yet. */
+  /** False while this node is fenced, or has not yet checked with its peers for a rollback. */
   get isTrusted(): boolean {
     return !this.isFenced && this.#historyAtStart === null;
   }
 
-  /** Call this before any Raft message can arrive. */
+  /** Withholds votes until peers rule out a rollback (H3). Call before Raft receives messages. */
   holdVotes(): void {
     const { driver } = this.#options;
     if (this.#isAlone() || driver.logs().every(({ last }) => last.index === 0)) return;
@@ -152,7 +154,7 @@ export class HistoryGuard {
     this.#historyAtStart = this.#history();
     this.#electing = this.#raiseFloors().finally(() => {
       this.#electing = null;
-      this.#options.greeter.hangUp();
+      this.#options.handshakes.disconnect();
     });
   }
 
@@ -162,13 +164,13 @@ export class HistoryGuard {
 
   async close(): Promise<void> {
     this.#stop.abort();
-    this.#options.greeter.hangUp();
+    this.#options.handshakes.disconnect();
     await this.#electing;
     await this.#rounds.close();
     await this.#file.flush(this.#record());
   }
 
-  greeting(): Greeting {
+  handshake(): Handshake {
     const { nodeId, host, rpcPort: port, root, driver } = this.#options;
     const { state } = root.commands;
     return {
@@ -185,19 +187,18 @@ export class HistoryGuard {
     };
   }
 
-  /** Takes the greeting of a node of this cluster. Returns whether Raft may listen to it (H1). */
-  hear(other: Greeting): boolean {
+  /** Processes a peer's handshake. Returns whether Raft may accept the peer's messages (H1). */
+  hear(other: Handshake): boolean {
     const { logger, onPeer } = this.#options;
-    const own = this.greeting();
+    const own = this.handshake();
     const { nodeId: peer } = other;
     if (isStale(own, other)) {
       const reason = isSuperseded(own, other)
         ? `this metadata is from before a recovery: ${peer} is in epoch ${other.recoveryEpoch}`
-        : `this metadata is an old copy: ${peer} has changes that it lacks`;
+        : `this metadata was rolled back: ${peer} has changes that it lacks`;
       this.#fence({ reason, newer: other });
     } else if (isForked(own.history, other.history) || isSuperseded(other, own)) {
-      if (!this.#forked.has(peer))
-        logger.error({ peer }, 'ignoring an old copy of a metadata node');
+      if (!this.#forked.has(peer)) logger.error({ peer }, 'ignoring a rolled-back metadata node');
       this.#forked.add(peer);
     } else {
       this.#forked.delete(peer);
@@ -211,32 +212,32 @@ export class HistoryGuard {
     return !this.#fences.has('stale') && !this.#forked.has(peer);
   }
 
-  /** Returns whether Raft may see a message (H5). */
+  /** False, permanently, once a leader's message contradicts a committed entry (H5). */
   admits(group: string, node: RaftNode, message: Message): boolean {
     if (this.#fences.has('contradicted')) return false;
     const committed = group === 'root' ? this.#keptEnd : this.#committed.get(group);
     if (!node.contradicts(message, committed ?? NO_FLOOR)) return true;
     this.#fences.add('contradicted');
-    const hint = 'see "An old copy of a server" in docs/operations/server.md';
+    const hint = 'see "A rolled-back server" in docs/operations/server.md';
     const fields = { group, leader: message.from, hint };
     this.#options.logger.error(fields, 'the leader lacks committed entries; not following it');
     return false;
   }
 
-  /** Answers the request `greet`. */
-  answer({ clusterId, greeting }: Extract<SessionRequest, { kind: 'greet' }>): Greeting {
+  /** Handles a `exchange` request, and returns this node's handshake. */
+  respond({ clusterId, greeting }: Extract<SessionRequest, { kind: 'greet' }>): Handshake {
     if (clusterId === this.#options.clusterId) {
       if (greeting !== null) this.hear(greeting);
     } else if (this.#isAlone()) {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
     } else {
-      // One caller must not stop a cluster of several servers.
+      // Only log: a single foreign caller must not be able to stop a multi-server cluster.
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
       this.#logOnce({ clusterId, hint }, message);
     }
-    return this.greeting();
+    return this.handshake();
   }
 
   /**
@@ -280,7 +281,7 @@ export class HistoryGuard {
     return { ...(applied.index >= this.#kept.index ? applied : this.#kept), peers };
   }
 
-  /** The content of the file. */
+  /** Builds the history file's content: the `root` history and each index group's commit point. */
   #record(): History {
     for (const { group, committed } of this.#options.driver.logs()) {
       const isNewer = committed.index > (this.#committed.get(group)?.index ?? 0);
@@ -319,16 +320,18 @@ export class HistoryGuard {
     return Promise.resolve();
   }
 
-  async #greetIfDue(): Promise<void> {
+  async #handshakeIfDue(): Promise<void> {
     if (this.isFenced) return;
     this.#roundCount += 1;
-    this.#wasAlert ||= !this.#options.driver.isQuiet || this.#isAlone();
-    const slowness = Math.max(1, Math.ceil(this.#members().length / NODES_PER_GREETING));
-    const rounds = this.#wasAlert ? slowness * ROUNDS_PER_GREETING : QUIET_ROUNDS_PER_GREETING;
+    this.#wasActive ||= !this.#options.driver.isQuiesced || this.#isAlone();
+    const slowness = Math.max(1, Math.ceil(this.#members().length / NODES_PER_HANDSHAKE));
+    const rounds = this.#wasActive
+      ? slowness * ROUNDS_PER_HANDSHAKE
+      : QUIESCED_ROUNDS_PER_HANDSHAKE;
     if (this.#electing !== null || this.#roundCount % rounds !== 0) return;
-    this.#wasAlert = false;
-    await this.#greetAll();
-    this.#options.greeter.hangUp();
+    this.#wasActive = false;
+    await this.#exchangeHandshakes();
+    this.#options.handshakes.disconnect();
   }
 
   /** Shows the history to the other roles of this process, which record it on the disks. */
@@ -339,7 +342,7 @@ export class HistoryGuard {
     seen.mark(root.commands.state.markIndex);
   }
 
-  /** H6. Never rejects. */
+  /** Proposes `MarkHistory` if an index group has committed since the last (H6). Never rejects. */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;
     const sum =
@@ -357,12 +360,14 @@ export class HistoryGuard {
     }
   }
 
-  async #greetAll(): Promise<Greeting[]> {
-    const answers = await this.#options.greeter.greet(this.greeting());
-    return answers.filter((answer) => answer.nodeId !== this.#options.nodeId && this.hear(answer));
+  async #exchangeHandshakes(): Promise<Handshake[]> {
+    const responses = await this.#options.handshakes.exchange(this.handshake());
+    return responses.filter(
+      (response) => response.nodeId !== this.#options.nodeId && this.hear(response),
+    );
   }
 
-  /** H3. Ends when each log of this node has reached its floor, because the log then suffices. */
+  /** Polls the peers and updates each vote floor, until every local log has reached it (H3). */
   async #raiseFloors(): Promise<void> {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
@@ -370,13 +375,13 @@ export class HistoryGuard {
     const held = new Map<string, GroupVote>();
     // Decided in the first round. `root` may catch up before an index group, and erase the proof.
     let isRolledBack: boolean | undefined;
-    const atStart = this.greeting();
+    const atStart = this.handshake();
     while (!signal.aborted && !this.#fences.has('stale')) {
-      const peers = await this.#greetAll();
+      const peers = await this.#exchangeHandshakes();
       isRolledBack ??= wasFurther(atStart, peers);
       this.#historyAtStart = null;
       const waitedMs = clock.monotonicMs() - startedMs;
-      const own = this.greeting();
+      const own = this.handshake();
       const votes = planVotes(held, {
         own,
         peers,
@@ -390,18 +395,21 @@ export class HistoryGuard {
         if (vote.blockedBy.length > 0 && peers.length > 0) this.#logBlocked(vote.blockedBy);
       }
       if ([...votes.values()].every(({ isReached }) => isReached)) {
-        // A group that has moved away meanwhile may come back.
+        // Clear all floors, including those of Raft groups that moved away and may come back.
         for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
         break;
       }
-      const pauseMs = waitedMs < 2 * VOTERS_WAIT_MS ? ASK_INTERVAL_MS : ROUND_MS;
+      const pauseMs = waitedMs < 2 * VOTERS_WAIT_MS ? POLL_INTERVAL_MS : ROUND_MS;
       await clock.sleep(pauseMs, signal).catch(() => undefined);
     }
     if (!signal.aborted) driver.seekLeaders();
   }
 
   #logBlocked(silent: readonly string[]): void {
-    const hint = 'start them; see "An old copy of a server" in docs/operations/server.md';
-    this.#logOnce({ silent, hint }, 'metadata is an old copy; not voting until all voters answer');
+    const hint = 'start them; see "A rolled-back server" in docs/operations/server.md';
+    this.#logOnce(
+      { silent, hint },
+      'metadata was rolled back; not voting until all voters respond',
+    );
   }
 }

@@ -5,7 +5,7 @@
 import { higherOf } from '@azimuth/raft';
 import type { LogPosition } from '@azimuth/raft';
 import { holdsGroup, recoveryEpochOf } from '@azimuth/records';
-import type { Epoch, Greeting, History } from '@azimuth/records';
+import type { Epoch, Handshake, History } from '@azimuth/records';
 
 /** True when each history has committed entries that the other one lacks. */
 export function isForked(a: History, b: History): boolean {
@@ -14,7 +14,7 @@ export function isForked(a: History, b: History): boolean {
   return ofA !== undefined && ofB !== undefined && !isSame(ofA, ofB);
 }
 
-/** True when `history` has all entries of `part`, or a recovery has given up the others. */
+/** True if `history` contains all of `part`, or is from a later recovery epoch. */
 export function includes(history: History, part: History): boolean {
   const recoveries = recoveryEpochOf(history) - recoveryEpochOf(part);
   if (recoveries !== 0) return recoveries > 0;
@@ -22,26 +22,26 @@ export function includes(history: History, part: History): boolean {
 }
 
 /**
- * True when a recovery that `other` knows has given up the replica of `own`. A node that joins has
- * no entries until it has the term of its leader, and with it the epoch.
+ * True if the local replica predates a recovery that `other` knows. An empty log is exempt: a
+ * joining node learns the recovery epoch only with its leader's term.
  */
-export function isSuperseded(own: Greeting, other: Greeting): boolean {
+export function isSuperseded(own: Handshake, other: Handshake): boolean {
   return own.recoveryEpoch < other.recoveryEpoch && lastIndexOf(own) > 0;
 }
 
 /**
- * True when the node that says `own` runs on an old copy, and cannot catch up with `other` through
- * Raft. Of two forked nodes, exactly one is stale. A larger term or index decides nothing, because
- * a copy gets those by running long enough.
+ * True if the local node (`own`) was rolled back and cannot catch up with `other` through Raft. Of
+ * two forked nodes, exactly one is stale. A larger term or index decides nothing, because a
+ * rolled-back replica gets those by running long enough.
  */
-export function isStale(own: Greeting, other: Greeting): boolean {
+export function isStale(own: Handshake, other: Handshake): boolean {
   if (own.recoveryEpoch !== other.recoveryEpoch) return isSuperseded(own, other);
   if (!isForked(own.history, other.history)) {
-    // The only voter has written every committed entry itself.
+    // A sole voter wrote every committed entry, so a peer that knows more proves a rollback.
     return own.isAlone && other.history.index > lastIndexOf(own);
   }
   if (own.isAlone !== other.isAlone) return own.isAlone;
-  // A copy has at most the entries that the original had, and it starts later.
+  // The rolled-back side forks at a lower index than the original, or else at a later time.
   const ours = branchOf(own.history, other.history);
   const theirs = branchOf(other.history, own.history);
   return ours.index === theirs.index
@@ -50,41 +50,45 @@ export function isStale(own: Greeting, other: Greeting): boolean {
 }
 
 /**
- * True when the node that says `own` has provably forgotten entries, and the nodes that answer may
- * lack them too. The entries may then exist only on a voter that is down.
+ * True if the local node (`own`) has provably lost entries that the responding peers may lack too.
+ * They may then exist only on a voter that is down.
  *
- * @param seen what the other directories of its server have recorded
+ * @param seen the history that the server's other directories have recorded
  */
-export function hasForgotten(own: Greeting, seen: History, answers: readonly Greeting[]): boolean {
-  const isUnknown = [own, ...answers].every((node) => lastIndexOf(node) < seen.index);
-  return isUnknown || wasFurther(own, answers);
+export function hasForgotten(
+  own: Handshake,
+  seen: History,
+  responses: readonly Handshake[],
+): boolean {
+  const isUnknown = [own, ...responses].every((node) => lastIndexOf(node) < seen.index);
+  return isUnknown || wasFurther(own, responses);
 }
 
-/** True when another node remembers that the node which says `own` had more of `root`. */
-export function wasFurther(own: Greeting, answers: readonly Greeting[]): boolean {
-  const remembered = answers.flatMap(({ history }) => history.peers ?? []);
+/** True if a peer remembers a longer `root` log for the local node than it has now. */
+export function wasFurther(own: Handshake, responses: readonly Handshake[]): boolean {
+  const remembered = responses.flatMap(({ history }) => history.peers ?? []);
   return remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own));
 }
 
-/** Whom a starting node asks about one group. */
+/** The peers that a starting node must consult before it votes in one Raft group. */
 export interface GuardedGroup {
   readonly voters: readonly string[];
-  /** The hosts to which the record has given the group instead. Empty when it is still ours. */
-  readonly heirs: readonly string[];
+  /** The nodes to which `root` has reassigned the group. Empty if this node still hosts it. */
+  readonly newHosts: readonly string[];
 }
 
 /**
- * Returns the groups that the node which says `own` has, or should have. A copy from before a split
- * or a move lacks a group, although the node may have voted in it. Or it has a group that has moved
- * away, and two such copies could elect each other.
+ * Returns the Raft groups that the local node has, or should have. A replica rolled back past a
+ * split or move lacks a group in which it may have voted. Or it has one that has moved away, and
+ * two such replicas could elect each other.
  */
 export function groupsToGuard(
-  own: Greeting,
-  answers: readonly Greeting[],
+  own: Handshake,
+  responses: readonly Handshake[],
 ): Map<string, GuardedGroup> {
-  const { members } = answers.reduce((a, b) => (b.mapVersion > a.mapVersion ? b : a), own);
+  const { members } = responses.reduce((a, b) => (b.mapVersion > a.mapVersion ? b : a), own);
   const self = members.find(({ nodeId }) => nodeId === own.nodeId);
-  const held = self?.groups ?? answers.flatMap(({ logs }) => logs.map(({ group }) => group));
+  const held = self?.groups ?? responses.flatMap(({ logs }) => logs.map(({ group }) => group));
   const guardOf = (group: string): GuardedGroup => {
     const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
     // Unlike `hostsOf`, with the nodes that leave: they vote until their groups have moved.
@@ -93,7 +97,7 @@ export function groupsToGuard(
       self === undefined ? members.every(({ groups }) => !groups) : holdsGroup(self, group);
     return {
       voters: voters.length > 0 ? voters : hosts,
-      heirs: isOurs || group === 'root' ? [] : hosts,
+      newHosts: isOurs || group === 'root' ? [] : hosts,
     };
   };
   const groups = [...own.logs.map(({ group }) => group), ...held];
@@ -101,30 +105,30 @@ export function groupsToGuard(
 }
 
 /**
- * Returns the log that a leader of `group` must have, according to the nodes that answer now.
+ * Returns the log that a leader of `group` must have, according to the nodes that respond now.
  *
  * @param committed the newest entry that any node has ever reported as committed
  */
 export function floorOf(
   group: string,
   committed: LogPosition,
-  answers: readonly Greeting[],
+  responses: readonly Handshake[],
 ): { readonly committed: LogPosition; readonly floor: LogPosition } {
-  const logs = answers.flatMap((answer) => answer.logs.filter((log) => log.group === group));
-  const dropped = answers.map((answer) => new Map(answer.dropped).get(group) ?? committed);
+  const logs = responses.flatMap((response) => response.logs.filter((log) => log.group === group));
+  const dropped = responses.map((response) => new Map(response.dropped).get(group) ?? committed);
   const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
-  // A follower may not know that its last entries are committed. They count while it can lead.
+  // Count the full log of each peer that can lead: its tail may be committed without its knowing.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
 }
 
-/** Where and when `history` leaves the epochs that it shares with `other`. */
+/** Returns the index and time at which `history` forks from `other`. */
 function branchOf(history: History, other: History): Pick<Epoch, 'index' | 'startedMs'> {
   const shared = history.epochs.findLastIndex((a) => other.epochs.some((b) => isSame(a, b)));
   return history.epochs[shared + 1] ?? { index: Infinity, startedMs: 0 };
 }
 
-function lastIndexOf({ logs }: Greeting): number {
+function lastIndexOf({ logs }: Handshake): number {
   return logs.find(({ group }) => group === 'root')?.last.index ?? 0;
 }
 

@@ -21,7 +21,7 @@ const STEP_MS = 1_000;
 const IDLE_MS = 15_000;
 /** Speed limit of a scrub. The state of a metadata node is small. */
 const SCRUB_BYTES_PER_SECOND = 16 * 1024 * 1024;
-/** A step takes longer while clients keep the thread busy. The pause after it grows with it. */
+/** A scrub pauses this many times as long as its last step took, so it backs off under load. */
 const PAUSE_FACTOR = 12;
 const PAUSE_MS_MAX = 250;
 
@@ -36,9 +36,9 @@ export interface IntegrityGuardOptions {
   readonly periodMs: number;
   readonly findings: FindingsLog;
   /**
-   * Returns the status of the other voters. Voters that do not answer are missing in the result.
+   * Returns the status of the other voters. Voters that do not respond are missing in the result.
    */
-  readonly askPeers: () => Promise<readonly MetadataStatus[]>;
+  readonly fetchPeerStatuses: () => Promise<readonly MetadataStatus[]>;
   /** Called when a record of `group` fails its checksum. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
   readonly clock: Clock;
@@ -56,8 +56,8 @@ export interface IntegrityGuardOptions {
  * G3 A node does nothing that would make it abstain while a replica of another node is damaged. One
  *    damaged replica at a time can always be rebuilt.
  * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
- * G5 So does a replica with a rotten file, if two other voters exist. It says so before it asks the
- *    others, so two never go at once.
+ * G5 So does a replica with a corrupt file, if two other voters exist. It says so before it asks
+ *    the others, so two never go at once.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -77,7 +77,7 @@ export class IntegrityGuard {
     return this.#verdicts;
   }
 
-  /** Number of complete scrubs of log, votes and snapshots since the start. */
+  /** Number of complete scrubs of log, votes and snapshots since startup. */
   get scrubsCompleted(): number {
     return this.#scrubsCompleted;
   }
@@ -109,10 +109,7 @@ export class IntegrityGuard {
     await this.#running;
   }
 
-  /**
-   * Compares every replica on this node with those of the peers, and rebuilds outvoted replicas
-   * (G1).
-   */
+  /** Compares each local replica with its peers, and rebuilds it if it is outvoted (G1). */
   async compare(): Promise<void> {
     const { nodeId, logger } = this.#options;
     const endpoints = this.#options.endpoints();
@@ -122,12 +119,12 @@ export class IntegrityGuard {
         return [name, { index: commitIndex, term }] as const;
       }),
     );
-    const rotten = endpoints.filter(({ group }) => group.hasRottenFile());
-    const peers = await this.#options.askPeers();
+    const corrupt = endpoints.filter(({ group }) => group.hasCorruptFile());
+    const peers = await this.#options.fetchPeerStatuses();
     const verdicts = new Map<string, ReplicaVerdict>();
     for (const endpoint of endpoints) {
       const { voters, outgoing } = endpoint.group.membership().configuration;
-      // There is no other voter, or the set of voters is changing.
+      // Skip the comparison when there is no other voter, or during joint consensus.
       if (voters.length < 2 || outgoing !== null) continue;
       const replicas = new Map([[nodeId, integrityOf(endpoint)]]);
       for (const peer of peers) {
@@ -136,17 +133,17 @@ export class IntegrityGuard {
       }
       const verdict = judgeReplica(nodeId, replicas, voters.length);
       verdicts.set(endpoint.name, verdict);
-      const isLeftBehind = await this.#stepAsideIfLeftBehind(endpoint, peers);
+      const isLeftBehind = await this.#stepDownIfLeftBehind(endpoint, peers);
       if (verdict.kind !== 'agrees') {
         logger.error({ group: endpoint.name, ...verdict }, 'metadata replicas differ');
       }
       const isOtherDamaged = [...replicas].some(([id, each]) => id !== nodeId && !isSound(each));
-      const isRotten = voters.length > 2 && rotten.includes(endpoint);
-      if (!(verdict.kind === 'outvoted' || isLeftBehind || isRotten) || isOtherDamaged) continue;
+      const isCorrupt = voters.length > 2 && corrupt.includes(endpoint);
+      if (!(verdict.kind === 'outvoted' || isLeftBehind || isCorrupt) || isOtherDamaged) continue;
       const tail = required(tails.get(endpoint.name), 'tail');
       const views = viewsOf(peers).filter(({ group }) => group === endpoint.name);
       const leaders = [...views, ...this.#ownView(endpoint)];
-      // The next start checks this again, because the log does not grow then.
+      // The log may still grow, so the next startup repeats this check before dropping it.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
     this.#verdicts = verdicts;
@@ -161,14 +158,14 @@ export class IntegrityGuard {
     const { group } = endpoint;
     if (!endpoint.isLeader) throw endpoint.notLeader();
     if (group.failedEntry()?.index === entry.index) {
-      const replicas = this.#replicasOf(endpoint, await this.#options.askPeers());
+      const replicas = this.#replicasOf(endpoint, await this.#options.fetchPeerStatuses());
       requireMajorityHalted(entry.index, replicas, endpoint.voters.length);
     }
     await group.skipEntry(entry);
   }
 
-  /** G4. Such a replica gives up the leadership at once, because a rebuild may have to wait. */
-  async #stepAsideIfLeftBehind(
+  /** True if a majority applied the entry that halted this replica (G4). Transfers leadership. */
+  async #stepDownIfLeftBehind(
     endpoint: AnyEndpoint,
     peers: readonly MetadataStatus[],
   ): Promise<boolean> {
@@ -197,12 +194,12 @@ export class IntegrityGuard {
     );
   }
 
-  /** Reads the views that entries have frozen, and first freezes the views of idle groups. */
+  /** Runs the pending state scans, and starts one for each idle Raft group that is due. */
   async scanStates(): Promise<void> {
     for (const { name, machine } of this.#options.endpoints()) {
       if (this.#isIdleAndDue(name, machine.lastApplied())) machine.stateScan.begin();
       try {
-        await machine.stateScan.read(this.#pacer());
+        await machine.stateScan.read(this.#createThrottle());
       } catch (error) {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
         this.#options.onCorrupt(name, error);
@@ -213,10 +210,10 @@ export class IntegrityGuard {
   /** Reads log, votes and snapshots once and verifies their checksums. */
   async scrub(): Promise<void> {
     const { driver, clock } = this.#options;
-    const pace = this.#pacer();
+    const throttle = this.#createThrottle();
     driver.verifyVotes();
-    await driver.verifyLog(pace);
-    await driver.verifySnapshots(pace);
+    await driver.verifyLog(throttle);
+    await driver.verifySnapshots(throttle);
     this.#scrubsCompleted += 1;
     this.#scrubEndedMs = clock.wallMs();
   }
@@ -250,8 +247,8 @@ export class IntegrityGuard {
     return true;
   }
 
-  /** Returns the pause after each step of one scan or scrub. */
-  #pacer(): (bytes: number) => Promise<void> {
+  /** Returns the throttle to await after each step of one scan or scrub. */
+  #createThrottle(): (bytes: number) => Promise<void> {
     const { clock } = this.#options;
     let resumedMs = clock.monotonicMs();
     return async (bytes) => {
@@ -276,7 +273,7 @@ export function membershipOf(membership: RaftMembership): GroupMembership {
 export function integrityOf({ group, machine }: AnyEndpoint): ReplicaIntegrity {
   return {
     isDamaged: group.status().isDamaged,
-    hasRottenFile: group.hasRottenFile(),
+    hasRottenFile: group.hasCorruptFile(),
     applyVersion: machine.applyVersion,
     digests: machine.digests,
     stateScans: machine.stateScan.recent,

@@ -7,9 +7,9 @@ import type { MetadataStatus, SessionRequest, SessionResponse } from '@azimuth/r
 /** The meaning of an empty directory according to the settings. */
 type EmptyLog = 'bootstrap' | 'rejoin' | 'join';
 
-const ASK_TIMEOUT_MS = 1_000;
+const STATUS_TIMEOUT_MS = 1_000;
 
-/** A way to ask one peer. This is a `SessionClient`, except in tests. */
+/** A session to one peer: a `SessionClient`, except in tests. */
 export interface PeerSession {
   call(body: Buffer, timeoutMs: number): Promise<Buffer>;
 }
@@ -18,7 +18,7 @@ export interface PeerSession {
  * Decides what an empty log directory means. When a node was told to bootstrap but a peer knows
  * committed entries, the cluster is not new. The disk of this node was lost or replaced, and the
  * node may have cast votes and acknowledged entries that it no longer knows. So it abstains until a
- * leader has brought it up to date (pitfall 17). When no peer answers, the setting counts.
+ * leader has brought it up to date (pitfall 17). When no peer responds, the setting counts.
  *
  * If `root` knows a log of this node, that log is lost. Only an operator can decide, with `rejoin`,
  * that the node keeps its name.
@@ -47,12 +47,12 @@ export async function meaningOfEmptyLog(
   return isKnown ? 'rejoin' : 'bootstrap';
 }
 
-/** Returns the statuses of the peers that answer in time and do not refuse. */
+/** Returns the statuses of the peers that respond in time and do not refuse. */
 export async function statusesOf(peers: readonly PeerSession[]): Promise<MetadataStatus[]> {
   const body = encodeRecord({ kind: 'status' } satisfies SessionRequest);
-  const ask = async (peer: PeerSession): Promise<MetadataStatus[]> => {
-    const response = decodeRecord(await peer.call(body, ASK_TIMEOUT_MS)) as SessionResponse;
+  const poll = async (peer: PeerSession): Promise<MetadataStatus[]> => {
+    const response = decodeRecord(await peer.call(body, STATUS_TIMEOUT_MS)) as SessionResponse;
     return response.ok ? [response.result as MetadataStatus] : [];
   };
-  return (await Promise.all(peers.map((peer) => ask(peer).catch(() => [])))).flat();
+  return (await Promise.all(peers.map((peer) => poll(peer).catch(() => [])))).flat();
 }

@@ -9,7 +9,7 @@ export type ReplicaVerdict =
   | { readonly kind: 'outvoted'; readonly index: number }
   /** This replica agrees with a majority. The listed ones do not, and will find out themselves. */
   | { readonly kind: 'others'; readonly index: number; readonly nodeIds: readonly NodeId[] }
-  /** Replicas differ, but no state has a majority: a voter does not answer, or several differ. */
+  /** Replicas differ, but no state has a majority: a voter does not respond, or several differ. */
   | { readonly kind: 'undecided'; readonly index: number };
 
 const AGREES: ReplicaVerdict = { kind: 'agrees' };
@@ -40,7 +40,7 @@ export function judgeReplica(
   );
 }
 
-/** The newest index at which this replica and another one differ decides. */
+/** Compares state hashes. The verdict comes from the newest index at which a peer differs. */
 function judgeMarks(
   self: NodeId,
   marks: ReadonlyMap<NodeId, readonly StateMark[]>,

@@ -4,20 +4,20 @@
  */
 import { ABSTAIN, isAtLeast, NO_FLOOR } from '@azimuth/raft';
 import type { LogPosition } from '@azimuth/raft';
-import type { Greeting, History } from '@azimuth/records';
+import type { Handshake, History } from '@azimuth/records';
 
 import { floorOf, groupsToGuard, hasForgotten } from './history';
 import type { GuardedGroup } from './history';
 
 /** How long a starting node waits for the other voters before it votes without their response. */
 export const VOTERS_WAIT_MS = 5_000;
-/** How long two voters wait for a call from a third, which a rolled-back replica may not know. */
+/** How long two voters wait to hear from a third, which a rolled-back replica may not know. */
 const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
 /** What a starting node knows after one round of handshakes. */
 export interface VoteEvidence {
-  readonly own: Greeting;
-  readonly peers: readonly Greeting[];
+  readonly own: Handshake;
+  readonly peers: readonly Handshake[];
   /** The history that the other directories of this server had recorded at startup. */
   readonly seen: History;
   /** True when, in the first round, a peer remembered a longer `root` log of this node. */
@@ -30,7 +30,7 @@ export interface VoteEvidence {
 export interface GroupVote {
   /** The newest entry that any peer has reported as committed. */
   readonly committed: LogPosition;
-  /** The log that a candidate must have. */
+  /** The minimum last log position that a candidate needs for this node's vote. */
   readonly floor: LogPosition;
   /** True once this node's own log has reached the floor, so that Raft's usual rule suffices. */
   readonly isReached: boolean;
@@ -69,20 +69,20 @@ export function planVotes(
 /** Decides whether enough voters have responded. An unreachable one may have unique entries. */
 function assess(
   group: string,
-  { voters, heirs }: GuardedGroup,
+  { voters, newHosts }: GuardedGroup,
   { own, peers, seen, isRolledBack, waitedMs }: VoteEvidence,
 ): { readonly isInformed: boolean; readonly blockedBy?: readonly string[] } {
   const heard = [own, ...peers].map(({ nodeId }) => nodeId);
-  const silent = voters.filter((voter) => !heard.includes(voter));
-  const heardHeirs = heirs.filter((heir) => heard.includes(heir)).length;
-  if (heirs.length > 0 && heardHeirs <= heirs.length / 2) return { isInformed: false };
+  const unresponsive = voters.filter((voter) => !heard.includes(voter));
+  const reachedHosts = newHosts.filter((host) => heard.includes(host)).length;
+  if (newHosts.length > 0 && reachedHosts <= newHosts.length / 2) return { isInformed: false };
   const logs = peers.flatMap((peer) => peer.logs);
   if (logs.some((log) => log.group === group && log.hasLeader)) return { isInformed: true };
-  if (silent.length === 0)
+  if (unresponsive.length === 0)
     return { isInformed: voters.length > 2 || waitedMs >= UNKNOWN_VOTER_WAIT_MS };
   if (waitedMs < VOTERS_WAIT_MS) return { isInformed: false };
   const ofVoters = peers.filter(({ nodeId }) => voters.includes(nodeId));
   if (isRolledBack || hasForgotten(own, seen, ofVoters))
-    return { isInformed: false, blockedBy: silent };
+    return { isInformed: false, blockedBy: unresponsive };
   return { isInformed: true };
 }

@@ -1,4 +1,4 @@
-/** What the plans for members, hosts and splits know of the cluster. Pure. */
+/** The cluster view from which membership changes, replica moves and splits are planned. Pure. */
 import { holdsGroup, isStaying } from '@azimuth/records';
 import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
@@ -7,7 +7,7 @@ import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimut
  */
 const BEHIND_MAX = 1_024;
 
-/** What the leader of a group reports about it. */
+/** A Raft group's status, as reported by its leader. */
 export interface GroupView {
   readonly group: string;
   readonly leader: string;
@@ -19,15 +19,15 @@ export interface GroupView {
 
 export interface MetadataPlanInput {
   readonly nodes: readonly MetadataNodeEntry[];
-  /** Nodes whose volume is short of room. Other nodes lead if they can. */
+  /** Nodes that are low on disk space. Leadership moves away from them where possible. */
   readonly short: ReadonlySet<string>;
-  /** For each node that answered, how much more its volume can take before it is short. */
+  /** For each responding node, the bytes that it can store before it is low on disk space. */
   readonly spareBytes: ReadonlyMap<string, number>;
-  /** Nodes that have not answered for the grace period. */
+  /** Nodes that have not responded for the grace period. */
   readonly gone: ReadonlySet<string>;
-  /** The groups whose leader answered. */
+  /** The groups whose leader responded. */
   readonly groups: readonly GroupView[];
-  /** The number of all groups. */
+  /** Total number of Raft groups, including `root`. */
   readonly groupCount: number;
   /** True when no leader has changed for a while, so that leaders may be evened out. */
   readonly isSteady: boolean;
@@ -46,18 +46,18 @@ export function viewsOf(statuses: readonly MetadataStatus[]): GroupView[] {
   return [...views.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
 }
 
-/** The voters that a group should have in the end. */
+/** Returns a Raft group's target voters: its assigned nodes that are not leaving. */
 export function hostsOf(nodes: readonly MetadataNodeEntry[], group: string): string[] {
   return nodes
     .filter((node) => isStaying(node) && holdsGroup(node, group))
     .map(({ nodeId }) => nodeId);
 }
 
-/** True when a group has the voters of the record, and no other is about to join them. */
+/** True if a Raft group has exactly its target voters, and no membership change is pending. */
 export function isAtRest(nodes: readonly MetadataNodeEntry[], view: GroupView): boolean {
   const { isSettled, voters, learners } = view.membership;
-  const isWhole = isSettled && isSameSet(voters, hostsOf(nodes, view.group));
-  return isWhole && (view.group === 'root' || learners.length === 0);
+  const isComplete = isSettled && isSameSet(voters, hostsOf(nodes, view.group));
+  return isComplete && (view.group === 'root' || learners.length === 0);
 }
 
 export function isCaughtUp({ membership, commitIndex }: GroupView, nodeId: string): boolean {

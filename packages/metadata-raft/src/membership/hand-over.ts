@@ -4,7 +4,7 @@ import type { GroupMembership, MetadataNodeEntry } from '@azimuth/records';
 import type { AnyEndpoint } from '../group-endpoint';
 import { membershipOf } from '../integrity/integrity-guard';
 
-/** After this time the node stops all the same, and the others hold an election. */
+/** Timeout for transferring leadership at shutdown. After it, the peers hold an election. */
 const HAND_OVER_MS_MAX = 500;
 const POLL_MS = 5;
 
@@ -29,7 +29,7 @@ export async function handOver(
   while (moving.some(isMoving) && clock.monotonicMs() < deadlineMs) await clock.sleep(POLL_MS);
 }
 
-/** The living voter that has applied the most. One that may lead comes first. Pure. */
+/** Picks the next leader: the live voter that has applied most, preferring `mayLead`. Pure. */
 export function chooseSuccessor(
   { voters, members }: Pick<GroupMembership, 'voters' | 'members'>,
   nodes: readonly Pick<MetadataNodeEntry, 'nodeId' | 'mayLead'>[],

@@ -9,10 +9,10 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 import { hostsOf, isAtRest, isCaughtUp } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 
-/** A replica needs room for its compactions and its next split. */
-const ROOM_FACTOR = 2;
-/** The claims of nodes to a replica, the best first. */
-const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasRoom: 3, isStuck: 4, hasNoRoom: 5 };
+/** Free space needed per byte of a new replica, to allow for compactions and its next split. */
+const FREE_SPACE_FACTOR = 2;
+/** Ranks the nodes that could host a replica. Lower is better. */
+const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasSpace: 3, isStuck: 4, hasNoSpace: 5 };
 
 /** A node, with the groups that it is to hold. */
 interface Host {
@@ -26,8 +26,8 @@ interface Host {
  *
  * A1 In each zone, a group has as many replicas as `root` has voters. So it survives the same
  *    losses of zones.
- * A2 A replica leaves a node that leaves, or that has been silent for the grace period. It stays in
- *    its zone.
+ * A2 A replica leaves a node that leaves, or that has been unresponsive for the grace period. It
+ *    stays in its zone.
  * A3 Other moves only make the nodes of a zone more even, so they end. A group makes one at a time,
  *    while all its replicas keep up, and a node takes part in one at a time.
  */
@@ -48,7 +48,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
   const votersOf = (some: readonly Host[]): number =>
     some.filter(({ node }) => !isIndexHost(node)).length;
-  // With fewer voters, a zone has lost its voter. Its hosts keep their replicas meanwhile.
+  // Too few voters means that a zone has lost its own. Its index hosts keep one replica meanwhile.
   const seatsMin = votersOf(staying) < VOTERS_WANTED ? 1 : 0;
   for (const zone of zones) {
     for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));
@@ -58,7 +58,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   return changed();
 }
 
-/** A1, A2. */
+/** Assigns an index group to the `seats` best-ranked nodes of a zone (A1, A2). */
 function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[], seats: number) {
   const view = input.groups.find(({ group }) => group === name);
   const rankOf = ({ node, groups }: Host): number => {
@@ -70,15 +70,15 @@ function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[]
     }
     if (isVoter && input.spareBytes.has(node.nodeId)) return RANK.stillVotes;
     return view !== undefined && canTake(input, { node, groups }, view)
-      ? RANK.hasRoom
-      : RANK.hasNoRoom;
+      ? RANK.hasSpace
+      : RANK.hasNoSpace;
   };
   const ranked = zone.toSorted((a, b) => rankOf(a) - rankOf(b) || a.groups.size - b.groups.size);
   for (const { groups } of ranked.slice(0, seats)) groups.add(name);
   for (const { groups } of ranked.slice(seats)) groups.delete(name);
 }
 
-/** A3. */
+/** Rebalances replicas within each zone, one move per index group and node at a time (A3). */
 function evenOut(input: MetadataPlanInput, zones: readonly (readonly Host[])[]): void {
   const views = input.groups.filter(({ group }) => group !== 'root');
   const busy = new Set(views.flatMap((view) => moversOf(input, view)));
@@ -117,12 +117,12 @@ function moversOf({ nodes }: MetadataPlanInput, { group, membership }: GroupView
   );
 }
 
-/** The groups that are on their way to the node need their room too. */
+/** True if the node has free space for this replica, on top of those already moving to it. */
 function canTake(input: MetadataPlanInput, { node, groups }: Host, view: GroupView): boolean {
   const arriving = input.groups.filter(
     (each) =>
       each === view || (groups.has(each.group) && !each.membership.voters.includes(node.nodeId)),
   );
-  const neededBytes = ROOM_FACTOR * sumOf(arriving.map(({ slots }) => slots?.sizeBytes ?? 0));
+  const neededBytes = FREE_SPACE_FACTOR * sumOf(arriving.map(({ slots }) => slots?.sizeBytes ?? 0));
   return node.incarnation !== null && (input.spareBytes.get(node.nodeId) ?? 0) > neededBytes;
 }

@@ -12,17 +12,16 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
   readonly nodeId: string;
   readonly driver: Pick<MetadataDriver, 'openGroup' | 'logs'>;
   readonly client: Pick<MetadataAdministration, 'statusOf'>;
-  /** False while this node may be an old copy. */
+  /** False while this node may be a rolled-back replica. */
   readonly isTrusted: () => boolean;
   /** Stops the replica at once, and then deletes it. It may refuse for now. */
   readonly dropReplica: (group: string) => Promise<void>;
 }
 
 /**
- * K1 A node opens an empty replica of each group that `root` gives it, unless a split will make
- *    that replica.
- * K2 The record alone deletes nothing, because this replica of `root` may be old. See {@link
- *    isUnneeded}.
+ * Opens the replicas that `root` assigns to this node, and deletes those that have moved away.
+ * K1 A node opens an empty replica of each assigned group, unless a split will create it.
+ * K2 The local `root` may be stale, so a deletion also needs {@link isUnneeded}.
  */
 export async function keepReplicas(options: KeepReplicasOptions): Promise<void> {
   const { nodeId, root, indexes, driver, client } = options;

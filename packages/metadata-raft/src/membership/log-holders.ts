@@ -6,7 +6,7 @@ import type { PeerSession } from '../integrity/lost-log';
 import { viewsOf } from './group-view';
 import type { GroupView } from './group-view';
 
-const ASK_INTERVAL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 type LeaderView = Pick<GroupView, 'leader' | 'term' | 'membership'>;
 
@@ -56,6 +56,6 @@ export async function waitUntilHeldByOthers(
     const leaders = viewsOf(await statusesOf(peers)).filter((view) => view.group === group);
     if (isHeldByOthers(self, tail, leaders)) return true;
     if (clock.monotonicMs() >= deadlineMs) return false;
-    await clock.sleep(ASK_INTERVAL_MS);
+    await clock.sleep(POLL_INTERVAL_MS);
   }
 }

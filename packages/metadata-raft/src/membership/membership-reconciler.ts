@@ -25,30 +25,29 @@ import { planMetadata } from './metadata-plan';
 import type { MetadataStep } from './metadata-plan';
 
 const ROUND_MS = 1_000;
-const QUIET_ROUND_MS = 6_000;
+const QUIESCED_ROUND_MS = 6_000;
 const STEP_TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 1_500;
 /** Leaders are evened out only after none has changed for this long. */
 const STEADY_MS = 30_000;
-/** The steps of one round run at the same time, but at most this many. */
+/** Maximum number of steps per round. They run concurrently. */
 const STEPS_MAX = 16;
 
 export interface MembershipReconcilerOptions extends SweepOptions, KeepReplicasOptions {
-  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet' | 'openGroup' | 'logs'>;
+  readonly driver: Pick<MetadataDriver, 'unquiesce' | 'isQuiesced' | 'openGroup' | 'logs'>;
   readonly client: MetadataAdministration;
-  /** The metadata nodes of a cluster that has no record of them yet. */
-  readonly founders: () => readonly MetadataNodeEntry[];
+  /** The initial members, which are recorded in `root` when the cluster bootstraps. */
+  readonly initialMembers: () => readonly MetadataNodeEntry[];
   /** An index group with more versions than this splits. */
   readonly indexGroupVersionsMax: number;
-  /** After a node has been silent for this long, its index groups move to others. */
+  /** After a node has been unresponsive for this long, its index groups move to others. */
   readonly nodeGraceMs: number;
 }
 
 /**
- * On the root leader, it splits index groups, and changes the members and leaders of all groups
- * until they match the record in `root`. It keeps no state of its own, so a new leader continues
- * from the record and from the present configuration. On every node, it sweeps after a split, and
- * opens and deletes replicas.
+ * Drives the Raft groups towards the layout recorded in `root`. On the root leader, it splits index
+ * groups and changes members and leaders; it persists nothing, so a new leader simply continues. On
+ * every node, it cleans up after splits, and opens and deletes replicas.
  */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions;
@@ -56,7 +55,7 @@ export class MembershipReconciler {
   #leaders = '';
   #steadySinceMs = 0;
   #splitWaitsFor: string | null = null;
-  #silentSinceMs = new Map<string, number>();
+  #unresponsiveSinceMs = new Map<string, number>();
   /** On the root leader: the sum of the commit indexes of the groups that it does not hold. */
   commitsElsewhere = 0;
 
@@ -72,7 +71,7 @@ export class MembershipReconciler {
         clock: options.clock,
         logger: options.logger,
         beatMs: ROUND_MS,
-        quiet: { isQuiet: () => options.driver.isQuiet, intervalMs: QUIET_ROUND_MS },
+        quiescence: { isQuiesced: () => options.driver.isQuiesced, intervalMs: QUIESCED_ROUND_MS },
         onFailure: (error) => this.#report(error),
       },
     );
@@ -86,7 +85,7 @@ export class MembershipReconciler {
     return this.#rounds.close();
   }
 
-  /** @throws StoreError NOT_LEADER; INVALID_ARGUMENT (`reason`) */
+  /** Records an operator's layout change. @throws StoreError NOT_LEADER, INVALID_ARGUMENT */
   async onIntent({
     intent,
     isDryRun,
@@ -103,7 +102,7 @@ export class MembershipReconciler {
     const { state } = root.commands;
     const nodes = state.metadataNodes();
     const { zones, indexGroups } = state.map().settings;
-    // All servers of a zone offer themselves at the same moment.
+    // Ignore unneeded offers to host index groups: all servers of a zone make them at once.
     const isOffer = intent.kind === 'change' && intent.hosts === 'if-wanted';
     if (isOffer && !intent.add.every(({ zone }) => wantsIndexHost(nodes, zone, indexGroups)))
       return { lines: [] };
@@ -118,17 +117,21 @@ export class MembershipReconciler {
   }
 
   async #runRound(): Promise<void> {
-    const { nodeId, root, client, clock, founders } = this.#options;
+    const { nodeId, root, client, clock, initialMembers } = this.#options;
     if (!root.isLeader || root.commands.state.settings() === null) {
       this.#leaders = '';
-      this.#silentSinceMs.clear();
+      this.#unresponsiveSinceMs.clear();
       return;
     }
     const statuses = await client.status({ timeoutMs: STATUS_TIMEOUT_MS });
     await root.confirm();
     const nodes = root.commands.state.metadataNodes();
     if (nodes.length === 0) {
-      await root.propose('ChangeMetadataNodes', { expected: [], put: founders(), remove: [] });
+      await root.propose('ChangeMetadataNodes', {
+        expected: [],
+        put: initialMembers(),
+        remove: [],
+      });
       return;
     }
     const applyVersion = commonApplyVersion(nodes, statuses);
@@ -150,7 +153,7 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    // While a whole zone is silent, no grace period runs. Its first node to return would get all
+    // No grace period runs in a zone that is entirely down: its first node back would get all
     // groups.
     const zones = new Set(statuses.map(({ zone }) => zone));
     const gone = this.#goneOf(
@@ -161,14 +164,14 @@ export class MembershipReconciler {
     await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, state.nodes)));
   }
 
-  /** A new leader of `root` begins the grace period again. */
-  #goneOf(silent: readonly MetadataNodeEntry[]): Set<string> {
+  /** Returns the nodes that have been unresponsive for the grace period under this root leader. */
+  #goneOf(unresponsive: readonly MetadataNodeEntry[]): Set<string> {
     const { clock, nodeGraceMs } = this.#options;
     const nowMs = clock.monotonicMs();
-    const since = silent.map(
-      ({ nodeId }) => [nodeId, this.#silentSinceMs.get(nodeId) ?? nowMs] as const,
+    const since = unresponsive.map(
+      ({ nodeId }) => [nodeId, this.#unresponsiveSinceMs.get(nodeId) ?? nowMs] as const,
     );
-    this.#silentSinceMs = new Map(since);
+    this.#unresponsiveSinceMs = new Map(since);
     return new Set(since.filter(([, ms]) => nowMs - ms >= nodeGraceMs).map(([nodeId]) => nodeId));
   }
 
@@ -208,8 +211,8 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // The child answers only when a majority of its replicas has its state. A group that this
-    // split has not made refuses this name.
+    // Record the split only once the child serves a read, which takes a majority with its state. A
+    // group that this split did not create rejects the split-qualified name.
     await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;
@@ -217,8 +220,8 @@ export class MembershipReconciler {
 
   async #take(step: MetadataStep, nodes: readonly MetadataNodeEntry[]): Promise<void> {
     const { root, driver, client, logger } = this.#options;
-    // The next step should follow soon.
-    driver.alert();
+    // Leave the quiesced state, so that the next step follows soon.
+    driver.unquiesce();
     logger.info({ step }, 'changing the metadata nodes');
     const options = { timeoutMs: STEP_TIMEOUT_MS };
     try {
@@ -237,14 +240,14 @@ export class MembershipReconciler {
   }
 
   #report(error: unknown): void {
-    // The next round, on this or the next leader, sees the result.
+    // These errors are routine: the next round, on any leader, sees the actual state.
     const isNormal = hasCode(error, 'NOT_LEADER', 'OUTCOME_UNKNOWN', 'PRECONDITION_FAILED');
     if (isNormal || this.#rounds.isClosed) return;
     this.#options.logger.warn({ error }, 'cannot change the metadata groups yet; will retry');
   }
 }
 
-/** The lowest version of the nodes. A node that does not answer may have any version. */
+/** Returns the lowest apply version among `nodes`; 0 if one of them did not respond. */
 export function commonApplyVersion(
   nodes: readonly Pick<MetadataNodeEntry, 'nodeId'>[],
   statuses: readonly MetadataStatus[],

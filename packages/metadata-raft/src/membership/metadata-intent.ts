@@ -2,7 +2,7 @@ import { countEach, counted, StoreError } from '@azimuth/common';
 import { isIndexHost, METADATA_NODES_MAX } from '@azimuth/records';
 import type { MetadataIntent, MetadataNodeAddress, MetadataNodeEntry } from '@azimuth/records';
 
-/** The changes that an intent makes to the record, and the messages for the operator. */
+/** The metadata node records that an operator's request changes, and the lines to print. */
 export interface IntentPlan {
   readonly put: readonly MetadataNodeEntry[];
   readonly remove: readonly string[];
@@ -12,7 +12,7 @@ export interface IntentPlan {
 /**
  * Plans the changes that `intent` needs, given the present metadata nodes. Pure.
  *
- * @param alive the nodes that answer now
+ * @param alive the nodes that respond now
  * @param zones the zones of the cluster
  * @throws StoreError INVALID_ARGUMENT (`reason`) for a change that would cost a quorum or that
  *   contradicts itself
@@ -44,9 +44,9 @@ export function planIntent(
 }
 
 /**
- * An index host can give away only a group that has a leader.
+ * Refuses to remove an index host while one of its groups has no leader, and so cannot move.
  *
- * @param led the groups whose leader answers now
+ * @param led the Raft groups whose leader responds now
  * @throws StoreError INVALID_ARGUMENT (`reason`)
  */
 export function requireLeaders(
@@ -63,13 +63,13 @@ export function requireLeaders(
   }
 }
 
-/** Hosts come and go at any time, because a group changes its voters only when that is safe. */
+/** Plans adding or removing index hosts. No quorum check: each group moves only when it is safe. */
 function planHostChange(
   nodes: readonly MetadataNodeEntry[],
   { add, remove }: Extract<MetadataIntent, { kind: 'change' }>,
   zones: readonly string[],
 ): IntentPlan {
-  // To add a host that drains takes its removal back.
+  // Adding a draining host cancels its removal.
   const drainingOf = (name: string) =>
     nodes.find(({ nodeId, state }) => nodeId === name && state === 'draining');
   requireNames(
@@ -196,7 +196,7 @@ function requireNames(
 }
 
 /**
- * True when the same change was requested before. The operator may have missed the first answer.
+ * True when the same change was requested before. The operator may have missed the first response.
  */
 function isUnderWay(
   nodes: readonly MetadataNodeEntry[],
@@ -219,7 +219,7 @@ function isUnderWay(
   );
 }
 
-/** True when exactly the joining nodes are to be removed. */
+/** True if the request removes exactly the joining nodes, which cancels the pending change. */
 function isTakenBack(
   nodes: readonly MetadataNodeEntry[],
   addCount: number,
@@ -268,11 +268,11 @@ function requireQuorums(
   const voters = before.filter(
     ({ nodeId, state }) => state === 'voter' || (state === 'leaving' && alive.has(nodeId)),
   );
-  const answers = voters.filter(({ nodeId }) => alive.has(nodeId)).length;
-  if (answers <= voters.length / 2) refuse('no majority of the voters answers now');
+  const aliveCount = voters.filter(({ nodeId }) => alive.has(nodeId)).length;
+  if (aliveCount <= voters.length / 2) refuse('no majority of the voters is reachable');
   const left = after.filter(({ nodeId, state }) => alive.has(nodeId) || state === 'joining').length;
   if (left <= after.length / 2) {
-    refuse(`the quorum would be lost: only ${left} of ${after.length} voters would answer`);
+    refuse(`the quorum would be lost: only ${left} of ${after.length} voters would be up`);
   }
 }
 

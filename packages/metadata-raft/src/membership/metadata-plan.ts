@@ -61,7 +61,7 @@ function nextMembers(input: MetadataPlanInput, view: GroupView): MetadataStep | 
   const step = { kind: 'members' as const, group, expectedIndex };
   const outside = input.nodes.filter(({ nodeId }) => !voters.includes(nodeId));
   const newcomers = outside.filter(({ nodeId }) => target.includes(nodeId));
-  // A host needs `root` for as long as it has a group.
+  // Index hosts are learners of `root`, which they need for as long as they hold a group.
   const followers = group === 'root' ? outside.filter(isIndexHost) : [];
   // A node that has not reported its log yet may not be running.
   const knownOf = (some: readonly MetadataNodeEntry[]): string[] =>
@@ -110,7 +110,7 @@ function moveAway(input: MetadataPlanInput, view: GroupView): MetadataStep | nul
 }
 
 function evenOut(input: MetadataPlanInput): MetadataStep | null {
-  // `root` has little work. Beside the only index group, it shares the messages of its heartbeats.
+  // Leave a sole index group's leader with the idle `root`, so that they share heartbeats.
   if (input.groups.filter(({ group }) => group !== 'root').length < 2) return null;
   if (input.groups.length < input.groupCount) return null;
   for (const view of input.groups) {

@@ -79,18 +79,18 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
 /** The kinds of documents that only operators may set. */
 const OPERATOR_DOCUMENTS = [PAUSED_JOB, RECOVERY, RECOVERY_WINDOW, PENDING_WINDOW, REVOCATION];
 
-/** Gateways verify signatures, workers ask key policies, and operators reseal the secrets. */
+/** Roles that may read identities: to verify signatures, check key policies, re-encrypt secrets. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 
 /** The requests that only some roles may send. */
 const CALLERS: Partial<Record<SessionRequest['kind'], readonly Role[]>> = {
   lead: ['metadata'],
   members: ['metadata'],
-  // A greeting can stop a node.
+  // Restricted, because a forged handshake could make a node stop serving.
   greet: ['metadata', 'admin'],
   intent: ['admin'],
   skip: ['admin'],
-  // A snapshot has all records in clear. Only these roles take backups.
+  // A snapshot has all records in plaintext. Only these roles take backups.
   snapshot: ['curator', 'admin'],
 };
 
@@ -119,7 +119,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
   }
 }
 
-/** A gateway must not stop the curator with its lease, or make replication skip events. */
+/** Limits a gateway to its own leases and consumers, to protect the curator and replication. */
 function checkGatewayScope(command: string, args: unknown): void {
   const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
   const isOthers =
@@ -129,14 +129,14 @@ function checkGatewayScope(command: string, args: unknown): void {
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
-/** Checks the commands that a role may propose only for some things. */
+/** Checks the arguments of commands that a role may use only for certain names. */
 function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
   if (role === 'gateway') checkGatewayScope(command, args);
   if (command !== 'SetDocument') return;
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // The only document of a worker is its report of its root keys.
+  // A replication worker may write only its own root key report.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`

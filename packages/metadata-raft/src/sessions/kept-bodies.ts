@@ -1,26 +1,25 @@
-import type { VolumeRoom, VolumeStatus } from '@azimuth/records';
+import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
-/** Long enough for several pages of moves, with the pauses between them. */
+/** Window for sampling thread load. It spans several batches of body moves and their pauses. */
 export const LOAD_SAMPLE_MS = 2_000;
-/** For all index groups of a node. Each 32 MiB are an open file. */
+/** Maximum inline body bytes whose move a node defers. Every 32 MiB hold one file open. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
 
 export interface BodyKeeper {
   /** True when the thread of the node has no time to spare. */
   readonly isBusy: boolean;
-  /** Of most replicas of the group. */
-  readonly room: VolumeRoom;
+  /** The free space level that a majority of the group's replicas have. */
+  readonly spaceLevel: SpaceLevel;
   readonly volume: VolumeStatus;
   readonly indexGroups: number;
 }
 
 /**
- * The bytes of inline bodies that an index group keeps for now. A move costs more than the PUT did,
- * so a busy node leaves it for later, until the bodies take as much room as its volume has left.
- * Pure.
+ * Returns how many bytes of bodies an index group keeps inline. Moving one to a blob costs more
+ * than its PUT, so a busy node defers that until the bodies equal its remaining free space. Pure.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
-  if (!node.isBusy || node.room !== 'ample') return wantedBytes;
+  if (!node.isBusy || node.spaceLevel !== 'ample') return wantedBytes;
   const spareBytes = node.volume.freeBytes - node.volume.neededBytes;
   return Math.max(wantedBytes, Math.min(spareBytes, DEFERRED_BYTES_MAX) / node.indexGroups);
 }

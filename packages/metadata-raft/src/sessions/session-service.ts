@@ -13,8 +13,8 @@ import type { MetadataDriver } from '@azimuth/raft';
 import { decodeRecord, decodeRequest, encodeRecord } from '@azimuth/records';
 import type {
   BlobWitness,
-  Greeting,
   GroupLeader,
+  Handshake,
   HeartbeatResult,
   History,
   IndexQueries,
@@ -37,37 +37,34 @@ import type { FindingsLog } from '../integrity/findings-log';
 import { integrityOf, membershipOf } from '../integrity/integrity-guard';
 import type { IntegrityGuard } from '../integrity/integrity-guard';
 import { checkAccess } from './access-policy';
-import { encodeAnswer } from './encode-answer';
-import { HeldAnswers } from './held-answers';
+import { encodeResponse } from './encode-response';
+import { HeldResponses } from './held-responses';
 import { keptBodyBytes } from './kept-bodies';
-import { SnapshotLoans } from './snapshot-loans';
-import { WatchAnswers } from './watch-answers';
-import type { EncodedChanges } from './watch-answers';
+import { SnapshotPins } from './snapshot-pins';
+import { WatchResponses } from './watch-responses';
+import type { EncodedChanges } from './watch-responses';
 import { WatcherProgress } from './watcher-progress';
 
 const REQUESTS_MAX = 8_192;
 const WATCHES_MAX = 4_096;
 /**
- * A page is decoded and encoded in one go, and reads ahead up to 1 MiB. A hundred at once would add
- * up their memory, and the event loop would reach ticks and heartbeats only after all of them.
+ * Maximum concurrent range queries. Each reads ahead up to 1 MiB and encodes its page
+ * synchronously, so many at once would add up in memory and delay Raft ticks and heartbeats.
  */
 const RANGE_QUERIES_MAX = 4;
-/** A gateway has given up by then. Work for nobody would keep the queue of its sender long. */
+/** Queue timeout for range queries. The gateway has given up by then, so the work is wasted. */
 const RANGE_WAIT_MS_MAX = 10_000;
 const WATCH_MS_MAX = 10_000;
 /**
  * Watches end at multiples of this time, so that watches with the same end share one confirmation.
  */
 const WATCH_GRID_MS = 2_000;
-/** Timers fire a little early. The watch would then wait again, and need another confirmation. */
+/** Added to watch timers. One that fired early would cost another wait and ReadIndex round. */
 const TIMER_SLACK_MS = 5;
-/** The gateway of a server that stops has closed already, and will never confirm a change. */
+/** How long a stopping node waits for gateways to see its stop. Its own gateway never will. */
 const STOP_SETTLE_MS_MAX = 250;
 
-/**
- * The answer to these commands waits until the gateways have the change: see {@link
- * WatcherProgress}.
- */
+/** Commands whose response waits until the gateways have the change: {@link WatcherProgress}. */
 const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'CreateBucket',
   'SetBucketConfiguration',
@@ -106,7 +103,7 @@ const RANGE_QUERIES: ReadonlySet<string> = new Set<IndexQueryName>([
   'ListImportedKeys',
 ]);
 
-/** Requests about the node itself. It answers them whatever its history is. */
+/** Diagnostic requests, which a node serves even when its replica is stale. */
 const DIAGNOSES: ReadonlySet<SessionRequest['kind']> = new Set(['greet', 'status']);
 
 type RequestOf<Kind extends SessionRequest['kind']> = Extract<SessionRequest, { kind: Kind }>;
@@ -116,12 +113,12 @@ export interface SessionServiceOptions {
   readonly zone: string;
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly indexes: ReadonlyMap<string, GroupEndpoint<IndexCommandSet>>;
-  readonly driver: Pick<MetadataDriver, 'alert' | 'isQuiet'>;
+  readonly driver: Pick<MetadataDriver, 'unquiesce' | 'isQuiesced'>;
   readonly monitor: NodeMonitor;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly findings: FindingsLog;
-  /** See {@link ControllerOptions}. */
+  /** The failure detection timeouts, for status reports. See {@link ControllerOptions}. */
   readonly control: Pick<ControllerOptions, 'heartbeatTimeoutMs' | 'steadyMs' | 'nodeGraceMs'>;
   readonly volume: () => VolumeStatus;
   readonly load: Pick<ThreadLoad, 'isBusy'>;
@@ -133,19 +130,19 @@ export interface SessionServiceOptions {
   readonly onSkip: IntegrityGuard['skipEntry'];
   /** Resolves when the controller has acted on the heartbeats so far. */
   readonly onStopping: () => Promise<void>;
-  readonly onGreet: (request: RequestOf<'greet'>) => Greeting;
+  readonly onHandshake: (request: RequestOf<'greet'>) => Handshake;
   /** Called when a read found a corrupt record. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
 }
 
-/** Answers the requests of `Metadata/Session`. Every failure becomes an answer too. */
+/** Serves `Metadata/Session` requests. Every failure is encoded as an error response. */
 export class SessionService {
   readonly #options: SessionServiceOptions;
   readonly #watchers: WatcherProgress;
-  readonly #answers: WatchAnswers;
-  readonly #held: HeldAnswers;
-  readonly loans: SnapshotLoans;
-  /** The requests in flight bound the queues. */
+  readonly #responses: WatchResponses;
+  readonly #held: HeldResponses;
+  readonly pins: SnapshotPins;
+  /** Limits concurrent range queries, fairly by sender. `REQUESTS_MAX` bounds its queues. */
   readonly #ranges = new FairSemaphore({ permits: RANGE_QUERIES_MAX, share: 1 });
   #requests = 0;
   #watches = 0;
@@ -154,11 +151,11 @@ export class SessionService {
   constructor(options: SessionServiceOptions) {
     this.#options = options;
     this.#watchers = new WatcherProgress(options.clock);
-    this.#answers = new WatchAnswers(options.clock);
-    this.#held = new HeldAnswers(options.clock);
-    this.loans = new SnapshotLoans({
+    this.#responses = new WatchResponses(options.clock);
+    this.#held = new HeldResponses(options.clock);
+    this.pins = new SnapshotPins({
       ...options,
-      lenderOf: (group) => this.#endpoint(group),
+      sourceOf: (group) => this.#endpoint(group),
       mapVersion: () => options.root.commands.state.counters.mapVersion,
     });
     options.root.group.onLeadershipChange(({ role, term }) => {
@@ -167,7 +164,7 @@ export class SessionService {
     });
   }
 
-  /** @param admit throws when this node must not serve the session of `peer` now. */
+  /** Serves one encoded request. `admit` throws if this node must not serve `peer` now. */
   async handle(body: Buffer, peer: PeerIdentity, admit?: () => void): Promise<Buffer> {
     try {
       const request = decodeRequest(body);
@@ -179,8 +176,8 @@ export class SessionService {
       this.#requests += 1;
       try {
         if (request.kind === 'propose') return await this.#propose(request, body);
-        if (request.kind === 'query') return await this.#answerQuery(request);
-        return encodeAnswer((await this.#dispatch(request)) ?? null);
+        if (request.kind === 'query') return await this.#serveQuery(request);
+        return encodeResponse((await this.#dispatch(request)) ?? null);
       } finally {
         this.#requests -= 1;
       }
@@ -205,10 +202,10 @@ export class SessionService {
       case 'status':
         return this.status();
       case 'leaders':
-        if (request.isBusy === true) this.#options.driver.alert();
+        if (request.isBusy === true) this.#options.driver.unquiesce();
         return this.#leaders();
       case 'greet':
-        return this.#options.onGreet(request);
+        return this.#options.onHandshake(request);
       case 'lead':
         return this.#endpoint(request.group).group.transferLeadership(request.target);
       case 'members': {
@@ -218,7 +215,7 @@ export class SessionService {
       case 'skip':
         return this.#options.onSkip(this.#endpoint(request.group), request);
       case 'snapshot':
-        return this.loans.handle(request);
+        return this.pins.handle(request);
       case 'intent':
         return this.#options.onIntent(request);
     }
@@ -232,24 +229,24 @@ export class SessionService {
     const onApplied = (index: number): void => {
       logIndex = index;
     };
-    const answer = await this.#endpoint(group).submit(command, onApplied, body);
+    const response = await this.#endpoint(group).submit(command, onApplied, body);
     if (group === 'root' && SETTLING_COMMANDS.has(command.name)) {
       await this.#watchers.settled(this.#options.root.commands.state.counters.mapVersion);
     }
     const held = this.#held.endOf(command);
     if (held !== undefined) await held;
-    if (wantsIndex !== true) return answer;
-    return encodeRecord({ ...(decodeRecord(answer) as SessionResponse), logIndex });
+    if (wantsIndex !== true) return response;
+    return encodeRecord({ ...(decodeRecord(response) as SessionResponse), logIndex });
   }
 
-  async #answerQuery(request: RequestOf<'query'>): Promise<Buffer> {
-    if (request.wantsIndex !== true) return encodeAnswer(await this.#query(request));
+  async #serveQuery(request: RequestOf<'query'>): Promise<Buffer> {
+    if (request.wantsIndex !== true) return encodeResponse(await this.#query(request));
     let logIndex: number | null = null;
     const result = await this.#query(request, (index) => (logIndex = index));
     return encodeRecord({ ok: true, result, logIndex } satisfies SessionResponse);
   }
 
-  /** @param onRead gets the log index at which the result holds, unless the state has changed */
+  /** Runs a linearizable query. `onRead` gets its log index, unless the state changed meanwhile. */
   async #query(
     { group, name, args, sender, split }: RequestOf<'query'>,
     onRead: (logIndex: number) => void = () => undefined,
@@ -263,7 +260,7 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
-      // Before the read index: a later write may have its answer before the scan can see it.
+      // Hold before ReadIndex, or a write could be acknowledged without the scan seeing it.
       if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
@@ -273,7 +270,7 @@ export class SessionService {
         endpoint.requireReadable();
         const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
         const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
-        // Under load, each wait lets further entries in. A backup needs the index all the same.
+        // Await only if needed: entries applied meanwhile void the log index, which backups need.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
         return result;
@@ -288,27 +285,27 @@ export class SessionService {
   #deferMoves({ group }: AnyEndpoint, args: IndexQueries['NextOldBodies']['args']): typeof args {
     const { load, volume, indexes } = this.#options;
     const node = { isBusy: load.isBusy(), volume: volume(), indexGroups: indexes.size };
-    return { ...args, keptBytes: keptBodyBytes(args.keptBytes, { ...node, room: group.room() }) };
+    return {
+      ...args,
+      keptBytes: keptBodyBytes(args.keptBytes, { ...node, spaceLevel: group.spaceLevel() }),
+    };
   }
 
-  /** @throws StoreError OVERLOADED */
+  /** Acquires a range query permit and returns its release. @throws StoreError OVERLOADED */
   async #awaitRange(sender: string | undefined): Promise<() => void> {
     const late = new AbortController();
     const cancel = this.#options.clock.schedule(RANGE_WAIT_MS_MAX, () => late.abort());
     try {
       return await this.#ranges.acquire(sender, 1, late.signal);
     } catch (error) {
-      const reason = 'the query has waited too long for its turn';
+      const reason = 'the query has waited too long in the queue';
       throw new StoreError('OVERLOADED', { reason }, error);
     } finally {
       cancel();
     }
   }
 
-  /**
-   * Reads this replica without a quorum, on leaders and followers. The answer describes the state
-   * at the time `appliedMs`.
-   */
+  /** Reports which blobs the local replica references as of `appliedMs`, without a quorum read. */
   #witness({ group, blobIds }: RequestOf<'witness'>): BlobWitness {
     const { nodeId } = this.#options;
     const { machine, commands } = this.#indexEndpoint(group);
@@ -321,7 +318,7 @@ export class SessionService {
     }
   }
 
-  /** Marks this replica as damaged after a corrupt record. The caller must ask another replica. */
+  /** Maps a read error. Corruption triggers a rebuild, and sends the caller to another replica. */
   #afterRead(group: string, error: unknown): unknown {
     if (!hasCode(error, 'STATE_CORRUPT')) return error;
     this.#options.onCorrupt(group, error);
@@ -331,24 +328,24 @@ export class SessionService {
   async #watchBounded(request: RequestOf<'watch'>, peer: PeerIdentity): Promise<Buffer> {
     if (this.#watches >= WATCHES_MAX) throw new StoreError('OVERLOADED');
     this.#watches += 1;
-    // The object identifies the session, because two processes may share a certificate.
+    // Track by `peer` object, one per session: two processes may share a certificate.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
       const { waitedMs, ...changes } = await this.#watch(request);
       const fields = {
         waitedMs,
         history: this.#historyEnd(),
-        isQuiet: this.#options.driver.isQuiet,
+        isQuiet: this.#options.driver.isQuiesced,
       };
-      return await this.#answers.answer(changes, fields, this.#watches);
+      return await this.#responses.respond(changes, fields, this.#watches);
     } finally {
       this.#watches -= 1;
     }
   }
 
   /**
-   * Answers a watch only after a quorum has confirmed the state since the last wait. A deposed
-   * leader therefore answers NOT_LEADER.
+   * Long-polls for cluster map changes. A quorum confirms the state after the wait, so a deposed
+   * leader returns NOT_LEADER.
    */
   async #watch(request: RequestOf<'watch'>): Promise<EncodedChanges & { waitedMs: number }> {
     const { root, clock } = this.#options;
@@ -362,13 +359,13 @@ export class SessionService {
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
-      // No confirmation is needed before the wait, because nothing is answered before it.
+      // No confirmation is needed before the wait, because nothing is served before it.
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);
       await root.confirm();
       root.requireReadable();
-      const result = isInitialized(commands) ? this.#answers.changesFor(commands, request) : null;
+      const result = isInitialized(commands) ? this.#responses.changesFor(commands, request) : null;
       const leftMs = deadlineMs - clock.monotonicMs();
       if (result !== null && (result.kind !== 'unchanged' || leftMs <= 0))
         return { ...result, waitedMs };
@@ -397,9 +394,9 @@ export class SessionService {
     const { root, monitor, clock } = this.#options;
     if (!root.isLeader) throw root.notLeader();
     monitor.hear(heartbeat, clock.monotonicMs());
-    // This does not wait for a quorum: after a stall, that would make nodes look silent. A new
-    // leader may not have applied the registration yet, so it assumes that the node is registered.
-    // The next heartbeat gets the real answer.
+    // This does not wait for a quorum: after a stall, that would make nodes look unresponsive. A
+    // new leader may not have applied the registration yet, so it assumes that the node is
+    // registered. The next heartbeat gets the real response.
     if (!root.group.status().isTermApplied) return { isRegistered: true };
     const node = root.commands.state.get('node', heartbeat.nodeId);
     return {
@@ -409,7 +406,7 @@ export class SessionService {
     };
   }
 
-  /** Answers when the gateways send no new requests to the node, so that it can close. */
+  /** Handles a stopping node's heartbeat. Responds once the gateways stop using the node. */
   async #lastHeartbeat(request: RequestOf<'heartbeat'>): Promise<HeartbeatResult> {
     const { counters } = this.#options.root.commands.state;
     const before = counters.mapVersion;
@@ -473,13 +470,13 @@ export class SessionService {
   #indexEndpoint(group: string): GroupEndpoint<IndexCommandSet> {
     const endpoint = this.#options.indexes.get(group);
     if (endpoint !== undefined) return endpoint;
-    // The group may be on other nodes.
+    // A valid index group may be hosted elsewhere, so redirect the client.
     const isPossible = Number(/^index-(\d+)$/.exec(group)?.[1]) < INDEX_GROUPS_MAX;
     if (!isPossible) throw new StoreError('INVALID_ARGUMENT', { group });
     throw new StoreError('NOT_LEADER', { group, ...this.#hostOf(group) });
   }
 
-  /** Names the hosts in turns, for a client that knows only the voters of `root`. */
+  /** Picks a host of `group` round-robin, to redirect a client that knows only `root`'s voters. */
   #hostOf(group: string): { readonly leader?: string } {
     const { root, nodeId } = this.#options;
     const hosts = root.commands.state

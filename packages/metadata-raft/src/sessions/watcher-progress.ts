@@ -1,7 +1,7 @@
 import type { Clock } from '@azimuth/common';
 
-/** A watcher that is silent for this long is gone or has found another leader. */
-const WATCHER_SILENCE_MS_MAX = 3_000;
+/** A watcher that is unresponsive for this long is gone or has found another leader. */
+const WATCHER_IDLE_MS_MAX = 3_000;
 const SETTLE_MS_MAX = 1_000;
 /** The time in which watchers notice that their leader has changed, and find the new one. */
 const GATHER_MS = 1_250;
@@ -42,15 +42,15 @@ export class WatcherProgress {
     return this.#watchers.size;
   }
 
-  /** `watcher` identifies one session. It asks for changes after version `since`. */
+  /** Records that the session `watcher` has version `since`, and is polling for later changes. */
   hear(watcher: object, since: number): void {
-    const askedMs = this.#clock.monotonicMs();
-    if (!this.#watchers.has(watcher)) this.#forgetSilent(askedMs);
-    this.#watchers.set(watcher, { since, askedMs });
+    const polledMs = this.#clock.monotonicMs();
+    if (!this.#watchers.has(watcher)) this.#forgetIdle(polledMs);
+    this.#watchers.set(watcher, { since, askedMs: polledMs });
     this.#release(watcher, since);
   }
 
-  /** Called when the session has ended. */
+  /** Stops waiting for a watcher whose session has ended. */
   forget(watcher: object): void {
     if (this.#watchers.delete(watcher)) this.#release(watcher, Infinity);
   }
@@ -60,10 +60,7 @@ export class WatcherProgress {
     this.#gatheredMs = this.#clock.monotonicMs() + GATHER_MS;
   }
 
-  /**
-   * Resolves when every recently active watcher has `version`, or at the latest after the limit of
-   * W1.
-   */
+  /** Resolves when every recently active watcher has `version`, or on timeout (W1). */
   async settled(version: number): Promise<void> {
     const waitMs = this.#gatheredMs - this.#clock.monotonicMs();
     if (waitMs > 0) await this.#clock.sleep(waitMs);
@@ -71,7 +68,7 @@ export class WatcherProgress {
   }
 
   #allBehind(version: number): Promise<void> {
-    this.#forgetSilent(this.#clock.monotonicMs());
+    this.#forgetIdle(this.#clock.monotonicMs());
     const behind = new Set<object>();
     for (const [watcher, { since }] of this.#watchers) if (since < version) behind.add(watcher);
     if (behind.size === 0) return Promise.resolve();
@@ -99,9 +96,9 @@ export class WatcherProgress {
     }
   }
 
-  #forgetSilent(nowMs: number): void {
-    for (const [watcher, { askedMs }] of this.#watchers) {
-      if (nowMs - askedMs > WATCHER_SILENCE_MS_MAX) this.#watchers.delete(watcher);
+  #forgetIdle(nowMs: number): void {
+    for (const [watcher, { askedMs: polledMs }] of this.#watchers) {
+      if (nowMs - polledMs > WATCHER_IDLE_MS_MAX) this.#watchers.delete(watcher);
     }
   }
 }

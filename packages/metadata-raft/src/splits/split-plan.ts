@@ -12,7 +12,7 @@ export interface SplitPlanInput extends Pick<MetadataPlanInput, 'nodes' | 'short
     ClusterSettings,
     'indexGroups' | 'foundedIndexGroups' | 'wantedIndexGroups'
   >;
-  /** The replicas that are damaged or have rot. */
+  /** The replicas that have lost log entries or have a corrupt file. */
   readonly unsound: readonly { readonly nodeId: string; readonly group: string }[];
   /** A group with more versions than this splits by itself. */
   readonly versionsMax: number;
@@ -50,7 +50,7 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
   return reason === null ? { kind: 'split', split } : { kind: 'wait', reason };
 }
 
-/** P3. Version 1.0.0 made such a group when `indexGroups` was raised after the founding. */
+/** Reports a group that has the child's name (P3). 1.0.0 made one if `indexGroups` was raised. */
 function strangerOf({ groups }: SplitPlanInput, split: number): string | null {
   const { child } = groupsOfSplit(split);
   const isTaken = groups.some(({ group, slots }) => group === child && slots?.split === 0);

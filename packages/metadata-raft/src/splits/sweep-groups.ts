@@ -5,7 +5,7 @@ import type { Clock, Logger, StoreError } from '@azimuth/common';
 
 import type { GroupEndpoint } from '../group-endpoint';
 
-/** The sweep rests this many times as long as it works. A step takes longer under load. */
+/** The post-split sweep pauses this many times as long as each step took, to yield under load. */
 const PAUSE_FACTOR = 3;
 const PAUSE_MS_MAX = 250;
 

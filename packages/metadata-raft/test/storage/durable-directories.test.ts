@@ -3,7 +3,7 @@ import { LogDisk } from '@azimuth/raft';
 import { MachineFiles } from '@azimuth/simulator';
 import { TestFiles, TestProcess, VirtualClock } from '@azimuth/testkit';
 
-import { keepCopyOfReplica } from '../../src/node-storage';
+import { quarantineReplica } from '../../src/node-storage';
 
 describe.each([1, 2, 3, 4, 5])('a power loss (seed %i)', (seed) => {
   const makeMachine = () => {
@@ -24,7 +24,7 @@ describe.each([1, 2, 3, 4, 5])('a power loss (seed %i)', (seed) => {
     const { machine, files } = makeMachine();
     const names = ['log/raft-state', 'log/wal-1', 'snapshots/root/table'];
     for (const name of names) machine.write(`/data/${name}`, name);
-    keepCopyOfReplica({
+    quarantineReplica({
       files,
       dataDirectory: '/data',
       clock: new VirtualClock(),

@@ -39,7 +39,7 @@ describe('a snapshot of LevelDB and the value files', () => {
         ...systemHost,
         logger: silentLogger,
         faults: null,
-        reserve: { reserveBytes: 0, room: 'ample' as const },
+        reserve: { reserveBytes: 0, spaceLevel: 'ample' as const },
       },
     };
     return openMachine(
@@ -61,7 +61,7 @@ describe('a snapshot of LevelDB and the value files', () => {
     return (await new IndexDriver(machine).query('GetVersion', args))?.body?.inline?.toString();
   }
 
-  /** A start after a crash trusts nothing of the state. */
+  /** Restarts as after a crash, without trusting the state machine's files. */
   async function restart(): Promise<void> {
     await machine.close();
     machine = await open();
@@ -112,8 +112,8 @@ describe('a snapshot of LevelDB and the value files', () => {
   });
 
   it.each<[string, () => void]>([
-    ['a log is damaged', () => flipByte(pathOf(/\.log$/))],
-    ['the manifest of LevelDB is damaged', () => flipByte(pathOf(/^MANIFEST/))],
+    ['a log is corrupt', () => flipByte(pathOf(/\.log$/))],
+    ['the manifest of LevelDB is corrupt', () => flipByte(pathOf(/^MANIFEST/))],
     ['a table is missing', () => rmSync(pathOf(/\.ldb$/))],
     ['a value file is missing', () => rmSync(pathOf(/^values/))],
   ])('pitfall 23: is refused, and leaves no half of a state, when %s', async (_, spoil) => {
@@ -124,7 +124,7 @@ describe('a snapshot of LevelDB and the value files', () => {
     expect(machine.lastApplied()).toBe(0);
   });
 
-  it('never gives a rotten log a new checksum: LevelDB would skip its records in silence', async () => {
+  it('never gives a corrupt log a new checksum: LevelDB would skip its records silently', async () => {
     flipByte(pathOf(/\.log$/));
     await machine.flush();
     for (const { id } of snapshot.files) store.distrust(id);
@@ -151,12 +151,12 @@ describe('a snapshot of LevelDB and the value files', () => {
     expect(await machine.stateHash()).toBe(hash);
   });
 
-  it('finds a rotten manifest of LevelDB that the open store no longer reads', async () => {
+  it('finds a corrupt manifest of LevelDB that the open store no longer reads', async () => {
     flipByte(pathOf(/^MANIFEST/));
     await expect(machine.verify()).rejects.toMatchObject(CORRUPT);
   });
 
-  it('finds a rotten filter, which hides intact records from lookups', async () => {
+  it('finds a corrupt filter, which hides intact records from lookups', async () => {
     await machine.verify();
     await machine.close();
     const path = pathOf(/\.ldb$/);

@@ -45,7 +45,7 @@ class Lonely {
       disk: this.log,
       openSnapshotDisk: (name) => Promise.resolve(name === GROUP ? this.snapshots : new RamDisk()),
       whenEmpty: 'bootstrap',
-      isStateWhole: false,
+      wasCleanShutdown: false,
       transport: new MemoryTransportHub().transport('n1'),
       clock,
       random: seededRandom(1),
@@ -94,7 +94,7 @@ class Lonely {
     return this.machine.stateScan.read(() => Promise.resolve());
   }
 
-  /** Nothing that was not synced is believed. */
+  /** Simulates a power failure, which discards everything that was not synced. */
   async cutPower(): Promise<void> {
     await this.driver.close();
     this.base = new TableStore();
@@ -102,7 +102,7 @@ class Lonely {
   }
 }
 
-/** Files of snapshots cannot be opened before the answer is called. */
+/** Blocks the opening of snapshot files until the returned function is called. */
 function stopSnapshots(disk: RamDisk): () => void {
   const open = disk.open.bind(disk);
   let letGo = (): void => undefined;
@@ -125,14 +125,14 @@ describe('the log and the snapshots of a group', () => {
 
   afterEach(() => node.driver.close());
 
-  it('a write is answered from the log alone, and a read waits for its state', async () => {
+  it('a write is served from the log alone, and a read waits for its state', async () => {
     await node.start();
     await node.put('first');
     let fail = (_: Error): void => undefined;
     node.base.write = () => new Promise((_, reject) => (fail = reject));
     await node.propose('second');
     const read = node.confirm().then(
-      () => 'answered',
+      () => 'served',
       () => 'refused',
     );
     await clock.sleep(50);
@@ -176,10 +176,10 @@ describe('the log and the snapshots of a group', () => {
   });
 
   it('snapshots that do not keep up stop the writers, not the disk', async () => {
-    // With another group beside it: nobody presses one that has more than its share of the log.
+    // Add a second group: one with more than its share of the WAL is not forced to compact.
     await node.start(['index-1']);
     const letGo = stopSnapshots(node.snapshots);
-    // Few of them are most of the log: to cut off half of the entries is not enough.
+    // A few large entries make up most of the log, so truncating half the entries is not enough.
     const smallOnes = 12;
     let keys = 0;
     const fill = async (): Promise<void> => {

@@ -8,32 +8,31 @@ interface UsageAccess {
   readonly view: ClusterView;
 }
 
-/** The callers that share one read. */
+/** A pending read of an account's usage, shared by concurrent callers. */
 interface Batch {
-  /** By id. The view may not have the bucket of a caller yet. */
+  /** The buckets to sum, by id. Callers add their own, which the cluster view may still lack. */
   readonly buckets: Map<string, Pick<BucketRecord, 'bucketId'>>;
   nowMs: number;
   readonly usage: Promise<MeteredUsage>;
 }
 
 /**
- * Reads the usage of accounts. That takes the counters of up to 10,000 buckets, so an account has
- * one read under way at most. Callers that come meanwhile share the next one. Each therefore sees
- * all that was committed before its call.
+ * Reads account usage. A read sums up to 10,000 buckets, so each account has at most one in flight.
+ * Callers that arrive meanwhile share the next one, and so see all commits before their call.
  */
 export class AccountUsage {
   readonly #access: UsageAccess;
-  /** By owner: the batch that has not begun, and the last one until it has ended. */
+  /** The next usage read for each owner, which callers can still join. */
   readonly #waiting = new Map<string, Batch>();
   readonly #last = new Map<string, Promise<MeteredUsage>>();
-  /** By owner. They change only with the view, so most reads need not ask the root group. */
+  /** Each owner's deleted buckets, cached per cluster map version to save root Raft queries. */
   readonly #deleted = new Map<string, { version: number; buckets: readonly DeletedBucket[] }>();
 
   constructor(access: UsageAccess) {
     this.#access = access;
   }
 
-  /** The sum over all buckets of the owner, with the reservations that last at `nowMs`. */
+  /** Sums the usage of all the bucket owner's buckets, with reservations unexpired at `nowMs`. */
   read(bucket: BucketRecord, nowMs: number): Promise<MeteredUsage> {
     const batch = this.#waiting.get(bucket.owner) ?? this.#open(bucket.owner);
     batch.buckets.set(bucket.bucketId, bucket);
@@ -41,7 +40,7 @@ export class AccountUsage {
     return batch.usage;
   }
 
-  /** What the recovery windows of deleted buckets hold still counts. */
+  /** Lists the owner's deleted buckets, whose retained versions still count against the quota. */
   async #deletedOf(owner: string): Promise<readonly DeletedBucket[]> {
     const { version } = this.#access.view.map();
     const known = this.#deleted.get(owner);

@@ -7,26 +7,26 @@ import type { Amount, MeteredUsage } from '@azimuth/records';
 import { exceedsQuota, metadataLoadOf } from '@azimuth/s3-protocol';
 import type { Quota } from '@azimuth/s3-protocol';
 
-/** With fewer groups, a write can afford to ask them all. */
+/** Fewest index groups for which allowances are used. Below it, each write can query them all. */
 const INDEX_GROUPS_MIN = 4;
-/** The rest of a reservation's time is for the last commit, and for those who read the usage. */
+/** How long an allowance is usable. Its reservation lasts longer, for late commits and readers. */
 const SPENDING_MS = RESERVATION_MS / 3;
-/** A process asks for an allowance only after this time and this many writes to the bucket. */
-const ASK_INTERVAL_MS = 2_000;
+/** Minimum time between a process's requests for a quota allowance on one bucket. */
+const REQUEST_INTERVAL_MS = 2_000;
 const WRITES_MIN = 4;
-/** An allowance is this multiple of what was written since the last one. */
+/** A new quota allowance is this multiple of the amount written since the last request. */
 const DEMAND_FACTOR = 4;
-/** The free room must be these multiples of a new allowance, and of all reservations. */
-const ROOM_FOR_ONE = 1_024;
-const ROOM_FOR_ALL = 16;
-/** Metadata is not reserved, so above this part of its limit each write must check it. */
+/** Free quota needed to grant an allowance, as multiples of it and of all reservations. */
+const ALLOWANCE_HEADROOM_FACTOR = 1_024;
+const RESERVED_HEADROOM_FACTOR = 16;
+/** Fraction of the metadata limit above which allowances, which do not cover metadata, stop. */
 const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
 
-/** A quota, and what counts against it. */
+/** A bucket or account quota, with a function that reads its usage. */
 export interface Limit {
   readonly quota: Quota;
-  /** The record with the quota. One that is removed and set again is another object. */
+  /** The record that holds the quota. Its object identity is used to detect quota changes. */
   readonly source: object;
   readonly usage: (nowMs: number) => Promise<MeteredUsage>;
 }
@@ -38,40 +38,40 @@ interface Parts {
   readonly random: Random;
 }
 
-/** The writes of this process to one bucket. */
+/** This process's quota allowance state for one bucket. */
 interface Writer {
-  /** Of its one reservation. Each commit stores all reservations of the bucket, so they are few. */
+  /** The reservation id. It is reused, since each commit rewrites all the bucket's reservations. */
   readonly id: string;
   readonly group: string;
-  /** What the reservation covers. */
-  asked: readonly (Amount & { readonly atMs: number })[];
-  /** Since the last question; null while one is under way. */
+  /** The allowance amounts that the reservation covers, with their request times. */
+  requested: readonly (Amount & { readonly atMs: number })[];
+  /** The writes since the last allowance request. Null while such a request is in flight. */
   demand: { amount: Amount; writes: number; readonly sinceMs: number } | null;
   allowance: { left: Amount; readonly untilMs: number; readonly limits: readonly Limit[] } | null;
 }
 
 /**
- * Reserves room for many writes at once, so that these need neither a reservation of their own nor
- * an answer from each index group.
+ * Reserves quota for many writes at once (an allowance), so that they need neither their own
+ * reservation nor a usage query to every index group.
  *
- * A1 An allowance is reserved before the usage is read, like the room of a single write.
- * A2 It stays reserved in full for `RESERVATION_MS`. Its writes land in other groups, and nobody
- *    reads all groups at one moment. After an early release, a reader could miss both.
+ * A1 An allowance is reserved before the usage is read, like the quota for a single write.
+ * A2 It stays fully reserved for `RESERVATION_MS`. Its writes commit in other index groups, and
+ *    usage is not read atomically across groups. After an early release, a reader could miss both.
  * A3 So its writes count twice for a while. It is therefore granted only far below the quota.
- * A4 The meters of the bucket run in all groups. Until then, each reservation starts its own.
+ * A4 All index groups must already meter the bucket. Until then, per-write reservations start them.
  *
  * @see O'Neil, "The Escrow Transactional Method", 1986
  */
 export class QuotaAllowances {
   readonly #parts: Parts;
-  /** By bucket id. Each leaves a minute after its last question. */
+  /** Allowance state by bucket id. An entry expires a minute after its last allowance request. */
   readonly #writers = new Map<string, Writer>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** True when `growth` certainly fits. A change of a quota ends the allowance. */
+  /** True if an unexpired allowance covers `growth`. Any quota change invalidates the allowance. */
   covers(bucketId: string, growth: Amount, limits: readonly Limit[]): boolean {
     const allowance = this.#writers.get(bucketId)?.allowance;
     return (
@@ -82,7 +82,7 @@ export class QuotaAllowances {
     );
   }
 
-  /** Takes the room for a commit that follows at once. After false, the caller must reserve it. */
+  /** Deducts an imminent commit from the allowance. If false, the caller must reserve quota. */
   async spend(bucketId: string, growth: Amount, limits: readonly Limit[]): Promise<boolean> {
     const { view, clock } = this.#parts;
     if (view.map().settings.indexGroups < INDEX_GROUPS_MIN) return false;
@@ -92,9 +92,9 @@ export class QuotaAllowances {
       demand.amount = sumAmounts([demand.amount, growth]);
       demand.writes += 1;
       const isDue =
-        demand.writes >= WRITES_MIN && clock.monotonicMs() - demand.sinceMs >= ASK_INTERVAL_MS;
+        demand.writes >= WRITES_MIN && clock.monotonicMs() - demand.sinceMs >= REQUEST_INTERVAL_MS;
       if (isDue && !this.covers(bucketId, growth, limits))
-        await this.#ask(bucketId, writer, times(DEMAND_FACTOR, demand.amount), limits);
+        await this.#requestAllowance(bucketId, writer, times(DEMAND_FACTOR, demand.amount), limits);
     }
     const allowance = this.#writers.get(bucketId)?.allowance;
     if (allowance == null || !this.covers(bucketId, growth, limits)) return false;
@@ -106,39 +106,44 @@ export class QuotaAllowances {
     const { view, clock, random } = this.#parts;
     const id = random.bytes(8).toString('hex');
     const group = indexGroupOfKey({ bucketId, key: id }, view.map().settings.indexGroups);
-    const writer = { id, group, asked: [], demand: this.#noDemand(), allowance: null };
+    const writer = { id, group, requested: [], demand: this.#noDemand(), allowance: null };
     clock.schedule(RESERVATION_MS, () => this.#closeIfUnused(bucketId, writer));
     return writer;
   }
 
   #closeIfUnused(bucketId: string, writer: Writer): void {
     const { metadata, clock } = this.#parts;
-    const { id, group, asked, demand } = writer;
+    const { id, group, requested, demand } = writer;
     if (demand === null || clock.monotonicMs() - demand.sinceMs < RESERVATION_MS) {
       clock.schedule(SPENDING_MS, () => this.#closeIfUnused(bucketId, writer));
       return;
     }
     if (this.#writers.get(bucketId) === writer) this.#writers.delete(bucketId);
-    // It has expired, but would stay in the record of the bucket.
-    if (asked.length > 0)
+    // Release the expired reservation, which would otherwise stay in the bucket's usage record.
+    if (requested.length > 0)
       metadata.index(group, 'ReserveRoom', { bucketId, id, amount: null }).catch(() => undefined);
   }
 
-  async #ask(bucketId: string, writer: Writer, amount: Amount, limits: readonly Limit[]) {
+  async #requestAllowance(
+    bucketId: string,
+    writer: Writer,
+    amount: Amount,
+    limits: readonly Limit[],
+  ) {
     const { metadata, clock } = this.#parts;
     writer.demand = null;
     try {
       if (!(await isFarBelow(limits, amount, clock.wallMs()))) return;
-      if (writer.asked.length === 0 && !(await this.#isCounting(bucketId))) return;
+      if (writer.requested.length === 0 && !(await this.#isCounting(bucketId))) return;
       const atMs = clock.monotonicMs();
-      const earlier = writer.asked.filter((each) => atMs - each.atMs < RESERVATION_MS);
-      writer.asked = [...earlier, { ...amount, atMs }];
-      const room = { bucketId, id: writer.id, amount: sumAmounts(writer.asked) };
-      const { nowMs } = await metadata.index(writer.group, 'ReserveRoom', room);
+      const earlier = writer.requested.filter((each) => atMs - each.atMs < RESERVATION_MS);
+      writer.requested = [...earlier, { ...amount, atMs }];
+      const reservation = { bucketId, id: writer.id, amount: sumAmounts(writer.requested) };
+      const { nowMs } = await metadata.index(writer.group, 'ReserveRoom', reservation);
       if (await isFarBelow(limits, amount, nowMs))
         writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, limits };
     } catch (error) {
-      // The command may still arrive, and must not replace a later one. That gets another id.
+      // Abandon this reservation id: the failed command may still apply, and overwrite a later one.
       this.#writers.delete(bucketId);
       if (!(error instanceof StoreError)) throw error;
     } finally {
@@ -146,7 +151,7 @@ export class QuotaAllowances {
     }
   }
 
-  /** A4. */
+  /** Whether every index group meters the bucket's usage (invariant A4). */
   async #isCounting(bucketId: string): Promise<boolean> {
     return sumUsages(await readUsage(this.#parts, [{ bucketId }], 0)).isCounting;
   }
@@ -156,12 +161,16 @@ export class QuotaAllowances {
   }
 }
 
-/** A3. */
+/** Whether usage is far enough below every quota to grant `amount` (invariant A3). */
 async function isFarBelow(limits: readonly Limit[], amount: Amount, nowMs: number) {
   for (const { quota, usage } of limits) {
     const metered = await usage(nowMs);
-    const used = sumAmounts([metered, metered.kept, times(ROOM_FOR_ALL, metered.reserved)]);
-    if (exceedsQuota(quota, used, times(ROOM_FOR_ONE, amount))) return false;
+    const used = sumAmounts([
+      metered,
+      metered.kept,
+      times(RESERVED_HEADROOM_FACTOR, metered.reserved),
+    ]);
+    if (exceedsQuota(quota, used, times(ALLOWANCE_HEADROOM_FACTOR, amount))) return false;
     if (metadataLoadOf(quota, metered) > METADATA_LOAD_MAX) return false;
   }
   return true;

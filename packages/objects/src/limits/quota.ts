@@ -1,4 +1,4 @@
-/** Q-5. See docs/decisions/0024-scans-quotas-and-reports.md. */
+/** Quota enforcement (Q-5). See docs/decisions/0024-scans-quotas-and-reports.md. */
 import { readUsage } from '@azimuth/cluster-client';
 import { backoffMs, hasCode } from '@azimuth/common';
 import { hasApplyVersion, METADATA_CHARGES_SINCE, sumAmounts, sumUsages } from '@azimuth/records';
@@ -18,11 +18,11 @@ import type { Limit } from './quota-allowances';
 
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { baseMs: 10, maxMs: 500 };
-/** Keys do not spread evenly, so a small quota is not divided further among index groups. */
+/** Minimum metadata budget per index group, because keys do not spread evenly. */
 const GROUP_BUDGET_BYTES_MIN = 256 * 1024;
 /**
- * Up to this multiple of its metadata limit, a bucket can hide objects and remove their attributes.
- * A full bucket needs less. Repeated without end, these would pile up events and kept markers.
+ * Multiple of the metadata limit up to which deletes and attribute removals still succeed. It is
+ * enough to clean up a full bucket, but bounds the events and delete markers that they add.
  */
 const CLEANUP_FACTOR = 3;
 
@@ -60,7 +60,7 @@ export async function refuseChangeOverQuota(
 /** Which keys a DELETE without a version id may name: any, those with an object, or none. */
 export type DeletableKeys = 'any' | 'existing' | 'none';
 
-/** Decides by the metadata limits, because deleting a key can store a marker and an event. */
+/** Returns which keys the metadata quota allows to delete. Deletes can add markers and events. */
 export async function deletableKeys(
   bucket: BucketRecord,
   context: ObjectContext,
@@ -72,7 +72,7 @@ export async function deletableKeys(
   return addsMarker && load >= CLEANUP_FACTOR ? 'none' : 'existing';
 }
 
-/** The refusal of a request because the metadata is at the limit of a size quota. */
+/** Builds the QuotaExceeded error for metadata that has reached a size quota's limit. */
 export function metadataQuotaExceeded(): S3Error {
   const message =
     'The quota for metadata is used up. Delete versions or delete markers by their id, abort ' +
@@ -90,7 +90,7 @@ async function metadataLoad(bucket: BucketRecord, context: ObjectContext): Promi
 }
 
 /**
- * Refuses a write before its body is read (G-15).
+ * Rejects a write that would exceed a quota, before its body is read (G-15).
  *
  * @throws S3Error QuotaExceeded
  */
@@ -123,10 +123,10 @@ export async function refuseMarkersOverQuota(
 }
 
 /**
- * Commits a write that fits in the quotas. Each writer reserves its room before it reads the usage.
- * So of two writers at least one sees the other, and any number of gateways keep the limit.
+ * Commits a write if it fits the quotas. Each writer reserves quota before it reads the usage, so
+ * of two concurrent writers at least one sees the other, on any number of gateways.
  *
- * @throws S3Error QuotaExceeded; SlowDown when other writers keep competing for the last room
+ * @throws S3Error QuotaExceeded; SlowDown when writers keep competing for the remaining quota
  */
 export function withinQuota<Result>(
   location: ObjectLocation,
@@ -149,11 +149,11 @@ async function commitReserved<Result>(
   if (await quotaAllowances.spend(bucketId, growth, limits)) return commit();
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     if (attempt > 0) await clock.sleep(backoffMs(attempt - 1, BACKOFF, random));
-    const room = { bucketId, id: random.bytes(8).toString('hex') };
+    const reservation = { bucketId, id: random.bytes(8).toString('hex') };
     const reserved = await metadata
-      .index(group, 'ReserveRoom', { ...room, amount: growth })
+      .index(group, 'ReserveRoom', { ...reservation, amount: growth })
       .catch((error: unknown) => {
-        // The bucket has too many reservations. Other writers are about to end theirs.
+        // The bucket has too many reservations. Retry, since other writers release theirs soon.
         if (hasCode(error, 'INVALID_ARGUMENT')) return null;
         throw error;
       });
@@ -161,24 +161,26 @@ async function commitReserved<Result>(
     const { nowMs } = reserved;
     let mayCommitLater = false;
     try {
-      const answers = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs)));
-      if (!answers.includes(false)) return await commit();
+      const results = await Promise.all(limits.map((limit) => fits(limit, growth, nowMs)));
+      if (!results.includes(false)) return await commit();
     } catch (error) {
       mayCommitLater = !isCertainRefusal(error);
       throw error;
     } finally {
-      // A reservation that stays expires after a minute.
+      // Keep the reservation if the outcome is unknown. It expires after a minute.
       if (!mayCommitLater)
-        metadata.index(group, 'ReserveRoom', { ...room, amount: null }).catch(() => undefined);
+        metadata
+          .index(group, 'ReserveRoom', { ...reservation, amount: null })
+          .catch(() => undefined);
     }
   }
   throw new S3Error('SlowDown');
 }
 
-/** False when only the reservations are too many. They are taken to include `growth`. */
+/** Throws if `growth` exceeds the quota. False if it does so only with others' reservations. */
 async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
   const metered = await usage(nowMs);
-  // Otherwise a tenant could fill the cluster through its recovery window.
+  // Count retained versions too, or a tenant could fill the cluster through its recovery window.
   const used = sumAmounts([metered, metered.kept]);
   if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
   if (metadataLoadOf(quota, metered) >= 1) throw metadataQuotaExceeded();

@@ -72,9 +72,8 @@ export async function commitVersion<Result>(
 }
 
 /**
- * Refuses a conditional write before its body is read (G-15), when its condition does not hold now.
- * `If-None-Match: *` needs only the permission to write. All other conditions compare with the
- * object, so they also need the permission to read it.
+ * Rejects a conditional write before its body is read (G-15), if the condition already fails. Every
+ * condition but `If-None-Match: *` reveals the object's ETag, and so needs read permission too.
  *
  * @throws S3Error PreconditionFailed, NoSuchKey, AccessDenied.
  */

@@ -19,10 +19,7 @@ interface Polynomial {
   readonly powers: readonly bigint[];
 }
 
-/**
- * A length in bytes is a safe integer, so it has at most 53 bits. The exponent is the length in
- * bits, which needs 3 bits more.
- */
+/** Precomputed powers of x: 53 for a safe-integer byte length, plus 3 to convert it to bits. */
 const POWERS_COUNT = 56;
 
 const POLYNOMIALS: Readonly<Record<CrcAlgorithm, Polynomial>> = {
@@ -36,7 +33,7 @@ export function isCrc(algorithm: ChecksumAlgorithm): algorithm is CrcAlgorithm {
 }
 
 export interface CrcPiece {
-  /** Big-endian. */
+  /** The piece's CRC, big-endian. */
   readonly crc: Uint8Array;
   readonly sizeBytes: number;
 }

@@ -5,7 +5,7 @@ import { sourceOf } from '../import-source';
 import type { Caller, ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
 
-/** Older metadata nodes do not know `mayReplaceUncopied`. */
+/** The first metadata apply version that understands `mayReplaceUncopied`. */
 const UNCOPIED_APPLY_VERSION = 28;
 
 /**

@@ -9,20 +9,20 @@ import type { ObjectLocation } from '../object-location';
 
 /** The source of the bytes of a new version or part. */
 export interface ContentSource {
-  /** Absent when only the end of the bytes tells it. */
+  /** The content length, if it is known in advance. */
   readonly sizeBytes?: number;
-  /** Set for a ciphertext from another region, which tells the digests of its plain bytes. */
-  readonly told?: Pick<StoredContent, 'etag' | 'checksum'>;
+  /** The plaintext ETag and checksum that another region declares for a ciphertext replica. */
+  readonly declared?: Pick<StoredContent, 'etag' | 'checksum'>;
   /** Writes the bytes to the data path. */
   readonly write: (
     dataPath: DataPath,
     options: Omit<WriteOptions, 'sizeBytes'>,
   ) => Promise<WrittenBody>;
-  /** Refuses written bytes that are not the bytes that the client meant, by an error. */
+  /** Verifies the written data's digests against the client's, and throws on a mismatch. */
   readonly check?: (digests: WrittenBody['digests']) => void | Promise<void>;
 }
 
-/** Bytes whose length is known in advance. */
+/** Wraps a byte source of known length as object content. */
 export function contentOf(bytes: ByteSource, sizeBytes: number): ContentSource {
   return {
     sizeBytes,
@@ -31,7 +31,7 @@ export function contentOf(bytes: ByteSource, sizeBytes: number): ContentSource {
 }
 
 export interface ContentOptions {
-  /** Null stores the bytes as they come. */
+  /** The key that encrypts the content. Null stores it unchanged. */
   readonly dataKey: DataKey | null;
   readonly partNumber?: number;
   readonly storageClass: string;
@@ -68,7 +68,7 @@ export async function storeContent(
       outagePolicy: outagePolicyOf(bucket),
       spread: spreadOf(storageClass),
       storageClass,
-      // The entry that ends an upload reads all its parts, and 10,000 inline ones have 80 MB.
+      // Never inline later parts: completion reads all parts, and 10,000 inline ones are 80 MB.
       isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
       // The ETag needs the MD5.
       digests: algorithm === null || algorithm === 'MD5' ? ['MD5'] : ['MD5', algorithm],
@@ -81,7 +81,7 @@ export async function storeContent(
     dataPath.discard(data.blobs);
     throw error;
   }
-  if (source.told !== undefined) return { data, sizeBytes, ...source.told };
+  if (source.declared !== undefined) return { data, sizeBytes, ...source.declared };
   const md5 = required(digests.get('MD5'), 'MD5 digest').toString('hex');
   const etag = dataKey?.etagOf(md5) ?? md5;
   if (algorithm === null) return { data, sizeBytes, etag, checksum: null };

@@ -19,9 +19,9 @@ import type { ContentSource } from './store-content';
 /** The content type of a version whose writer names none. */
 export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream';
 
-/** What a writer says about a new version or upload. */
+/** The attributes and encryption that a writer requests for a new version or upload. */
 export interface NewVersion extends KeyChoice {
-  /** A storage class of null leaves the choice to the bucket. */
+  /** The new version's attributes. A null storage class selects the bucket default. */
   readonly attributes: Omit<VersionAttributes, 'storageClass'> & {
     readonly storageClass: string | null;
   };
@@ -75,9 +75,9 @@ export async function storeVersion(
 }
 
 /**
- * Applies the rules of the bucket to a new version or upload: its storage class, its encryption,
- * and the copies that other regions must get. A replica asks for no copies. Nor does an imported
- * version, because a rule that copies back to its source would have it imported again, without end.
+ * Applies the bucket's storage class, encryption and replication rules to a new version or upload.
+ * Replicas are not replicated again. Nor are imported versions, because a rule that replicates back
+ * to the import source would loop.
  *
  * @throws as `createVersionKey`
  */

@@ -16,7 +16,7 @@ export interface PartIntent {
   readonly source: ContentSource;
   /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
-  /** The key of SSE-C. */
+  /** The SSE-C key that the client supplied, if any. */
   readonly customerKey: Buffer | null;
 }
 
@@ -35,7 +35,7 @@ export async function storePart(
   const { uploadId, storageClass } = upload;
   const { signal, notes } = caller;
   await refuseOverQuota(location, { bytes: source.sizeBytes ?? 0, versions: 0 }, context);
-  if (hasCiphertextParts(upload) !== (source.told !== undefined)) throw otherEncryption();
+  if (hasCiphertextParts(upload) !== (source.declared !== undefined)) throw otherEncryption();
   const dataKey = isCiphertext(upload)
     ? null
     : await openVersionKey(location, upload, customerKey, caller, context).catch(
@@ -74,7 +74,7 @@ function otherEncryption(): Error {
   );
 }
 
-/** True when each part of the upload comes with the digests of its plain bytes. */
+/** True if each part arrives as ciphertext, with its own declared plaintext digests. */
 function hasCiphertextParts(upload: UploadRecord): boolean {
   return isCiphertext(upload) && upload.whole?.streams === undefined;
 }
@@ -84,7 +84,7 @@ export function isCiphertext({ encryption }: UploadRecord): boolean {
   return encryption?.sourceBucketId !== undefined;
 }
 
-/** Removes an upload with its parts. False when it does not exist. @throws StoreError OVERLOADED */
+/** Aborts a multipart upload. False if it does not exist. @throws StoreError OVERLOADED */
 export async function abortUpload(
   { bucket, group, address }: ObjectLocation,
   uploadId: string,

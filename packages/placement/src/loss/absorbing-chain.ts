@@ -1,18 +1,18 @@
 import { addTo, assert, sumOf } from '@azimuth/common';
 
-/** A continuous-time Markov chain that reaches an end. State 0 is the start. */
+/** A continuous-time Markov chain with absorbing states. State 0 is the initial state. */
 export interface AbsorbingChain<Cause> {
   /** For each state, the rates to other states. */
   readonly rates: readonly ReadonlyMap<number, number>[];
-  /** For each state, the rates into the ends, by the name of the end. */
+  /** For each state, the transition rates into the absorbing states, by cause. */
   readonly endings: readonly ReadonlyMap<Cause, number>[];
 }
 
 /**
- * Solves the chain by the elimination of Grassmann, Taksar and Heyman (Operations Research 33,
- * 1985), extended by ends. It removes one state after the other and redirects the rates through it.
- * It never subtracts, so a result of 1e-25 is as exact as one of 0.1. Solving the linear equations
- * would lose such small results to cancellation.
+ * Solves the chain by Grassmann–Taksar–Heyman elimination (Operations Research 33, 1985), extended
+ * to absorbing states. It removes states one by one and redirects the rates through them. It never
+ * subtracts, so a result of 1e-25 is as exact as one of 0.1. Solving the linear equations would
+ * lose such small results to cancellation.
  */
 export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const rates = chain.rates.map((row) => new Map(row));
@@ -41,9 +41,9 @@ export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const ends = endings[0] as Map<Cause, number>;
   const weight = weights[0] as number;
   return {
-    /** Until the chain ends, in the time unit of the rates; infinite when it cannot end. */
+    /** Mean time to absorption, in the time unit of the rates; infinite if it cannot happen. */
     meanTime: weight / sumOf(ends.values()),
-    /** Ends for each unit of time. Their sum is 1 / `meanTime`. */
+    /** Absorptions per unit of time, by cause. Their sum is 1 / `meanTime`. */
     rateByCause: new Map([...ends].map(([cause, rate]) => [cause, rate / weight])),
   };
 }

@@ -5,10 +5,7 @@ import { binomial } from './loss-model';
 /** The parts of a cluster that serve one object. All zones are alike. */
 export interface ServiceLayout {
   readonly profile: { readonly k: number; readonly m: number };
-  /**
-   * For each zone with storage nodes; entries may be 0. If only one entry is not 0, the whole
-   * object is in that zone.
-   */
+  /** The object's shard count in each zone with storage nodes. Entries may be 0. */
   readonly shardsPerZone: readonly number[];
   readonly shardsPerNode: number;
   readonly nodesPerZone: number;
@@ -16,7 +13,7 @@ export interface ServiceLayout {
   readonly votersPerZone: readonly number[];
 }
 
-/** Fractions of time, and the duration of failovers. Outages of different zones are independent. */
+/** Downtime fractions and failover durations. Outages of different zones are independent. */
 export interface OutageRates {
   readonly nodeDown: number;
   readonly zoneDown: number;
@@ -64,22 +61,19 @@ export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) 
       );
   return {
     readsDown: reads + failovers * rates.readFailoverSeconds,
-    /** With the declared reduced profile during outages. */
+    /** Fraction of time without writes, for buckets that allow a reduced profile in outages. */
     writesDown: writes + failovers * rates.writeFailoverSeconds,
-    /** For buckets that refuse reduced writes. */
+    /** Fraction of time without writes, for buckets that require the full profile. */
     strictWritesDown: strict + failovers * rates.writeFailoverSeconds,
   };
 }
 
-/**
- * True when only one of several zones has shards. The object is then lost with this zone (class
- * ONEZONE_IA).
- */
+/** True when only one of several zones has the object's shards (class ONEZONE_IA). */
 export function isInOneZone({ shardsPerZone }: Pick<ServiceLayout, 'shardsPerZone'>): boolean {
   return shardsPerZone.length > 1 && shardsPerZone.filter((shards) => shards > 0).length === 1;
 }
 
-/** A node holds at most m shards. In a zone with a single node, its disks count separately. */
+/** True if `nodes` nodes can hold all shards: at most m each, unless the zone has one node. */
 function fitsInZone(
   { profile, nodesPerZone, disksPerNode }: ServiceLayout,
   nodes: number,
@@ -108,7 +102,7 @@ function zoneOutcomes(amounts: Chances, voters: number, rates: OutageRates): Out
   return outcomes;
 }
 
-/** Adds up the cases that fall short. One minus the other cases would lose small probabilities. */
+/** Probability that the zones supply less than `needed`. Summed directly, to avoid cancellation. */
 function missProbability(
   zones: readonly (readonly Outcome[])[],
   needed: { readonly voters: number; readonly amount: number },

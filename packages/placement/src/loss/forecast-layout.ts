@@ -39,9 +39,7 @@ export interface OperatingConditions {
   readonly scrubDays: number;
   /** Bytes of shards that the cluster rebuilds per second. */
   readonly repairBytesPerSecond: number;
-  /**
-   * Time until a disk, node or zone is replaced, when the other disks of the zone cannot take over.
-   */
+  /** Hours until a failed disk or node is replaced, when no other disks can take over. */
   readonly replaceHours: number;
   readonly zoneReplaceHours: number;
   /** Time until an outage counts as a loss. */
@@ -71,7 +69,7 @@ export function layoutProblem(profile: Profile, hardware: Hardware): LayoutProbl
   return null;
 }
 
-/** Pure. The profile must not have a {@link layoutProblem}. */
+/** Forecasts a profile's durability, availability and cost. Requires no {@link layoutProblem}. */
 export function forecastLayout(
   profile: Profile,
   hardware: Hardware,
@@ -98,7 +96,7 @@ export function profileInOneZone(normal: Profile, hardware: Hardware): Profile |
   );
 }
 
-/** Pure. Use a profile from {@link profileInOneZone}. */
+/** Like `forecastLayout`, for one-zone objects with a profile from {@link profileInOneZone}. */
 export function forecastInOneZone(
   profile: Profile,
   hardware: Hardware,
@@ -148,7 +146,7 @@ function forecastPlaced(
       { ...layout, nodesPerZone, disksPerNode, votersPerZone: spread(hardware.voters, zones) },
       outageRates(conditions, rates),
     ),
-    /** `zone` is null when no data is left to rebuild the zone from. */
+    /** Hours to repair a lost disk, node or zone. One-zone data cannot survive the last: null. */
     repairHours: isOneZone ? { ...repairHours, zone: null } : repairHours,
     /** True when a lost disk is rebuilt on other disks of its zone, and waits for no new one. */
     isSelfHealing,
@@ -156,20 +154,20 @@ function forecastPlaced(
   };
 }
 
-/** The least number of groups of a kind that a cluster opens. */
+/** Minimum number of placement groups of each kind in a cluster. */
 const GROUPS_MIN = 12;
 const HOURS_PER_YEAR = 365.25 * 24;
 const READ_FAILOVER_SECONDS = 5;
 const WRITE_FAILOVER_SECONDS = 10;
 
-function spread(count: number, places: number): number[] {
-  return Array.from({ length: places }, (_, place) =>
-    Math.max(0, Math.ceil((count - place) / places)),
+function spread(count: number, domains: number): number[] {
+  return Array.from({ length: domains }, (_, domain) =>
+    Math.max(0, Math.ceil((count - domain) / domains)),
   );
 }
 
-function evenly(places: number, each: number): number[] {
-  return Array.from({ length: places }, () => each);
+function evenly(domains: number, each: number): number[] {
+  return Array.from({ length: domains }, () => each);
 }
 
 function placedReplicas(
@@ -232,12 +230,11 @@ function forecastDurability(
   const layout = { ...placed, shardsPerZone: placed.shardsPerZone.filter((shards) => shards > 0) };
   const object = forecastLoss(layout, rates);
   const withoutZoneLoss = forecastLoss(layout, { ...rates, zoneLosses: 0 });
-  // If a zone holds enough shards, its loss destroys all groups in it at once. This counts as one
-  // event.
+  // A zone with more than m shards loses all its placement groups at once, as one event.
   const isLostWithZone = Math.max(...layout.shardsPerZone) > layout.profile.m;
   const [zoneLosses, single] = isLostWithZone ? [0, withoutZoneLoss] : [rates.zoneLosses, object];
   const group = forecastLoss(layout, { ...rates, zoneLosses, rot: 0 });
-  // Groups are lost as a whole. Bit rot adds losses of single objects.
+  // Disk failures lose entire placement groups. Silent corruption adds single-object losses.
   const byRot = Math.max(0, single.lossPerYear - group.lossPerYear);
   const byZone = isLostWithZone ? zones * rates.zoneLosses : 0;
   const causes = [...object.rateByCause]
@@ -248,7 +245,7 @@ function forecastDurability(
     /** Probability that a given object is lost within a year. */
     lossPerYear: object.lossPerYear,
     nines: -Math.log10(object.lossPerYear),
-    /** The same if a zone were never lost permanently. */
+    /** Annual loss probability of an object, assuming that no zone is ever lost permanently. */
     lossPerYearWithoutZoneLoss: withoutZoneLoss.lossPerYear,
     ninesWithoutZoneLoss: -Math.log10(withoutZoneLoss.lossPerYear),
     /** Probability that any object is lost within a year. */
@@ -300,13 +297,13 @@ function crossZoneTraffic(
   const lostDisksPerYear = disks * (conditions.diskAfr + conditions.nodeLossesPerYear);
   return {
     write,
-    /** Data shards come first. A read needs only one copy, and prefers that in its own zone. */
+    /** Cross-zone bytes per byte read. Reads use data shards, or a local replica if any. */
     read: k === 1 && !isOneZone ? Math.max(0, 1 - (k + m) / zones) : 1 - 1 / zones,
-    /** For a shard that is rebuilt from k others, fetched one by one. */
+    /** Cross-zone bytes per rebuilt byte when the k source shards are fetched individually. */
     rebuild: foreign,
-    /** The same when each zone sends one partial sum. */
+    /** Cross-zone bytes per rebuilt byte when each zone sends one partial sum. */
     rebuildWithPartialSums: zonesNeeded,
-    /** Expected bytes in a year for failed disks and nodes, with partial sums. */
+    /** Expected cross-zone bytes per year to rebuild failed disks and nodes with partial sums. */
     rebuildBytesPerYear: lostDisksPerYear * diskBytes * fill * zonesNeeded,
   };
 }

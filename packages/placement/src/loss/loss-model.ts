@@ -18,19 +18,19 @@ export interface ObjectLayout {
  * limits of these numbers, see docs/durability-model.md.
  */
 export interface LossRates {
-  /** Permanent failures of one disk. */
+  /** Permanent failures per disk and year. */
   readonly diskFailures: number;
-  /** Losses of one node with all its disks. */
+  /** Losses of a node with all its disks, per node and year. */
   readonly nodeLosses: number;
-  /** Losses of one zone with everything in it. */
+  /** Permanent losses per zone and year. */
   readonly zoneLosses: number;
-  /** Outages of one zone. After an outage, each disk comes back or is lost. */
+  /** Outages per zone and year. After an outage, each disk either returns or is lost. */
   readonly zoneOutages: number;
   /** Probability that a disk does not come back from an outage of its zone. */
   readonly lostInOutage: number;
-  /** Rate at which a page of one shard of the object becomes corrupt without notice. */
+  /** Silent page corruptions (bit rot) per shard of the object and year. */
   readonly rot: number;
-  /** Rebuilds of one shard of a group: 1 / mean time. A group rebuilds one shard at a time. */
+  /** Shard rebuilds per year (1 / mean time). A placement group rebuilds one at a time. */
   readonly repairs: number;
   /** Rebuilds of a whole lost zone, in other zones or in a new one: 1 / mean time. */
   readonly zoneRebuilds: number;
@@ -38,19 +38,16 @@ export interface LossRates {
   readonly rotRepairs: number;
 }
 
-/**
- * The cause of a loss. `zone loss` means that a lost zone was part of it, `rot` that a corrupt page
- * was.
- */
+/** The cause of a loss. `zone loss` involves a lost zone, and `rot` a silently corrupt page. */
 export type LossCause = 'disks' | 'zone outage' | 'rot' | 'zone loss' | 'zone loss and rot';
 
 const STATES_MAX = 4_000;
 
 /**
- * Computes the probability that an object is lost or, without rot, a whole placement group. Similar
- * zones are interchangeable. A state is therefore the sorted list of zones, each with its lost
- * shards, its corrupt shards, and whether the whole zone is gone. The object is lost when more than
- * m of its n shards are bad. `rateByCause` has losses per year, and `lossPerYear` is a probability.
+ * Computes the loss probability of an object or, with no corruption rate, of a placement group.
+ * Similar zones are interchangeable, so a Markov state is the sorted list of zones, each with its
+ * lost and corrupt shards, and whether it is gone. The object is lost when more than m shards are
+ * bad. `rateByCause` has losses per year, and `lossPerYear` is a probability.
  *
  * @throws StoreError INVALID_ARGUMENT for a layout with too many states.
  */
@@ -63,8 +60,8 @@ export function forecastLoss(layout: ObjectLayout, rates: LossRates) {
 interface ZoneState {
   readonly shards: number;
   readonly lost: number;
-  readonly rotten: number;
-  /** True when the whole zone is lost and must be rebuilt as a whole. */
+  readonly corrupt: number;
+  /** True when the entire zone is lost and must be rebuilt as one unit. */
   readonly isGone: boolean;
 }
 
@@ -83,7 +80,7 @@ function lossChain(
   const start = layout.shardsPerZone.map((shards) => ({
     shards,
     lost: 0,
-    rotten: 0,
+    corrupt: 0,
     isGone: false,
   }));
   const states: GroupState[] = [start];
@@ -125,7 +122,7 @@ function* transitions(
       yield { rate: rates.zoneRebuilds, to: state.with(index, rebuilt), event: 'repair' };
       continue;
     }
-    const gone = { ...zone, lost: zone.shards, rotten: 0, isGone: true };
+    const gone = { ...zone, lost: zone.shards, corrupt: 0, isGone: true };
     yield { rate: rates.zoneLosses, to: state.with(index, gone), event: 'zone' };
     for (const [rate, to, event] of zoneTransitions(zone, shardsPerNode, rates)) {
       yield { rate, to: state.with(index, to), event };
@@ -158,38 +155,38 @@ function* zoneTransitions(
   shardsPerNode: number,
   rates: LossRates,
 ): Generator<ZoneTransition> {
-  const { shards, lost, rotten } = zone;
-  const whole = shards - lost - rotten;
-  yield [rates.diskFailures * whole, withLost(zone, 1, 0), 'disk'];
-  yield [rates.diskFailures * rotten, withLost(zone, 0, 1), 'disk'];
+  const { shards, lost, corrupt } = zone;
+  const intact = shards - lost - corrupt;
+  yield [rates.diskFailures * intact, withLost(zone, 1, 0), 'disk'];
+  yield [rates.diskFailures * corrupt, withLost(zone, 0, 1), 'disk'];
   // A lost node takes up to `shardsPerNode` shards with it. The model removes good shards first,
   // which is the worse case.
-  const nodes = Math.ceil((whole + rotten) / shardsPerNode);
-  const fromWhole = Math.min(shardsPerNode, whole);
-  const fromRotten = Math.min(shardsPerNode - fromWhole, rotten);
-  const ofWhole = whole + rotten === 0 ? 0 : whole / (whole + rotten);
+  const nodes = Math.ceil((intact + corrupt) / shardsPerNode);
+  const fromIntact = Math.min(shardsPerNode, intact);
+  const fromCorrupt = Math.min(shardsPerNode - fromIntact, corrupt);
+  const ofIntact = intact + corrupt === 0 ? 0 : intact / (intact + corrupt);
   if (shardsPerNode === 1) {
-    yield [rates.nodeLosses * nodes * ofWhole, withLost(zone, 1, 0), 'disk'];
-    yield [rates.nodeLosses * nodes * (1 - ofWhole), withLost(zone, 0, 1), 'disk'];
+    yield [rates.nodeLosses * nodes * ofIntact, withLost(zone, 1, 0), 'disk'];
+    yield [rates.nodeLosses * nodes * (1 - ofIntact), withLost(zone, 0, 1), 'disk'];
   } else {
-    yield [rates.nodeLosses * nodes, withLost(zone, fromWhole, fromRotten), 'disk'];
+    yield [rates.nodeLosses * nodes, withLost(zone, fromIntact, fromCorrupt), 'disk'];
   }
-  for (let a = 0; a <= whole; a += 1) {
-    for (let b = a === 0 ? 1 : 0; b <= rotten; b += 1) {
+  for (let a = 0; a <= intact; a += 1) {
+    for (let b = a === 0 ? 1 : 0; b <= corrupt; b += 1) {
       const chance =
-        binomial(whole, a, rates.lostInOutage) * binomial(rotten, b, rates.lostInOutage);
+        binomial(intact, a, rates.lostInOutage) * binomial(corrupt, b, rates.lostInOutage);
       yield [rates.zoneOutages * chance, withLost(zone, a, b), 'outage'];
     }
   }
-  yield [rates.rot * whole, { ...zone, rotten: rotten + 1 }, 'rot'];
-  yield [rates.rotRepairs * rotten, { ...zone, rotten: rotten - 1 }, 'repair'];
+  yield [rates.rot * intact, { ...zone, corrupt: corrupt + 1 }, 'rot'];
+  yield [rates.rotRepairs * corrupt, { ...zone, corrupt: corrupt - 1 }, 'repair'];
 }
 
-function withLost(zone: ZoneState, fromWhole: number, fromRotten: number): ZoneState {
+function withLost(zone: ZoneState, fromIntact: number, fromCorrupt: number): ZoneState {
   return {
     ...zone,
-    lost: zone.lost + fromWhole + fromRotten,
-    rotten: zone.rotten - fromRotten,
+    lost: zone.lost + fromIntact + fromCorrupt,
+    corrupt: zone.corrupt - fromCorrupt,
   };
 }
 
@@ -201,12 +198,12 @@ export function binomial(trials: number, count: number, chance: number): number 
 }
 
 function badShards(state: GroupState): number {
-  return state.reduce((sum, { lost, rotten }) => sum + lost + rotten, 0);
+  return state.reduce((sum, { lost, corrupt }) => sum + lost + corrupt, 0);
 }
 
 function causeOf(state: GroupState, event: Transition['event']): LossCause {
   const isZone = event === 'zone' || state.some(({ isGone }) => isGone);
-  const isRot = event === 'rot' || state.some(({ rotten }) => rotten > 0);
+  const isRot = event === 'rot' || state.some(({ corrupt }) => corrupt > 0);
   if (isZone) return isRot ? 'zone loss and rot' : 'zone loss';
   if (isRot) return 'rot';
   return event === 'outage' ? 'zone outage' : 'disks';
@@ -214,7 +211,7 @@ function causeOf(state: GroupState, event: Transition['event']): LossCause {
 
 function keyOf(state: GroupState): string {
   return state
-    .map(({ shards, lost, rotten, isGone }) => `${shards}:${isGone ? 'gone' : lost}:${rotten}`)
+    .map(({ shards, lost, corrupt, isGone }) => `${shards}:${isGone ? 'gone' : lost}:${corrupt}`)
     .sort()
     .join(' ');
 }

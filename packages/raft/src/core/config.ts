@@ -10,8 +10,8 @@ export interface RaftConfig {
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
   /**
-   * Most unanswered AppendEntries to one follower. Two are enough to keep its disk busy. New
-   * proposals wait meanwhile and form a batch that costs one sync. So batches grow with the load.
+   * Maximum unacknowledged AppendEntries per follower. Two keep its disk busy. New proposals
+   * meanwhile form a batch that costs one sync, so batches grow with the load.
    */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;

@@ -15,7 +15,7 @@ interface Known {
  * class follows every change of the log, and nothing else may set a node's configuration.
  */
 export class ConfigurationLog {
-  /** Ascending by index. The first is the configuration at the start of the log. */
+  /** The log's configurations, ascending by index. The first is in force at the log's start. */
   #known: Known[];
 
   constructor(index: LogIndex, configuration: Configuration) {
@@ -26,15 +26,12 @@ export class ConfigurationLog {
     return this.#last().configuration;
   }
 
-  /**
-   * The index of the current configuration's entry. The start of the log when there is no such
-   * entry.
-   */
+  /** Log index of the current configuration's entry, or the log's start if it has none. */
   get currentIndex(): LogIndex {
     return this.#last().index;
   }
 
-  /** The configuration once the entry at `index` was in the log. */
+  /** Returns the configuration in force at log index `index`. */
   at(index: LogIndex): Configuration {
     const found = this.#known.findLast((known) => known.index <= index);
     assert(found !== undefined, 'the configuration is compacted away');
@@ -51,13 +48,13 @@ export class ConfigurationLog {
     this.#known = this.#known.filter((known, at) => at === 0 || known.index < index);
   }
 
-  /** The log now starts after `index`. */
+  /** Drops the configurations that were superseded at or before the compaction point `index`. */
   compactTo(index: LogIndex): void {
     const base = this.#known.findLastIndex((known) => known.index <= index);
     if (base > 0) this.#known = this.#known.slice(base);
   }
 
-  /** A snapshot has replaced the log. */
+  /** Resets to the configuration of a snapshot that has replaced the log. */
   restore(index: LogIndex, configuration: Configuration): void {
     this.#known = [{ index, configuration }];
   }

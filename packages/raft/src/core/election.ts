@@ -116,10 +116,8 @@ export function hasLiveLeader(state: RaftState): boolean {
 }
 
 /**
- * The leader's id, as far as this node may tell others. Null when the node does not know the
- * leader.
- * A damaged node or a learner may not campaign, so it keeps the id of a dead leader until it hears
- * from a new one. Without this check it would send clients to the dead leader.
+ * Returns the leader to redirect clients to; null unless it was heard from recently. A damaged node
+ * or a learner never campaigns, so it keeps a dead leader's id until it hears from a new one.
  */
 export function leaderToName(state: RaftState): NodeId | null {
   return state.role === 'leader' || hasLiveLeader(state) ? state.leaderId : null;
@@ -127,7 +125,7 @@ export function leaderToName(state: RaftState): NodeId | null {
 
 /** CheckQuorum (thesis, 6.2): a leader that has lost contact with its quorum steps down. */
 export function checkQuorum(state: RaftState): void {
-  // A rejoining node answers but counts in no quorum. If it counted here, this node could continue
+  // A rejoining node responds but counts in no quorum. If it counted here, this node could continue
   // to lead without being able to commit.
   const isActive = (id: NodeId): boolean =>
     id === state.id || (state.progress.get(id)?.isRecentlyActive === true && isCounted(state, id));

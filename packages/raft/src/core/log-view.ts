@@ -66,7 +66,7 @@ export class LogView {
     return this.#configurations.currentIndex;
   }
 
-  /** The configuration once the entry at `index` was in the log. */
+  /** Returns the configuration in force at log index `index`. */
   configurationAt(index: LogIndex): Configuration {
     return this.#configurations.at(index);
   }
@@ -102,7 +102,7 @@ export class LogView {
     return this.#pendingSnapshot;
   }
 
-  /** Null when the entry is compacted away or does not exist. */
+  /** Returns an entry's term; null if the entry is compacted away or does not exist. */
   term(index: LogIndex): Term | null {
     if (index >= this.#unstableFrom)
       return this.#unstable[index - this.#unstableFrom]?.term ?? null;
@@ -112,10 +112,7 @@ export class LogView {
     return this.#storage.term(index);
   }
 
-  /**
-   * Paper, section 5.4.1: the log with the later last term is newer. With equal terms, the longer
-   * log is.
-   */
+  /** True if a candidate's log is at least as up-to-date as ours (paper, section 5.4.1). */
   isUpToDate(lastLogTerm: Term, lastLogIndex: LogIndex): boolean {
     const own = { term: this.lastTerm, index: this.lastIndex };
     return isAtLeast({ term: lastLogTerm, index: lastLogIndex }, own);
@@ -213,10 +210,7 @@ export class LogView {
     this.#unstableFrom = to + 1;
   }
 
-  /**
-   * The snapshot at `index` is durable in the storage. Ignored when another snapshot has replaced
-   * it.
-   */
+  /** Marks the snapshot at `index` as durable, unless another one has replaced it. */
   snapshotWritten(index: LogIndex): void {
     if (this.#pendingSnapshot?.index === index) this.#pendingSnapshot = null;
   }

@@ -4,16 +4,13 @@ import type { NodeId } from './message';
 import type { Configuration } from './quorum';
 import { votersOf } from './quorum';
 
-/** The members that a change leads to. */
+/** The voters and learners that a membership change should end with. */
 export interface MembershipTarget {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
 }
 
-/**
- * A configuration outside a joint phase. One without voters belongs to a node that has not joined
- * yet.
- */
+/** Builds a non-joint configuration. A node that has not joined yet has one without voters. */
 export function staticConfiguration(
   voters: readonly NodeId[],
   learners: readonly NodeId[] = [],

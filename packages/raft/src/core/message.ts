@@ -10,10 +10,7 @@ export interface LogPosition {
   readonly index: LogIndex;
 }
 
-/**
- * The members of a group, as stored and sent. The lists are sorted, so equal configurations have
- * equal bytes.
- */
+/** A Raft group's members as stored and sent. Sorted, so equal configurations have equal bytes. */
 export interface ConfigurationRecord {
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[] | null;
@@ -37,9 +34,7 @@ export interface VoteRequest extends Envelope {
   readonly type: 'PreVote' | 'RequestVote';
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /**
-   * True when the leader itself asked for this election. Voters then answer while it is alive.
-   */
+  /** True if the leader requested this election. Voters then respond although it is alive. */
   readonly leadershipTransfer: boolean;
 }
 
@@ -68,15 +63,9 @@ export interface AppendEntriesResponse extends Envelope {
   readonly prevLogIndex: LogIndex;
   readonly conflictIndex: LogIndex;
   readonly conflictTerm: Term;
-  /**
-   * The follower lost entries that it had acknowledged. The leader must forget its old
-   * `matchIndex`.
-   */
+  /** True if the follower lost acknowledged entries. The leader must reset its `matchIndex`. */
   readonly logDamaged: boolean;
-  /**
-   * Not 0: the follower lost its disk and counts in no quorum. The number identifies this start of
-   * the follower.
-   */
+  /** Non-zero while the follower rejoins after disk loss, outside quorums. Unique per startup. */
   readonly rejoinNonce: number;
 }
 
@@ -89,20 +78,18 @@ export interface Heartbeat extends Envelope {
   readonly lastLogIndex: LogIndex;
   /** The latest ReadIndex round. The response repeats this number. */
   readonly readContext: number;
-  /**
-   * Not 0: the leader readmits the follower that started with this number. See `readmission.ts`.
-   */
+  /** If non-zero, readmits the rejoining follower that sent this nonce. See `readmission.ts`. */
   readonly rejoinNonce: number;
 }
 
 export interface HeartbeatResponse extends Envelope {
   readonly type: 'HeartbeatResponse';
   readonly readContext: number;
-  /** As in {@link AppendEntriesResponse}. */
+  /** Non-zero while the follower rejoins after disk loss. See `readmission.ts`. */
   readonly rejoinNonce: number;
-  /** How little room the follower has for its log. 0: enough room. */
+  /** The follower's disk pressure: 0 is ample free space, and higher is worse. */
   readonly shortage: number;
-  /** Committed entries that it has not applied yet. As a leader, it would serve only after them. */
+  /** Committed entries that the follower has not applied. They would delay it as a new leader. */
   readonly applyLag: number;
 }
 

@@ -18,27 +18,22 @@ interface Inflight {
 export class Progress {
   readonly #config: RaftConfig;
   state: ProgressState = 'probe';
-  /**
-   * Entries up to here are known to be durable on the follower. Never set this to a guess (pitfall
-   * 13).
-   */
+  /** The highest index known to be durable on the follower. Never a guess (pitfall 13). */
   matchIndex: LogIndex = 0;
   nextIndex: LogIndex;
   /** The follower was heard from in this CheckQuorum round. */
   isRecentlyActive = false;
   /** The follower was heard from in the previous CheckQuorum round. */
   wasRecentlyActive = false;
-  /** How little room the follower has for its log, by its last report. 0: enough room. */
+  /** The follower's last reported disk pressure: 0 is ample free space, and higher is worse. */
   shortage = 0;
-  /** By its last report. See `HeartbeatResponse`. */
+  /** The follower's last reported number of committed but unapplied entries. */
   applyLag = 0;
   /** In state `snapshot`: the last index of the snapshot that is being sent. */
   snapshotIndex: LogIndex = 0;
-  /**
-   * Identifies the start of a follower that rejoined. 0: it did not rejoin. See `readmission.ts`.
-   */
+  /** The nonce of a follower that rejoined after disk loss, else 0. See `readmission.ts`. */
   rejoinNonce = 0;
-  /** The rejoined follower counts once everything up to this index is committed without it. */
+  /** A rejoined follower counts in quorums once the others have committed up to this index. */
   readmitIndex: LogIndex = 0;
   #isProbeSent = false;
   #inflight: Inflight[] = [];
@@ -93,10 +88,7 @@ export class Progress {
     return isNew;
   }
 
-  /**
-   * Handles a refusal of the entry after `rejectedIndex`. Returns false when the refusal is
-   * outdated.
-   */
+  /** Handles a rejected append after `rejectedIndex`. Returns false if the rejection is stale. */
   rejected(rejectedIndex: LogIndex, lastPossibleMatch: LogIndex): boolean {
     if (this.state === 'snapshot') return false;
     // The follower acknowledged this entry before. So this is an old message, or the follower lost
@@ -113,20 +105,14 @@ export class Progress {
     return true;
   }
 
-  /**
-   * The follower lost entries that it had acknowledged. Start again without any knowledge of its
-   * log (pitfall 9).
-   */
+  /** Resets the progress of a follower that lost acknowledged entries (pitfall 9). */
   forget(lastPossibleMatch: LogIndex): void {
     this.matchIndex = 0;
     this.becomeProbe();
     this.nextIndex = lastPossibleMatch + 1;
   }
 
-  /**
-   * The follower sent a sign of life. Allow one more message, because a lost message must not stop
-   * replication for good.
-   */
+  /** Records a heartbeat response. Allows one more append, so lost ones cannot stall forever. */
   heard(): void {
     this.isRecentlyActive = true;
     this.#isProbeSent = false;

@@ -67,7 +67,7 @@ export function isQuorum(
   return voteOutcome(configuration, votes) === 'won';
 }
 
-/** The voters of both sets. */
+/** Returns all voters, including the outgoing ones during joint consensus. */
 export function votersOf(configuration: Configuration): ReadonlySet<NodeId> {
   if (configuration.outgoing === null) return configuration.voters;
   return new Set([...configuration.voters, ...configuration.outgoing]);

@@ -58,7 +58,7 @@ export interface RaftNodeOptions {
 export interface RaftStatus {
   readonly role: Role;
   readonly term: Term;
-  /** See `leaderToName`. */
+  /** The leader to redirect clients to; null unless it was heard from recently. */
   readonly leader: NodeId | null;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
@@ -146,7 +146,7 @@ export class RaftNode {
     return leaderToName(this.#state);
   }
 
-  /** Null when the entry is compacted away or does not exist. */
+  /** Returns an entry's term; null if the entry is compacted away or does not exist. */
   termOf(index: LogIndex): Term | null {
     return this.#state.log.term(index);
   }
@@ -155,7 +155,7 @@ export class RaftNode {
     step(this.#state, message);
   }
 
-  /** The driver calls this once per tick. */
+  /** Advances the election and heartbeat timers by one tick. */
   tick(): void {
     const state = this.#state;
     state.electionElapsedTicks += 1;
@@ -172,7 +172,7 @@ export class RaftNode {
     }
     if (state.electionElapsedTicks >= state.config.electionTimeoutTicksMin) {
       state.electionElapsedTicks = 0;
-      // The transfer has taken too long, so it has failed. Accept proposals again.
+      // Abort any leadership transfer after one election timeout, and accept proposals again.
       state.leadTransferee = null;
       checkQuorum(state);
       if (this.role !== 'leader') return;
@@ -199,8 +199,9 @@ export class RaftNode {
   }
 
   /**
-   * Gives up this node's pre-vote if `rival` asks for one too and may win. Otherwise each would grant
-   * the other's pre-vote, and they would split the votes. It is as if the answers had been lost.
+   * Gives up this node's pre-vote if `rival` asks for one too and may win. Otherwise each would
+   * grant the other's pre-vote, and they would split the votes. It is as if the responses had been
+   * lost.
    */
   yieldTo(rival: VoteRequest): void {
     const state = this.#state;
@@ -239,8 +240,8 @@ export class RaftNode {
   }
 
   /**
-   * True when a leader has another entry in the place of a committed one. Raft rules that out
-   * (Leader Completeness), unless a voter has forgotten entries.
+   * True if a leader's message conflicts with a committed entry. Raft rules that out (Leader
+   * Completeness), unless a voter has lost entries.
    *
    * @param committed an entry that was committed before this node started
    */
@@ -255,7 +256,7 @@ export class RaftNode {
     return differs({ index, term }) || entries.some(differs);
   }
 
-  /** What another node needs to set its vote floor. */
+  /** Returns the last and the committed log position, from which peers compute vote floors. */
   logEnds(): { last: LogPosition; committed: LogPosition; canLead: boolean } {
     const { log } = this.#state;
     return {
@@ -265,20 +266,17 @@ export class RaftNode {
     };
   }
 
-  /** Records how little room this node has for its log. The node reports it to the leader. */
+  /** Records the local disk pressure (0 for none), which heartbeat responses report. */
   noteShortage(shortage: number): void {
     this.#state.shortage = shortage;
   }
 
-  /** On the leader: see `quorumShortage`. On other nodes: the node's own shortage. */
+  /** The disk pressure of a quorum (`quorumShortage`) on the leader; the local one elsewhere. */
   get shortage(): number {
     return this.role === 'leader' ? quorumShortage(this.#state) : this.#state.shortage;
   }
 
-  /**
-   * Begins a change of membership. Returns the index of its log entry, or the reason for a refusal.
-   * See `beginChange`.
-   */
+  /** Begins a membership change. Returns its log index or a refusal. See `beginChange`. */
   changeMembership(target: MembershipTarget): LogIndex | MembershipRefusal {
     return beginChange(this.#state, target);
   }
@@ -316,9 +314,7 @@ export class RaftNode {
     };
   }
 
-  /**
-   * The configuration once the entry at `index` was in the log. That entry must not be compacted.
-   */
+  /** Returns the configuration in force at `index`, which must not be compacted away. */
   configurationAt(index: LogIndex): ConfigurationRecord {
     return configurationRecord(this.#state.log.configurationAt(index));
   }
@@ -348,7 +344,7 @@ export class RaftNode {
     return null;
   }
 
-  /** The driver's snapshot stream to `to` has ended. */
+  /** Reports that the snapshot transfer to follower `to` has succeeded or failed. */
   reportSnapshot(to: NodeId, isAccepted: boolean): void {
     snapshotReported(this.#state, to, isAccepted);
   }
@@ -394,7 +390,7 @@ export class RaftNode {
     };
   }
 
-  /** The driver calls this once the result of the last {@link ready} is durable. */
+  /** Reports that the last {@link ready} batch is durable, which may advance the commit index. */
   advance(): void {
     const done = this.#readyInProgress;
     assert(done !== null, 'ready() was not called');

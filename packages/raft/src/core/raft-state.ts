@@ -30,20 +30,17 @@ export interface RaftState {
 
   currentTerm: Term;
   votedFor: NodeId | null;
-  /** See {@link HardState}. 0: the log is complete. */
+  /** The index to which a damaged log must be restored before the node votes; 0 if intact. */
   repairIndex: LogIndex;
   /** The term of the leader that last set `repairIndex`. 0: no leader has set it yet. */
   repairTerm: Term;
   /** This log matches the current leader's log up to this index. 0: unknown. */
   agreedIndex: LogIndex;
-  /**
-   * Identifies this start of a node that lost its disk, until a leader readmits the node. 0: the
-   * node did not lose its disk, or is readmitted.
-   */
+  /** Random per startup while the node awaits readmission after disk loss; otherwise 0. */
   rejoinNonce: number;
-  /** How little room this node has for its log. 0: enough room. The driver sets it. */
+  /** Local disk pressure, set by the driver: 0 is ample free space, and higher is worse. */
   shortage: number;
-  /** The driver sets it after a start. */
+  /** The minimum log position that a candidate needs for our vote. Set by the driver at startup. */
   voteFloor: LogPosition;
 
   role: Role;
@@ -53,7 +50,7 @@ export interface RaftState {
   randomizedElectionTimeoutTicks: number;
   readonly votes: Map<NodeId, boolean>;
 
-  /** Leader only, like the fields below it up to `readQuorum`. */
+  /** Replication progress of each member. Leader only, like all fields down to `readQuorum`. */
   readonly progress: Map<NodeId, Progress>;
   leadTransferee: NodeId | null;
   /** Index of the no-op of this term. */
@@ -69,7 +66,7 @@ export interface RaftState {
   lastApplied: LogIndex;
 }
 
-/** Large enough that two starts of a node practically never get the same number. */
+/** Range of rejoin nonces. Two startups of a node practically never draw the same one. */
 const REJOIN_NONCE_MAX = 2 ** 47;
 
 export interface RaftStateOptions {
@@ -127,10 +124,7 @@ export function isDamaged(state: RaftState): boolean {
   return state.repairIndex > 0;
 }
 
-/**
- * True when the node may campaign: it is a voter, its log is complete, and no snapshot is replacing
- * the log.
- */
+/** True if the node could lead: it is a voter with an intact log and no pending snapshot. */
 export function isPromotable(state: RaftState): boolean {
   return isVoterForNow(state) && !isDamaged(state) && state.log.pendingSnapshot === null;
 }
@@ -142,9 +136,9 @@ export function mayCampaign(state: RaftState): boolean {
 }
 
 /**
- * Also true for a voter whose removal is in its log but not known to be committed. The remaining
- * voters may lack that entry and need this node's vote, so perhaps only this node can win. It does
- * not count its own vote (thesis, 4.2.2).
+ * True for a voter, including one whose removal is logged but not known to be committed. The
+ * remaining voters may lack that entry and need this node's vote, so perhaps only this node can
+ * win. It does not count its own vote (thesis, 4.2.2).
  */
 function isVoterForNow({ id, log, configuration }: RaftState): boolean {
   if (isVoter(configuration, id)) return true;

@@ -23,16 +23,16 @@ export function startRead(state: RaftState): number | ReadRefusal {
     confirmedBy: new Set([state.id]),
   });
   confirmReads(state);
-  if (state.pendingReads.length > 0) askForConfirmation(state);
+  if (state.pendingReads.length > 0) requestConfirmation(state);
   return context;
 }
 
 /**
  * Sends heartbeats to the voters that confirmed the last round first. A quorum is enough, and every
- * answer costs a wakeup on both sides. If one of them is silent now, the next regular heartbeat
- * asks all members. The first voters to answer then become the new read quorum.
+ * response costs a wakeup on both sides. If one of them is unresponsive now, the next regular
+ * heartbeat asks all members. The first voters to respond then become the new read quorum.
  */
-function askForConfirmation(state: RaftState): void {
+function requestConfirmation(state: RaftState): void {
   const { configuration, id: self, readQuorum } = state;
   if (isQuorum(configuration, (id) => id === self || readQuorum.includes(id))) {
     for (const id of readQuorum) sendHeartbeat(state, id);
@@ -42,8 +42,8 @@ function askForConfirmation(state: RaftState): void {
 }
 
 /**
- * A response to round c was sent after round c began. So it confirms the leadership for the reads
- * of round c and earlier rounds, and not for later reads (pitfall 4).
+ * Counts a heartbeat response towards the ReadIndex rounds up to its `readContext`. It may predate
+ * later rounds, and so cannot confirm those (pitfall 4).
  */
 export function confirmLeadership(state: RaftState, response: HeartbeatResponse): void {
   if (state.pendingReads.length === 0 || !isCounted(state, response.from)) return;

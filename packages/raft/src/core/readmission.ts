@@ -21,7 +21,7 @@ import { appendAsLeader, broadcastAppend } from './replication';
  * and is repaired like a node that only lost its log. It votes again once it has all entries that
  * this leader had.
  *
- * The nonce identifies one start of the follower, so messages to or about an earlier start do not
+ * The nonce identifies one start of the follower, so messages to or about an earlier startup do not
  * count.
  */
 export function beginReadmission(

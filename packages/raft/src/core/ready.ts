@@ -26,7 +26,7 @@ export const INITIAL_HARD_STATE: HardState = {
 export interface SnapshotMark {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The configuration once the entry at `index` was in the log. */
+  /** The configuration in force at the snapshot's last index. */
   readonly configuration: ConfigurationRecord;
 }
 
@@ -41,18 +41,15 @@ export interface SnapshotMark {
  */
 export interface Ready {
   readonly hardState: HardState | null;
-  /** They replace all log entries from the index of the first one on. */
+  /** Entries to persist. They replace the log from the first one's index on. */
   readonly entries: readonly Entry[];
-  /**
-   * The log now starts after this snapshot, whose bytes are already durable. Older entries are
-   * void.
-   */
+  /** An already durable snapshot after which the log now starts. It voids older entries. */
   readonly snapshot: SnapshotMark | null;
   readonly messages: readonly Message[];
   readonly messagesAfterSync: readonly Message[];
 }
 
-/** A read that a quorum confirmed. Answer it once `lastApplied` has reached `index`. */
+/** A read that a quorum confirmed. Serve it once `lastApplied` has reached `index`. */
 export interface ReadState {
   readonly context: number;
   readonly index: LogIndex;

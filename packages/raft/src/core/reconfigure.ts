@@ -137,9 +137,9 @@ export function settleConfiguration(state: RaftState): void {
  * 4.2.2).
  */
 function stepDown(state: RaftState): void {
-  const heirs = [...state.progress].filter(([id]) => isVoter(state.configuration, id));
-  const heir = heirs.sort(([, a], [, b]) => b.matchIndex - a.matchIndex)[0]?.[0];
+  const successors = [...state.progress].filter(([id]) => isVoter(state.configuration, id));
+  const successor = successors.sort(([, a], [, b]) => b.matchIndex - a.matchIndex)[0]?.[0];
   broadcastHeartbeat(state);
-  if (heir !== undefined) sendTimeoutNow(state, heir);
+  if (successor !== undefined) sendTimeoutNow(state, successor);
   becomeFollower(state, state.currentTerm, null);
 }

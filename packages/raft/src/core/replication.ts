@@ -17,10 +17,7 @@ import { isDamaged } from './raft-state';
 /** Why a proposal was refused. */
 export type ProposalRefusal = 'not-leader' | 'transferring' | 'overloaded';
 
-/**
- * Leader: appends one entry for each item of `data`, in the current term. Returns the index of the
- * first.
- */
+/** Leader: appends one entry per item of `data` in the current term. Returns the first index. */
 export function appendAsLeader(state: RaftState, data: readonly Uint8Array[]): LogIndex {
   assert(state.role === 'leader');
   const first = state.log.lastIndex + 1;
@@ -107,7 +104,7 @@ export function sendAppend(state: RaftState, to: NodeId, progress: Progress): bo
 }
 
 function sendSnapshot(state: RaftState, to: NodeId, progress: Progress): boolean {
-  // A snapshot is expensive, and a silent follower would not receive it anyway.
+  // A snapshot is expensive, and an unresponsive follower would not receive it anyway.
   if (!progress.isRecentlyActive) return false;
   const { snapshotIndex, snapshotTerm } = state.log;
   assert(snapshotIndex > 0, 'there is neither a log entry nor a snapshot');
@@ -157,8 +154,8 @@ export function isAlive(state: RaftState, id: NodeId): boolean {
 }
 
 /**
- * Leader: the smallest shortage that a quorum of live members does not exceed. An entry must not be
- * appended when a majority has no room for it. A shortage on a minority is no reason to refuse.
+ * Leader: returns the lowest disk pressure that a quorum of live members does not exceed. Proposals
+ * are refused when a majority lacks free space, but not when only a minority does.
  */
 export function quorumShortage(state: RaftState): number {
   const { id: self, progress, configuration } = state;
@@ -166,11 +163,11 @@ export function quorumShortage(state: RaftState): number {
   const worst = Math.max(state.shortage, ...shortages);
   // A newly elected leader has not heard from every member yet, so it may not know a shortage.
   if (worst === 0) return 0;
-  const room = quorumIndex(configuration, (id) => {
+  const headroom = quorumIndex(configuration, (id) => {
     if (id === self) return worst - state.shortage;
     return isAlive(state, id) ? worst - (progress.get(id)?.shortage ?? 0) : 0;
   });
-  return worst - room;
+  return worst - headroom;
 }
 
 /**
@@ -185,8 +182,7 @@ export function advanceCommit(state: RaftState): void {
   );
   if (index <= log.commitIndex || index > log.lastIndex) return;
   if (log.term(index) !== state.currentTerm) return;
-  // Only entries of this term are counted in `uncommittedBytes`, and all of them are still in the
-  // log.
+  // `uncommittedBytes` counts only this term's entries, all of which are still in the log.
   for (let at = Math.max(log.commitIndex + 1, state.termStartIndex); at <= index;) {
     const entries = log.slice(at, index + 1, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
     assert(entries.length > 0);
@@ -195,12 +191,11 @@ export function advanceCommit(state: RaftState): void {
   }
   assert(state.uncommittedBytes >= 0);
   log.commitTo(index);
-  // This commit may have readmitted a follower. Its acknowledgements count from now on, so check
-  // again.
+  // This commit may have readmitted a follower whose acknowledgements now count, so check again.
   advanceCommit(state);
 }
 
-/** Leader: its own entries up to `index` are durable. */
+/** Leader: records that its own log is durable up to `index`, and tries to commit. */
 export function ownEntriesWritten(state: RaftState, index: LogIndex): void {
   if (state.role !== 'leader') return;
   const own = state.progress.get(state.id);
@@ -212,8 +207,7 @@ export function ownEntriesWritten(state: RaftState, index: LogIndex): void {
 export function handleAppendEntries(state: RaftState, request: AppendEntries): void {
   const { log } = state;
   if (request.prevLogIndex < log.commitIndex) {
-    // This is an old request that arrived late. Committed entries match the log of every later
-    // leader.
+    // A stale request. Report the commit index, up to which we match every later leader's log.
     state.agreedIndex = Math.max(state.agreedIndex, log.commitIndex);
     respondToAppend(state, request.from, { success: true, matchIndex: log.commitIndex });
     return;
@@ -241,7 +235,7 @@ interface AppendOutcome {
   readonly conflictIndex?: LogIndex;
 }
 
-/** The response promises durability, so it is sent after the sync (pitfall 6). */
+/** Queues an append response. It promises durability, so it waits for the sync (pitfall 6). */
 export function respondToAppend(state: RaftState, to: NodeId, outcome: AppendOutcome): void {
   const conflictIndex = outcome.conflictIndex ?? 0;
   state.ready.messagesAfterSync.push({
@@ -268,8 +262,7 @@ export function handleHeartbeat(state: RaftState, heartbeat: Heartbeat): void {
       state.repairTerm = heartbeat.term;
       state.repairIndex = Math.max(state.repairIndex, heartbeat.lastLogIndex);
     }
-    // The leader may still count on entries that this node lost. Make it start again from our log's
-    // end.
+    // The leader may still count on entries that we lost. Make it resend from our log's end.
     if (state.agreedIndex === 0 || state.agreedIndex < heartbeat.leaderCommit) {
       respondToAppend(state, heartbeat.from, {
         success: false,

@@ -36,10 +36,7 @@ export function snapshotReported(state: RaftState, to: NodeId, isAccepted: boole
   else progress.isRecentlyActive = false;
 }
 
-/**
- * The index of the snapshot that the state machine must install before it applies entries. Null
- * when it needs none.
- */
+/** Returns the index of a snapshot to install before more entries are applied, or null. */
 export function isSnapshotNeeded(state: RaftState): LogIndex | null {
   return state.lastApplied < state.log.snapshotIndex ? state.log.snapshotIndex : null;
 }

@@ -33,7 +33,7 @@ export function step(state: RaftState, message: Message): void {
   assert(message.to === state.id, `message for ${message.to} reached ${state.id}`);
 
   // Thesis, section 4.2.3: while the leader is alive, only a node that lost contact with it asks
-  // for a vote. An answer would let that node depose a healthy leader.
+  // for a vote. A response would let that node depose a healthy leader.
   if (
     isVoteRequest(message) &&
     message.term > state.currentTerm &&
@@ -43,8 +43,7 @@ export function step(state: RaftState, message: Message): void {
     return;
   }
 
-  // Paper, section 5.1: the larger term wins. A pre-vote only asks about a term, so it changes no
-  // term.
+  // Paper, section 5.1: adopt a higher term, except from pre-votes, which only propose one.
   if (message.term > state.currentTerm && adoptsTerm(message)) {
     becomeFollower(state, message.term, null);
   }
@@ -54,15 +53,15 @@ export function step(state: RaftState, message: Message): void {
   else stepCurrentTerm(state, message);
 }
 
-/** A pre-vote request and a granted pre-vote name a future term that no node has entered yet. */
+/** False for pre-vote requests and grants: they name a future term that no node has entered. */
 function adoptsTerm(message: Message): boolean {
   if (message.type === 'PreVote') return false;
   return !(message.type === 'PreVoteResponse' && message.voteGranted);
 }
 
 /**
- * Answers a message with an old term. An old leader must learn the new term to step down, and an
- * old pre-candidate must learn it to stop. Without an answer, a node with a larger term and a
+ * Responds to a message with an old term. An old leader must learn the new term to step down, and
+ * an old pre-candidate must learn it to stop. Without a response, a node with a larger term and a
  * shorter log would keep the group without a leader (pitfall 18).
  */
 function rejectStaleTerm(state: RaftState, message: Message): void {

@@ -51,10 +51,7 @@ export class LogDisk {
     return this.#files.readdir(this.#directory);
   }
 
-  /**
-   * Opens `name`, and creates an empty file when it does not exist. A new file is durable after
-   * syncDirectory.
-   */
+  /** Opens the file `name`, creating it if needed. A new file is durable after `syncDirectory`. */
   async open(name: string): Promise<LogFile> {
     const path = this.addressOf(name);
     const handle = this.#isReadOnly
@@ -68,7 +65,7 @@ export class LogDisk {
     }
   }
 
-  /** The removal is durable after syncDirectory. */
+  /** Deletes a file if it exists. Durable after `syncDirectory`. */
   remove(name: string): Promise<void> {
     return this.#files.rm(this.addressOf(name), { force: true });
   }
@@ -131,8 +128,8 @@ export class LogFile {
   /**
    * Makes everything written before this call durable.
    *
-   * @throws StoreError DISK_FENCED: the process must end, because a retry could succeed without the
-   *   data.
+   * @throws StoreError DISK_FENCED: the process must exit, because a retry could succeed without
+   *   the data.
    */
   async sync(): Promise<void> {
     if (this.#faults !== null) await inject('sync', this.#faults);
@@ -149,7 +146,7 @@ export class LogFile {
     return target.subarray(0, this.#handle.readSync(target, offset));
   }
 
-  /** Fills `target` without blocking the thread. Returns the part of it that the file has filled. */
+  /** Fills `target` without blocking the thread. Returns the part that was read. */
   async readInto(offset: number, target: Buffer): Promise<Buffer> {
     return target.subarray(0, await this.#handle.read(target, offset));
   }
@@ -168,13 +165,13 @@ async function syncDirectoryAt(files: FileSystem, path: string): Promise<void> {
   try {
     await files.syncDirectory(path);
   } catch (error) {
-    // A directory that did not even open has lost nothing.
+    // A failed open has lost no writes, so it does not fence the disk.
     if ((error as NodeJS.ErrnoException).syscall === 'open') throw error;
     throw new StoreError('DISK_FENCED', {}, error);
   }
 }
 
-/** @throws StoreError DISK_FULL when there is no room. */
+/** Awaits `work`, and translates an out-of-space error to StoreError DISK_FULL. */
 async function fitting<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;

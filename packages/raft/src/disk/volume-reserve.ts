@@ -1,10 +1,10 @@
 import { untilBeatMs } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
-import type { VolumeRoom, VolumeStatus } from '@azimuth/records';
+import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
 /** The file system under the directory of a node. */
 export interface Volume {
-  /** `freeBytes` is the space that this process may still use. */
+  /** Measures the volume. `freeBytes` is the space that this process may still use. */
   space(): Promise<{ readonly capacityBytes: number; readonly freeBytes: number }>;
   /** Enlarges the reserve towards `sizeBytes`, by at most `limitBytes`. Returns its new size. */
   hold(sizeBytes: number, limitBytes: number): number;
@@ -22,17 +22,14 @@ export interface VolumeReserveOptions {
   readonly logger: Logger;
 }
 
-const LOOK_MS = 250;
-/** A volume with this much room to spare cannot fill up in FAR_LOOK_MS. */
-const FAR_BYTES = 16 * 1024 ** 3;
-const FAR_LOOK_MS = 2_000;
+const POLL_MS = 250;
+/** With this much spare space, the volume cannot fill up between two slow polls. */
+const SLOW_POLL_FREE_BYTES = 16 * 1024 ** 3;
+const SLOW_POLL_MS = 2_000;
 const SHARE_MAX = 1 / 4;
 /** The number of steps in which the reserve is filled. */
 const STEPS = 16;
-/**
- * The room is `ample` again only when it is this many times the required amount. This prevents
- * frequent changes.
- */
+/** Hysteresis: the level returns to `ample` only at this multiple of the required free space. */
 const MARGIN = 1.25;
 /** A volume with less free space is full. Whatever filled it cannot write any more. */
 const FULL_BYTES = 1024 * 1024;
@@ -51,7 +48,7 @@ export class VolumeReserve {
   #reserveBytes: number;
   #heldBytes = 0;
   #space = { capacityBytes: 0, freeBytes: 0 };
-  #room: VolumeRoom = 'ample';
+  #level: SpaceLevel = 'ample';
   #cancel: () => void = () => undefined;
   #isClosed = false;
 
@@ -60,28 +57,28 @@ export class VolumeReserve {
     this.#reserveBytes = options.reserveBytes;
   }
 
-  /** Resolves when the volume has enough room to open the node's data, however long that takes. */
+  /** Resolves when the volume has enough space to open the node's data, however long that takes. */
   static async open(options: VolumeReserveOptions): Promise<VolumeReserve> {
     const reserve = new VolumeReserve(options);
     await reserve.#measure();
     reserve.#heldBytes = options.volume.hold(reserve.#reserveBytes, reserve.#spareBytes);
-    await reserve.waitForRoom();
-    reserve.#lookLater();
+    await reserve.waitForSpace();
+    reserve.#schedulePoll();
     return reserve;
   }
 
-  get room(): VolumeRoom {
-    return this.#room;
+  get spaceLevel(): SpaceLevel {
+    return this.#level;
   }
 
-  /** True when this many bytes can be written without using the room of essential work. */
-  hasRoomFor(sizeBytes: number): boolean {
+  /** True if `sizeBytes` can be written without taking the space that essential writes need. */
+  hasSpaceFor(sizeBytes: number): boolean {
     return this.#space.freeBytes - sizeBytes >= this.#workBytes / 2;
   }
 
-  /** The free space that can be used before the volume is short of room. */
+  /** The free space that can be used before the volume is low on space. */
   get unneededBytes(): number {
-    return this.#room === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
+    return this.#level === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
   }
 
   /** The current size of the reserve. Data that the node buffers in memory must fit into it. */
@@ -92,7 +89,7 @@ export class VolumeReserve {
   status(): VolumeStatus {
     const { capacityBytes, freeBytes } = this.#space;
     return {
-      room: this.#room,
+      room: this.#level,
       capacityBytes,
       freeBytes: freeBytes + this.#heldBytes,
       neededBytes: this.#reserveBytes + this.#neededBytes,
@@ -100,27 +97,27 @@ export class VolumeReserve {
   }
 
   /** Resolves when the node can be opened, that is, when its volume is not exhausted. */
-  async waitForRoom(): Promise<void> {
+  async waitForSpace(): Promise<void> {
     const { clock, logger } = this.#options;
-    for (let looks = 0; ; looks += 1) {
-      await this.look();
-      if (this.#room !== 'exhausted' || this.#isClosed) return;
-      if (looks === 0) logger.error({ ...this.status() }, 'no space left: waiting for room');
-      await clock.sleep(LOOK_MS);
+    for (let polls = 0; ; polls += 1) {
+      await this.poll();
+      if (this.#level !== 'exhausted' || this.#isClosed) return;
+      if (polls === 0) logger.error({ ...this.status() }, 'no space left: waiting for free space');
+      await clock.sleep(POLL_MS);
     }
   }
 
   /** Measures the volume, and enlarges or reduces the reserve. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const { logger } = this.#options;
     const freeBytesBefore = this.#space.freeBytes;
     await this.#measure();
     if (this.#adjust(freeBytesBefore)) await this.#measure();
-    const room = this.#judge();
-    if (room === this.#room) return;
-    this.#room = room;
-    if (room === 'ample') logger.info({ ...this.status() }, 'the volume has room again');
-    else logger.warn({ ...this.status() }, 'the volume is short of room');
+    const level = this.#judge();
+    if (level === this.#level) return;
+    this.#level = level;
+    if (level === 'ample') logger.info({ ...this.status() }, 'the volume has free space again');
+    else logger.warn({ ...this.status() }, 'the volume is low on space');
   }
 
   close(): void {
@@ -136,7 +133,7 @@ export class VolumeReserve {
     const stepBytes = Math.ceil(this.#reserveBytes / STEPS);
     const missingBytes = this.#workBytes - freeBytes;
     if (missingBytes > 0) {
-      // V3
+      // V3: keep the reserve while the volume fills fast, or the other writer would consume it.
       const isFilling = freeBytesBefore - freeBytes > stepBytes && freeBytes > FULL_BYTES;
       if (!isFilling && heldBytesBefore > 0) this.#heldBytes = volume.release(missingBytes);
     } else if (heldBytesBefore < this.#reserveBytes && this.#spareBytes >= stepBytes) {
@@ -145,11 +142,11 @@ export class VolumeReserve {
     return this.#heldBytes !== heldBytesBefore;
   }
 
-  #judge(): VolumeRoom {
+  #judge(): SpaceLevel {
     const { freeBytes } = this.#space;
     if (this.#heldBytes === 0 && freeBytes < this.#workBytes / 2) return 'exhausted';
     if (this.#heldBytes < this.#reserveBytes / 2) return 'scarce';
-    const neededBytes = this.#neededBytes * (this.#room === 'ample' ? 1 : MARGIN);
+    const neededBytes = this.#neededBytes * (this.#level === 'ample' ? 1 : MARGIN);
     return this.#heldBytes < this.#reserveBytes || freeBytes < neededBytes ? 'short' : 'ample';
   }
 
@@ -174,16 +171,17 @@ export class VolumeReserve {
     this.#reserveBytes = Math.min(this.#options.reserveBytes, shareBytes);
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { clock } = this.#options;
-    const delayMs = this.unneededBytes > FAR_BYTES ? untilBeatMs(clock, FAR_LOOK_MS) : LOOK_MS;
+    const delayMs =
+      this.unneededBytes > SLOW_POLL_FREE_BYTES ? untilBeatMs(clock, SLOW_POLL_MS) : POLL_MS;
     this.#cancel = clock.schedule(delayMs, () => {
-      this.look()
+      this.poll()
         .catch((error: unknown) => {
           this.#options.logger.error({ error }, 'the volume cannot be measured');
         })
         .finally(() => {
-          if (!this.#isClosed) this.#lookLater();
+          if (!this.#isClosed) this.#schedulePoll();
         });
     });
   }

@@ -7,7 +7,7 @@ import type { FailedEntry } from '@azimuth/records';
 export class ApplyError extends Error {
   override readonly name = 'ApplyError';
   readonly entry: FailedEntry;
-  /** The results of the entries before it in the same call. */
+  /** The results of the entries that were applied before the failing one, in the same batch. */
   readonly results: readonly unknown[];
 
   constructor(entry: FailedEntry, results: readonly unknown[], cause: unknown) {

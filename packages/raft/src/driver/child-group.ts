@@ -1,4 +1,4 @@
-/** How a group that splits off another gets its first replica on this node. */
+/** Creates the first local replica of a Raft group that splits off from another. */
 import { TERMS_PER_RECOVERY } from '@azimuth/records';
 import type { SnapshotManifest } from '@azimuth/records';
 
@@ -16,7 +16,7 @@ const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConf
 export interface ChildSeed {
   readonly manifest: SnapshotManifest;
   readonly files: readonly KeptFile[];
-  /** See `ChildGroup`. */
+  /** The log incarnations that the voters had when the split was proposed. */
   readonly incarnations: readonly string[];
   /** Entries that follow the snapshot in the log of the child. See {@link recoveryEntries}. */
   readonly entries: readonly Entry[];
@@ -36,7 +36,7 @@ export function firstWriteOf(
   { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
 ): GroupWrite {
   const { index, term, configuration } = snapshot ?? EMPTY;
-  // A replica that was dropped has left its term and its vote.
+  // A previously dropped replica has left a term and a vote, which still bind this node.
   const before = isKnownLog ? INITIAL_HARD_STATE : log.hardState();
   const currentTerm = entries.at(-1)?.term ?? term;
   const hardState =

@@ -5,15 +5,14 @@ import type { RaftNode } from '../core/raft-node';
 
 /** The time in which all followers notice that the connections of their leader have ended. */
 const EARLY_ELECTION_MS = 10;
-/** The voters campaign one after the other, so that they do not split the votes. */
+/** Stagger between the voters' campaigns, which avoids split votes. */
 const STEP_MS = 50;
 const ROUNDS = [1, 2, 4];
-/** A node applies this many entries in about a quarter of a second. */
+/** The apply backlog above which a node campaigns last: about a quarter second of work. */
 const APPLY_LAG_MAX = 2_000;
 
 /**
- * Calls `campaign` at the turns of this node while the group has no leader. They come long before
- * the election timeout.
+ * Schedules staggered campaigns, well before the election timeout, while there is no leader.
  *
  * @param lost the leader that is gone, if any
  */
@@ -32,7 +31,7 @@ export function scheduleEarlyElection(
   for (const slowness of ROUNDS) {
     const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
     clock.schedule(EARLY_ELECTION_MS + turn * STEP_MS, () => {
-      // A vote waits for two disks. Only the last round may interrupt it.
+      // A running election waits for two disk syncs. Only the last round may interrupt it.
       if (node.leader === null && (node.term === term || slowness === ROUNDS.at(-1))) campaign();
     });
   }

@@ -1,8 +1,8 @@
 import type { Clock, Logger } from '@azimuth/common';
-import type { VolumeRoom } from '@azimuth/records';
+import type { SpaceLevel } from '@azimuth/records';
 
 import type { NodeId } from '../core/message';
-import type { SnapshotAnswer, SnapshotRequest } from '../transport/transport';
+import type { SnapshotResponse, SnapshotRequest } from '../transport/transport';
 import type { ChildSeed } from './child-group';
 import type { Finding } from './state-machine';
 
@@ -21,23 +21,23 @@ export interface GroupHost {
   /**
    * Whether the log may go on growing for a member that is behind.
    *
-   * @param isCatchingUp the member answers, and receives entries or a snapshot
+   * @param isCatchingUp the member responds, and receives entries or a snapshot
    */
   mayKeepLog(isCatchingUp: boolean): boolean;
-  /** The room on this node's volume. */
-  room(): VolumeRoom;
+  /** Returns the free space level of this node's volume. */
+  spaceLevel(): SpaceLevel;
   /** Whether this many bytes can be written to the volume without harming other work. */
-  hasRoomFor(sizeBytes: number): boolean;
+  hasSpaceFor(sizeBytes: number): boolean;
   /** Asks the driver's loop to run. */
   wake(): void;
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
   /** True when this node has a durable replica of the group, or has dropped one. */
   hasGroup(name: string): boolean;
-  /** Whether a parent that has missed the split must start this child empty. */
+  /** Whether to start an empty replica of a child whose split this node skipped via a snapshot. */
   wantsChild(name: string): boolean;
   /** Starts a replica of a child. Without a seed it is empty, and its leader sends a snapshot. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;
   found(finding: Finding): void;
-  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
+  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotResponse>;
 }

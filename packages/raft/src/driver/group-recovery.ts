@@ -18,24 +18,21 @@ import type { Finding, StateMachine } from './state-machine';
 
 export interface GroupRecoveryOptions {
   readonly nodeId: NodeId;
-  /** The voters of a new cluster. After its first start, a log knows its members by itself. */
+  /** The voters of a new cluster. After its first startup, a log knows its members by itself. */
   readonly voters: readonly NodeId[];
   /** The directory with the log and the votes. */
   readonly disk: LogDisk;
-  /** See {@link WalOptions}. */
+  /** What an empty log directory means: bootstrap, rejoin or join. See {@link WalOptions}. */
   readonly whenEmpty: WalOptions['whenEmpty'];
+  /** True after a clean shutdown. State machines skip fsync, so otherwise they are rebuilt. */
+  readonly wasCleanShutdown: boolean;
   /**
-   * True when the state machines have all data that was ever written to them. They are written
-   * without fsync. So this is true after a clean close, and the states are rebuilt after any other
-   * end.
-   */
-  readonly isStateWhole: boolean;
-  /**
-   * True when the state machines were emptied as a precaution. An empty state is then no damage.
+   * True when the state machines were emptied as a precaution. An empty state is then no
+   * corruption.
    */
   readonly isStateSuspected?: boolean;
   readonly logger: Logger;
-  /** Receives reports of damage that is being repaired. */
+  /** Receives reports of corruption that is being repaired. */
   readonly onFinding?: (finding: Finding) => void;
   /**
    * Checks whether the other voters have all entries of a group that may be committed, up to
@@ -69,22 +66,21 @@ export class GroupRecovery {
   }
 
   /**
-   * Returns the configuration at the start of the log.
+   * Recovers one Raft group, and returns the configuration at the start of its log.
    *
-   * @throws StoreError STATE_CORRUPT when this node alone has the group, and
-   *   cannot rebuild it.
+   * @throws StoreError STATE_CORRUPT when this node is the only voter and cannot rebuild it
    */
   async recover(group: Group, isMarkedForRebuild: boolean): Promise<ConfigurationRecord> {
     const log = this.#log.group(group.name);
     if (isMarkedForRebuild) await this.#forgetMarked(group);
-    const { isStateWhole, isStateSuspected = false } = this.#options;
-    // Before the state is reset, so that the only voter keeps what it has.
-    if (!isStateWhole && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
+    const { wasCleanShutdown, isStateSuspected = false } = this.#options;
+    // Check for a missing snapshot before the reset, so that a sole voter keeps its state.
+    if (!wasCleanShutdown && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
       await this.#forget(group, new StoreError('STATE_CORRUPT', { snapshot: 'none' }));
     }
-    // After a clean stop, a state is empty when it was found damaged.
+    // After a clean shutdown, an empty state means that it was discarded as corrupt.
     const isSuspected =
-      isStateSuspected || (isStateWhole && group.stateMachine.lastApplied() === 0);
+      isStateSuspected || (wasCleanShutdown && group.stateMachine.lastApplied() === 0);
     await this.#keepOrResetState(group, log);
     await this.#restoreFromSnapshot(group, log, isSuspected).catch(async (error: unknown) => {
       if (!hasCode(error, 'STATE_CORRUPT')) throw error;
@@ -103,33 +99,30 @@ export class GroupRecovery {
 
   /** Resets a state that may differ from the log. Snapshot and log then rebuild it. */
   async #keepOrResetState({ name, stateMachine }: Group, log: GroupLog): Promise<void> {
-    const { isStateWhole, isStateSuspected = false } = this.#options;
+    const { wasCleanShutdown, isStateSuspected = false } = this.#options;
     const isDamaged = log.hardState().repairIndex > 0;
     const isAhead = stateMachine.lastApplied() > log.lastIndex();
-    const isKept = isStateWhole && !isDamaged && !isAhead;
+    const isKept = wasCleanShutdown && !isDamaged && !isAhead;
     if (!isKept && stateMachine.lastApplied() > 0) {
       const ofState = isAhead ? 'it is ahead of the log' : 'it was not closed';
-      const reason = isDamaged ? 'the log was damaged' : ofState;
+      const reason = isDamaged ? 'the log was corrupt' : ofState;
       this.#options.logger.info({ group: name, reason }, 'rebuilding the state of a group');
       await stateMachine.reset();
     } else if (stateMachine.lastApplied() === 0 && log.lastIndex() > 0 && !isDamaged) {
-      // The state was damaged when it was opened, or it was emptied before.
+      // The state was corrupt when it was opened, or it was emptied before.
       const finding = { group: name, problem: 'state', remedy: 'local' } as const;
       if (isStateSuspected) this.#options.onFinding?.({ ...finding, isPrecaution: true });
-      else if (isStateWhole) this.#options.onFinding?.(finding);
+      else if (wasCleanShutdown) this.#options.onFinding?.(finding);
     }
   }
 
-  /**
-   * @throws StoreError STATE_CORRUPT when snapshot and log cannot rebuild the
-   *   state.
-   */
+  /** Restores the newest snapshot if the state is behind it. @throws StoreError STATE_CORRUPT */
   async #restoreFromSnapshot(group: Group, log: GroupLog, isSuspected: boolean): Promise<void> {
     const { name, stateMachine, store } = group;
     const snapshot = store.newest;
     const isOlder = snapshot !== null && snapshot.index < log.snapshotIndex();
     if (snapshot !== null && !isOlder && log.term(snapshot.index) !== snapshot.term) {
-      // The snapshot ends after the rest of a damaged log, or the node stopped before the log
+      // The snapshot ends after the rest of a corrupt log, or the node stopped before the log
       // recorded the snapshot. A snapshot only covers committed entries. So it replaces the log,
       // like a snapshot from a leader.
       assert(snapshot.index > log.snapshotIndex(), 'the snapshot belongs to another log');
@@ -142,20 +135,20 @@ export class GroupRecovery {
         throw new StoreError('STATE_CORRUPT', { group: name, snapshot: 'none' });
       }
       if (isSuspected) {
-        this.#options.logger.warn({ group: name }, 'reading the whole state; the start waits');
-        await this.#requireSoundFiles(group, snapshot);
+        this.#options.logger.warn({ group: name }, 'reading the whole state; startup waits');
+        await this.#requireIntactFiles(group, snapshot);
       }
       await restoreSnapshot(stateMachine, store, snapshot);
-      // A compaction may have copied the damage into a file whose checksum is right.
+      // A compaction may have copied the corruption into a file whose checksum is right.
       if (isSuspected) await stateMachine.verify?.();
     }
   }
 
   /**
-   * The snapshot shares files with a state that was damaged. They are checked before LevelDB reads
-   * them. The only voter has no better copy, so it lets the checksums of the records decide.
+   * Verifies snapshot files before LevelDB reads them, since a corrupt state shared them. A sole
+   * voter has no better copy, so it relies on the record checksums instead.
    */
-  async #requireSoundFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
+  async #requireIntactFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
     if (isMajority(this.#options.nodeId, await this.#lastConfiguration(name))) return;
     for (const file of snapshot.files) {
       if (await store.isSound(file)) continue;
@@ -200,18 +193,17 @@ export class GroupRecovery {
     if (isMajority(this.#options.nodeId, record)) {
       const detail = {
         ...reason.detail,
-        reason: `the metadata of ${name} is damaged, and no other node has it`,
+        reason: `the metadata of ${name} is corrupt, and no other node has it`,
         hint: 'restore a backup: `azimuth backup restore`',
       };
       throw new StoreError('STATE_CORRUPT', detail, reason);
     }
     this.#options.logger.error({ group: name, error: reason }, 'rebuilding a group from its peers');
     this.#options.beforeForget?.();
-    // The order matters if the node crashes in between: remove the log first, then the files, then
-    // the state.
+    // For crash safety, remove the log first, then the snapshot files, then the state.
     await this.#log.forget(name, record);
     await store.sweep(Infinity);
-    await store.setRotten(false);
+    await store.setCorrupt(false);
     await stateMachine.reset();
     this.#options.onFinding?.({ group: name, problem: 'state', remedy: 'peers' });
   }
@@ -230,7 +222,7 @@ export class GroupRecovery {
     if (isHeldByOthers === undefined || (await isHeldByOthers(name, tail))) return true;
     logger.error(
       { group: name, tail },
-      'no peer confirmed that it has the log; keeping the damaged one',
+      'no peer confirmed that it has the log; keeping the corrupt replica',
     );
     return false;
   }

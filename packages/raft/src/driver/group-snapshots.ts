@@ -9,8 +9,8 @@ import type { GroupLog } from '../log/log-storage';
 import type { SnapshotStore } from '../snapshot/snapshot-store';
 import type { GroupHost } from './group-host';
 import { restoreSnapshot } from './restore-snapshot';
-import { RoomMaker } from './room-maker';
-import type { SnapshotCounts, SnapshotLoan, StateMachine } from './state-machine';
+import { SpaceReclaimer } from './space-reclaimer';
+import type { SnapshotCounts, SnapshotPin, StateMachine } from './state-machine';
 
 /** The group that the snapshots belong to. */
 export interface SnapshotOwner {
@@ -30,29 +30,29 @@ export interface GroupParts {
 /** A compaction saves a snapshot, and then removes the start of the log. There is one at a time. */
 type Compaction =
   | { readonly kind: 'none' }
-  /** `done` never rejects. */
+  /** A snapshot is being saved. `done` resolves when that ends, and never rejects. */
   | { readonly kind: 'saving'; readonly done: Promise<void> }
-  /** With the next write, the log starts at `logStart`. */
+  /** The snapshot is saved. The next WAL write truncates the log's prefix up to `logStart`. */
   | { readonly kind: 'cutting'; readonly logStart: SnapshotMark };
 
 /** What a compaction leaves of the log before its snapshot, from the most to the least. */
 const CUTS = ['keep-trailing', 'keep-needed', 'keep-nothing'] as const;
 type Cut = (typeof CUTS)[number];
 
-interface Borrower {
+interface PinRequest {
   readonly index: LogIndex;
-  resolve(loan: SnapshotLoan): void;
+  resolve(pin: SnapshotPin): void;
   reject(error: unknown): void;
 }
 
 const NO_COMPACTION: Compaction = { kind: 'none' };
 const FULL_RETRY_MS = 1_000;
-/** Two rotten replicas pass the leadership back and forth no faster than this. */
+/** Minimum time between leadership transfers, so that two corrupt replicas do not ping-pong. */
 const HAND_OVER_PAUSE_MS = 10_000;
-/** Each entry of the log takes about 100 bytes of memory. */
+/** Maximum entries retained for lagging members. Each takes about 100 bytes of memory. */
 const KEPT_ENTRIES_MAX = 5_000_000;
 
-/** The snapshots of one group: makes, checks and installs them, and cuts the log behind them. */
+/** Creates, verifies and installs one Raft group's snapshots, and compacts its log. */
 export class GroupSnapshots {
   readonly counts: SnapshotCounts = {
     count: 0,
@@ -61,32 +61,32 @@ export class GroupSnapshots {
     receivedBytes: 0,
     sizeBytes: 0,
   };
-  /** Of the newest snapshot. See {@link StateMachine.rewrittenBytes}. */
+  /** Bytes of the newest snapshot that compactions will rewrite, and so need space twice. */
   rewrittenBytes = 0;
-  /** The members whose transfer runs or can be resumed. */
+  /** The members whose snapshot transfer is running or can be resumed. */
   readonly receivers = new Set<NodeId>();
   readonly #group: SnapshotOwner;
   readonly #host: GroupHost;
   readonly #node: RaftNode;
   readonly #log: GroupLog;
   readonly #store: SnapshotStore;
-  readonly #roomMaker: RoomMaker;
+  readonly #reclaimer: SpaceReclaimer;
   #newest: SnapshotManifest | null = null;
   #compaction: Compaction = NO_COMPACTION;
-  /** Asks for a compaction however little is new. */
+  /** The retention mode of a forced compaction; null if none was requested. */
   #requested: Cut | null = null;
-  /** The next compaction makes a snapshot even if no entry is new, because the files are. */
+  /** Forces a new snapshot even without new entries, because the state's files have changed. */
   #isRenewalDue = false;
   /** Where the log would start if no member needed its entries. */
   #deferredStart: LogIndex | null = null;
-  /** Members that will need a snapshot anyway, so no log is kept until they answer. */
+  /** Members that will need a snapshot anyway, so no log is kept until they respond. */
   readonly #givenUp = new Set<NodeId>();
   #retryMs = 0;
-  #borrowers: Borrower[] = [];
-  /** The damaged files that no new snapshot has replaced yet. */
-  readonly #damagedIds = new Set<string>();
-  /** When the next step against a rotten file is due. */
-  #rotStepMs = 0;
+  #pinRequests: PinRequest[] = [];
+  /** Ids of corrupt snapshot files that no new snapshot has replaced yet. */
+  readonly #corruptIds = new Set<string>();
+  /** Monotonic time of the next attempt to contain a corrupt file. */
+  #containmentDueMs = 0;
 
   constructor(group: SnapshotOwner, { host, node, log, store }: GroupParts) {
     this.#group = group;
@@ -94,15 +94,13 @@ export class GroupSnapshots {
     this.#node = node;
     this.#log = log;
     this.#store = store;
-    this.#roomMaker = new RoomMaker(group.stateMachine);
+    this.#reclaimer = new SpaceReclaimer(group.stateMachine);
     if (store.newest !== null) this.#setNewest(store.newest);
-    // The manifest is lost. The next crash needs one, and so does a follower that is far behind.
+    // The log's snapshot is lost. Make a new one, for crash recovery and for lagging followers.
     if ((store.newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
   }
 
-  // Compaction.
-
-  /** Asks for a compaction at the next turn. */
+  /** Forces a log compaction. Of several requests, the one that retains least wins. */
   request(cut: Cut): void {
     if (this.#requested === null || CUTS.indexOf(cut) > CUTS.indexOf(this.#requested)) {
       this.#requested = cut;
@@ -128,17 +126,17 @@ export class GroupSnapshots {
     return newBytes > 0 && this.isLogFull;
   }
 
-  get isRoomMakingDue(): boolean {
+  get isReclaimDue(): boolean {
     const host = this.#host;
-    if (host.room() === 'ample' || !this.#roomMaker.isDue(this.#nowMs)) return false;
-    return host.hasRoomFor(this.rewrittenBytes);
+    if (host.spaceLevel() === 'ample' || !this.#reclaimer.isDue(this.#nowMs)) return false;
+    return host.hasSpaceFor(this.rewrittenBytes);
   }
 
-  async makeRoom(): Promise<void> {
-    if (await this.#roomMaker.work(this.#nowMs)) this.#renew('keep-nothing');
+  async reclaimSpace(): Promise<void> {
+    if (await this.#reclaimer.work(this.#nowMs)) this.#renew('keep-nothing');
   }
 
-  /** No entry may be applied during this call. The snapshot is completed afterwards. */
+  /** Links the state into a snapshot, which completes in the background. Apply must be paused. */
   async compact(): Promise<void> {
     const { stateMachine } = this.#group;
     const index = stateMachine.lastApplied();
@@ -154,7 +152,7 @@ export class GroupSnapshots {
     const frozen = this.#store.freeze(
       mark,
       () => stateMachine.listFiles(),
-      (file) => this.#noteRot(file),
+      (file) => this.#noteCorruption(file),
     );
     const done = this.#save(frozen, cut).catch((error: unknown) => this.#host.fail(error));
     this.#compaction = { kind: 'saving', done };
@@ -176,26 +174,26 @@ export class GroupSnapshots {
     } catch (error) {
       if (hasCode(error, 'CHECKSUM_MISMATCH')) {
         this.#report(String(error.detail['file']));
-        // The write buffer still has the records of the corrupt log.
+        // LevelDB's log is corrupt, but its memtable still has the records: flush them and retry.
         await this.#group.stateMachine.flush?.();
         this.#compaction = NO_COMPACTION;
         this.#renew(cut);
         return;
       }
       if (!hasCode(error, 'DISK_FULL')) throw error;
-      this.#host.logger.warn({ group, error }, 'no room for a snapshot');
+      this.#host.logger.warn({ group, error }, 'no space for a snapshot');
       this.#compaction = NO_COMPACTION;
       this.#retryMs = this.#nowMs + FULL_RETRY_MS;
-      this.#rejectBorrowers(error);
-      if (this.#damagedIds.size > 0) this.#renew(cut);
+      this.#rejectPinRequests(error);
+      if (this.#corruptIds.size > 0) this.#renew(cut);
     }
   }
 
-  /** Deletes the older snapshots. */
+  /** Makes `manifest` the newest snapshot, serves waiting pins, and deletes older snapshots. */
   async #adopt(manifest: SnapshotManifest): Promise<void> {
     this.#setNewest(manifest);
-    if (!manifest.files.some(({ id }) => this.#damagedIds.has(id))) this.#damagedIds.clear();
-    this.#serveBorrowers();
+    if (!manifest.files.some(({ id }) => this.#corruptIds.has(id))) this.#corruptIds.clear();
+    this.#servePinRequests();
     await this.#store.sweep(manifest.index);
   }
 
@@ -212,7 +210,7 @@ export class GroupSnapshots {
 
   /** Resolves when no snapshot is being saved. */
   async close(): Promise<void> {
-    this.#rejectBorrowers(new StoreError('UNAVAILABLE', { reason: 'the group is closing' }));
+    this.#rejectPinRequests(new StoreError('UNAVAILABLE', { reason: 'the group is closing' }));
     await this.#saved();
   }
 
@@ -230,20 +228,18 @@ export class GroupSnapshots {
     this.#store.forgetLinks();
     this.#node.applied(index);
     await this.#adopt(manifest);
-    await this.#store.setRotten(false);
+    await this.#store.setCorrupt(false);
   }
-
-  // The start of the log.
 
   /** Cuts the log once the members have caught up, or the log may not grow any further. */
   tick(): void {
-    if (this.hasRottenFile && this.#nowMs >= this.#rotStepMs) this.#containRot();
+    if (this.hasCorruptFile && this.#nowMs >= this.#containmentDueMs) this.#containCorruption();
     const start = this.#deferredStart;
     if (start === null || this.#compaction.kind !== 'none') return;
     if (this.#neededIndex() >= start) this.#cutLog(start, 'keep-needed');
   }
 
-  /** Asks for the log to start at `index`, which a snapshot includes, or before it. */
+  /** Schedules truncating the log up to the snapshotted `index`, less what `cut` retains. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
     // Remove at least half of the entries. Otherwise the log would grow with each snapshot.
@@ -258,7 +254,7 @@ export class GroupSnapshots {
     this.#host.wake();
   }
 
-  /** The entry after which a member needs the log. It saves that member a transfer of the state. */
+  /** The lowest match index of the members for which log is retained, to spare them a snapshot. */
   #neededIndex(): LogIndex {
     if (this.#log.lastIndex() - this.#log.snapshotIndex() > KEPT_ENTRIES_MAX) return Infinity;
     const { members } = this.#node.membership();
@@ -287,12 +283,10 @@ export class GroupSnapshots {
     if (this.logStart === start) this.#compaction = NO_COMPACTION;
   }
 
-  // Loans.
-
-  /** Null while there is no snapshot, or it is known to be damaged. */
-  lendNewest(): SnapshotLoan | null {
+  /** Pins the newest snapshot. Returns null if there is none, or if it is known to be corrupt. */
+  pinNewest(): SnapshotPin | null {
     const manifest = this.#newest;
-    if (manifest === null || this.#damagedIds.size > 0 || this.hasRottenFile) return null;
+    if (manifest === null || this.#corruptIds.size > 0 || this.hasCorruptFile) return null;
     const files = new Map(manifest.files.map((file) => [file.id, file]));
     let sum = { fileId: '', offset: 0, checksum: 0 };
     return {
@@ -301,7 +295,7 @@ export class GroupSnapshots {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
         const chunk = await this.#store.read(file, offset);
-        // The borrower will refuse a rotten file, but only this node can replace it.
+        // Checksum sequential reads: the reader detects corruption, but only this node can fix it.
         if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
         const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
         sum = { fileId, offset: offset + chunk.length, checksum };
@@ -313,78 +307,79 @@ export class GroupSnapshots {
     };
   }
 
-  /** See `RaftGroup.lendSnapshot`. */
-  lend(): Promise<SnapshotLoan> {
+  /** Pins a snapshot of everything applied so far, creating one if needed. */
+  pin(): Promise<SnapshotPin> {
     return new Promise((resolve, reject) => {
       const index = this.#group.stateMachine.lastApplied();
       if (index === 0) throw new StoreError('UNAVAILABLE', { reason: 'the replica is empty' });
-      if (this.hasRottenFile) throw rotten();
-      this.#borrowers.push({ index, resolve, reject });
-      this.#serveBorrowers();
-      if (this.#borrowers.length > 0) this.request('keep-trailing');
+      if (this.hasCorruptFile) throw corrupt();
+      this.#pinRequests.push({ index, resolve, reject });
+      this.#servePinRequests();
+      if (this.#pinRequests.length > 0) this.request('keep-trailing');
     });
   }
 
-  #serveBorrowers(): void {
-    this.#borrowers = this.#borrowers.filter((borrower) => {
-      const loan = borrower.index <= (this.#newest?.index ?? 0) ? this.lendNewest() : null;
-      if (loan !== null) borrower.resolve(loan);
-      return loan === null;
+  #servePinRequests(): void {
+    this.#pinRequests = this.#pinRequests.filter((request) => {
+      const pin = request.index <= (this.#newest?.index ?? 0) ? this.pinNewest() : null;
+      if (pin !== null) request.resolve(pin);
+      return pin === null;
     });
   }
 
-  #rejectBorrowers(error: unknown): void {
-    for (const borrower of this.#borrowers.splice(0)) borrower.reject(error);
+  #rejectPinRequests(error: unknown): void {
+    for (const request of this.#pinRequests.splice(0)) request.reject(error);
   }
 
-  // Damage.
-
-  /** See `RaftGroup.hasRottenFile`. */
-  get hasRottenFile(): boolean {
-    return this.#store.isRotten;
+  /** True if a snapshot file was found corrupt, so that the state may be corrupt too. */
+  get hasCorruptFile(): boolean {
+    return this.#store.isCorrupt;
   }
 
-  /** Checks the newest snapshot, and replaces a damaged one. Awaits `pace` after each piece. */
-  async verify(pace: (bytes: number) => Promise<void>): Promise<void> {
+  /** Checks the newest snapshot, and replaces a corrupt one. Awaits `throttle` after each piece. */
+  async verify(throttle: (bytes: number) => Promise<void>): Promise<void> {
     const manifest = this.#newest;
     if (manifest === null) return;
-    if (!(await this.#store.isManifestSound(manifest)) && this.#isNewest(manifest)) {
+    if (!(await this.#store.isManifestIntact(manifest)) && this.#isNewest(manifest)) {
       this.#report('manifest');
       this.#renew('keep-trailing');
     }
-    // No hold: a scrub is slow, and would keep all tables that compactions replace meanwhile.
+    // Do not pin the snapshot: a slow scrub would retain all tables compacted away meanwhile.
     for (const file of manifest.files) {
-      if (this.#isInUse(file)) await this.verifyFile(file, pace);
+      if (this.#isInUse(file)) await this.verifyFile(file, throttle);
     }
   }
 
   /** Returns whether the file is intact. If it is not, a new snapshot follows. */
-  async verifyFile(file: SnapshotFile, pace?: (bytes: number) => Promise<void>): Promise<boolean> {
-    if (await this.#store.isSound(file, pace)) return true;
-    if (!this.#isInUse(file) || this.#damagedIds.has(file.id)) return false;
-    this.#damagedIds.add(file.id);
-    await this.#replaceDamaged(file).catch((error: unknown) => this.#failUnlessReplaced(error));
+  async verifyFile(
+    file: SnapshotFile,
+    throttle?: (bytes: number) => Promise<void>,
+  ): Promise<boolean> {
+    if (await this.#store.isSound(file, throttle)) return true;
+    if (!this.#isInUse(file) || this.#corruptIds.has(file.id)) return false;
+    this.#corruptIds.add(file.id);
+    await this.#replaceCorrupt(file).catch((error: unknown) => this.#failUnlessReplaced(error));
     return false;
   }
 
-  /** The state shares the file, or was compacted from it. From now on, no other node gets a copy. */
-  async #noteRot(file: SnapshotFile): Promise<void> {
+  /** Marks the replica corrupt and stops sharing it: the state uses or derives from `file`. */
+  async #noteCorruption(file: SnapshotFile): Promise<void> {
     this.#report(file.name);
-    this.#rejectBorrowers(rotten());
-    await this.#store.setRotten(true);
+    this.#rejectPinRequests(corrupt());
+    await this.#store.setCorrupt(true);
   }
 
   /**
-   * With two other voters, the replica only gives up the leadership, and `IntegrityGuard` rebuilds
-   * it later. Its log and its vote stay, because one of the others may be empty right now. With
-   * fewer, it is the best copy there is, and goes on if it finds all its records intact.
+   * Handles a corrupt file. With two other voters, the replica gives up leadership until
+   * `IntegrityGuard` rebuilds it, but keeps its log and vote, as a peer may be empty right now.
+   * With fewer, it is the best copy there is, and continues if all its records are intact.
    */
-  #containRot(): void {
+  #containCorruption(): void {
     const node = this.#node;
     const { configuration, members } = node.membership();
     if (configuration.voters.length <= 2) {
-      if (this.#damagedIds.size > 0) return;
-      this.#rotStepMs = Infinity;
+      if (this.#corruptIds.size > 0) return;
+      this.#containmentDueMs = Infinity;
       this.#verifyRecords().catch((error: unknown) => this.#failUnlessReplaced(error));
       return;
     }
@@ -393,27 +388,27 @@ export class GroupSnapshots {
       .filter(({ nodeId }) => configuration.voters.includes(nodeId))
       .sort((a, b) => b.matchIndex - a.matchIndex);
     if (successor === undefined || successor.matchIndex < node.status().commitIndex) return;
-    this.#rotStepMs = this.#nowMs + HAND_OVER_PAUSE_MS;
+    this.#containmentDueMs = this.#nowMs + HAND_OVER_PAUSE_MS;
     node.transferLeadership(successor.nodeId);
   }
 
   async #verifyRecords(): Promise<void> {
     try {
       await this.#group.stateMachine.verify?.();
-      await this.#store.setRotten(false);
+      await this.#store.setCorrupt(false);
     } finally {
-      this.#rotStepMs = 0;
+      this.#containmentDueMs = 0;
     }
   }
 
-  /** A state that was closed or replaced meanwhile fails in any way. */
+  /** Fails the node, unless the state was closed or replaced, which explains any error. */
   #failUnlessReplaced(error: unknown): void {
     if (this.#node.snapshotToInstall === null && !this.#group.isClosed) this.#host.fail(error);
   }
 
-  async #replaceDamaged(file: SnapshotFile): Promise<void> {
-    await this.#noteRot(file);
-    // A log of LevelDB must never get a new checksum, because no read would show its damage.
+  async #replaceCorrupt(file: SnapshotFile): Promise<void> {
+    await this.#noteCorruption(file);
+    // Flush first: a corrupt LevelDB log must not get a fresh checksum, as reads cannot detect it.
     await this.#group.stateMachine.flush?.();
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');
@@ -421,7 +416,7 @@ export class GroupSnapshots {
 
   #report(file: string): void {
     const { name: group } = this.#group;
-    this.#host.logger.error({ group, file }, 'snapshot is damaged');
+    this.#host.logger.error({ group, file }, 'snapshot is corrupt');
     this.#host.found({ group, problem: 'snapshot', remedy: 'local' });
   }
 
@@ -438,6 +433,6 @@ export class GroupSnapshots {
   }
 }
 
-function rotten(): StoreError {
-  return new StoreError('UNAVAILABLE', { reason: 'the replica has a rotten file' });
+function corrupt(): StoreError {
+  return new StoreError('UNAVAILABLE', { reason: 'the replica has a corrupt file' });
 }

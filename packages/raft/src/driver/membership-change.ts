@@ -11,14 +11,14 @@ const REASONS: Readonly<Partial<Record<MembershipRefusal, string>>> = {
   transferring: 'leadership is being transferred',
   pending: 'another change is not done',
   'not-caught-up': 'a new voter is behind',
-  'no-quorum': 'no majority of the voters before, or after, answers',
+  'no-quorum': 'no majority of the old or of the new voters is reachable',
 };
 
 /** The change of membership that a caller waits for on this node. There is at most one. */
 export class MembershipChange {
   #waiting: Waiting | null = null;
 
-  /** @throws StoreError see `RaftGroup.changeMembership` */
+  /** Begins a membership change and awaits its commit. @throws as `RaftGroup.changeMembership` */
   async begin(
     node: RaftNode,
     target: MembershipTarget,

@@ -1,6 +1,6 @@
 import { assert, hasCode, required, StoreError, sumOf } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
-import type { Greeting } from '@azimuth/records';
+import type { Handshake } from '@azimuth/records';
 
 import { DEFAULT_RAFT_CONFIG } from '../core/config';
 import type { RaftConfig } from '../core/config';
@@ -20,18 +20,18 @@ import { SnapshotStore } from '../snapshot/snapshot-store';
 import type {
   GroupMessage,
   RaftTransport,
-  SnapshotAnswer,
   SnapshotRequest,
+  SnapshotResponse,
   TransportReceiver,
 } from '../transport/transport';
 import { firstWriteOf } from './child-group';
 import type { ChildSeed } from './child-group';
 import { scheduleEarlyElection } from './early-election';
+import { FailureDetector } from './failure-detector';
 import type { GroupHost } from './group-host';
 import { GroupRecovery, isMajority } from './group-recovery';
 import type { GroupRecoveryOptions } from './group-recovery';
 import type { GroupParts } from './group-snapshots';
-import { PeerSilence } from './peer-silence';
 import { DriverGroup } from './raft-group';
 import { groupsToRebuild, markForRebuild } from './rebuild-marks';
 import { SkippedEntries } from './skipped-entries';
@@ -41,11 +41,11 @@ import { Ticker } from './ticker';
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
   /** Opens the directory of a group's snapshots. It is on the file system of the state. */
   readonly openSnapshotDisk: (group: string) => Promise<LogDisk>;
-  /** For groups that split and move. */
+  /** Hooks for the Raft groups that are created by splits and move between nodes. */
   readonly children?: {
-    /** The groups of the founding. The driver opens those that it has not dropped. */
-    readonly founded?: readonly string[];
-    /** See {@link GroupHost.wantsChild}. Default: true. */
+    /** The Raft groups created at bootstrap. The driver opens those that it has not dropped. */
+    readonly initial?: readonly string[];
+    /** Whether to start an empty replica of a child whose split was skipped. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
      * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets
@@ -59,45 +59,45 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly random: Random;
   /**
    * Called when the disk failed or the state is wrong. The node acknowledges nothing any more, and
-   * the process must end. Called at most once.
+   * the process must exit. Called at most once.
    */
   readonly onFatal: (error: unknown) => void;
-  /** The volume with the log, the state and the snapshots. Default: there is always enough room. */
-  readonly volume?: Pick<VolumeReserve, 'room' | 'hasRoomFor' | 'unneededBytes'>;
+  /** The volume with the log, the state and the snapshots. Default: unlimited free space. */
+  readonly volume?: Pick<VolumeReserve, 'spaceLevel' | 'hasSpaceFor' | 'unneededBytes'>;
   /** Runs `callback` after the work that is already queued in this turn of the event loop. */
   readonly defer?: (callback: () => void) => void;
   readonly raft?: RaftConfig;
   readonly tickMs?: number;
-  /** The node is quiet this long after the last {@link MetadataDriver.alert}. Default: never. */
-  readonly alertMs?: number | undefined;
+  /** Idle time after which the node quiesces. See {@link Ticker}. Default: never. */
+  readonly quiesceAfterMs?: number | undefined;
   /** A peer that misses its heartbeats for this long is suspected. Default: `SILENCE_MS`. */
   readonly silenceMs?: number;
   /** Called when the suspicion of a peer begins and ends. */
-  readonly onSilence?: (peer: NodeId, isSilent: boolean) => void;
+  readonly onSuspicion?: (peer: NodeId, isSuspected: boolean) => void;
   /** Returns false for a message that Raft must not see. */
   readonly admits?: (group: string, node: RaftNode, message: Message) => boolean;
   readonly compactionBytesMin?: number;
-  /** See {@link GroupHost}. Default: six times `compactionBytesMin`. */
+  /** Log bytes beyond the snapshot at which proposals fail. Default: 6 × `compactionBytesMin`. */
   readonly logBytesMax?: number;
   /** The log of all groups may grow to this size for a member that is down. */
   readonly keptLogBytes?: number;
   readonly trailingEntries?: number;
   readonly wal?: Pick<WalOptions, 'segmentBytesMax' | 'cacheBytesMax' | 'groupBytesTarget'>;
-  /** Receives every batch before it is written. For checkers. */
+  /** Observes every WAL batch before it is written, for invariant checks in tests. */
   readonly onWrite?: (batch: readonly GroupWrite[]) => void;
 }
 
 const TICK_MS = 100;
-/** Three heartbeats. */
+/** Default time without a message after which a peer is suspected: three heartbeats. */
 export const SILENCE_MS = 600;
 const TICKS_PER_CHECKPOINT = 5;
-/** How long to wait before a write is repeated that found no room. */
+/** Delay before a WAL write is retried after DISK_FULL. */
 const FULL_RETRY_MS = 100;
 export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
 export const KEPT_LOG_BYTES = 1024 * 1024 * 1024;
-/** A member that catches up gets a larger budget. Without the log its transfer would be in vain. */
+/** Multiplies `keptLogBytes` for a member that is catching up, so its transfer is not wasted. */
 const CATCH_UP_FACTOR = 8;
-/** Snapshots that fall this far behind cannot keep up. A long log makes the next start slow. */
+/** Default log limit, in snapshot intervals. It applies backpressure and bounds startup replay. */
 const LOG_SNAPSHOTS_MAX = 6;
 const TRAILING_ENTRIES = 4096;
 
@@ -111,13 +111,13 @@ export class MetadataDriver implements TransportReceiver {
   readonly #options: MetadataDriverOptions;
   readonly #defer: (callback: () => void) => void;
   readonly #groups = new Map<string, DriverGroup>();
-  readonly #silence: PeerSilence;
+  readonly #failureDetector: FailureDetector;
   readonly #ticker: Ticker;
-  /** The vote floors, also of the children that this node does not have yet. */
+  /** Each Raft group's vote floor, including split children that do not exist here yet. */
   readonly #floors = new Map<string, LogPosition>();
-  /** The children that are durable here, and the groups that were dropped. They may not run. */
+  /** Groups that a split must not create again: durable children (running or not), dropped ones. */
   readonly #children = new Set<string>();
-  /** Writes to the log from outside the rounds. The log takes one write at a time. */
+  /** Queued WAL writes from outside the Ready loop. The WAL takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
   #storage: Wal | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
@@ -128,22 +128,26 @@ export class MetadataDriver implements TransportReceiver {
   #ticks = 0;
 
   constructor(options: MetadataDriverOptions) {
-    const isFounder = options.voters.includes(options.nodeId);
-    assert(isFounder || options.whenEmpty === 'join', 'this node is not a voter');
+    const isInitialMember = options.voters.includes(options.nodeId);
+    assert(isInitialMember || options.whenEmpty === 'join', 'this node is not a voter');
     this.#options = options;
     this.#defer = options.defer ?? ((callback) => options.clock.defer(callback));
-    const { silenceMs = SILENCE_MS, tickMs = TICK_MS, alertMs = Infinity } = options;
-    this.#silence = new PeerSilence(Math.ceil(silenceMs / tickMs), (peer, isSilent) => {
-      if (isSilent) this.#replaceLeader(peer);
-      options.onSilence?.(peer, isSilent);
-    });
+    const { silenceMs = SILENCE_MS, tickMs = TICK_MS, quiesceAfterMs = Infinity } = options;
+    this.#failureDetector = new FailureDetector(
+      Math.ceil(silenceMs / tickMs),
+      (peer, isSuspected) => {
+        if (isSuspected) this.#replaceLeader(peer);
+        options.onSuspicion?.(peer, isSuspected);
+      },
+    );
     this.#ticker = new Ticker({
       clock: options.clock,
       tickMs,
-      alertMs,
+      quiesceAfterMs,
       tick: (isHeartbeatDue) => this.#guard(() => this.#tick(isHeartbeatDue)),
       isSettled: () =>
-        !this.#silence.isAnyLate && [...this.#groups.values()].every(({ node }) => node.isSteady),
+        !this.#failureDetector.isAnyLate &&
+        [...this.#groups.values()].every(({ node }) => node.isSteady),
       expectedPeers: () => this.#peers().filter((peer) => this.#isExpected(peer)),
       wakePeers: () => {
         const hub = this.#hub();
@@ -162,7 +166,7 @@ export class MetadataDriver implements TransportReceiver {
   #add(name: string, stateMachine: StateMachine): DriverGroup {
     const group = new DriverGroup(name, stateMachine);
     this.#groups.set(name, group);
-    group.onLeadershipChange(() => this.alert());
+    group.onLeadershipChange(() => this.unquiesce());
     return group;
   }
 
@@ -170,14 +174,14 @@ export class MetadataDriver implements TransportReceiver {
     return this.#state === 'running';
   }
 
-  /** True while the cluster has neither requests, nor changes, nor trouble. See {@link Ticker}. */
-  get isQuiet(): boolean {
-    return this.#ticker.isQuiet;
+  /** True while the cluster is idle and healthy, and Raft ticks slowly. See {@link Ticker}. */
+  get isQuiesced(): boolean {
+    return this.#ticker.isQuiesced;
   }
 
   /** Makes all nodes tick quickly for a while, so that they notice a failure soon. */
-  alert(): void {
-    this.#ticker.alert();
+  unquiesce(): void {
+    this.#ticker.unquiesce();
   }
 
   woken(): void {
@@ -186,8 +190,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * With learners in `root`, its leader passes wakes on, because it has a stream to each node
-   * anyway. While it has no leader (null), each node is alert by itself.
+   * Returns the node that relays wake-ups: the leader of `root`, which has a stream to every node.
+   * Null without a leader, when each node is active anyway. Undefined if `root` has no learners.
    */
   #hub(): NodeId | null | undefined {
     const root = this.#groups.get('root')?.node;
@@ -203,7 +207,7 @@ export class MetadataDriver implements TransportReceiver {
     return this.#storage?.incarnation ?? '';
   }
 
-  /** The space that compactions may need, because the snapshots keep the files that they replace. */
+  /** The space that compactions may need, because snapshots pin the replaced files. */
   get snapshotBytes(): number {
     if (!this.isRunning) return 0;
     return sumOf(Array.from(this.#groups.values(), ({ snapshots }) => snapshots.rewrittenBytes));
@@ -233,10 +237,11 @@ export class MetadataDriver implements TransportReceiver {
     const recovery = new GroupRecovery(this.#options, wal);
     const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
-    // The log has a child only together with its configuration.
-    for (const name of new Set([...(children?.founded ?? []), ...wal.groups()])) {
+    // Open the initial groups and all in the WAL, which records a child only with its
+    // configuration.
+    for (const name of new Set([...(children?.initial ?? []), ...wal.groups()])) {
       if (this.#groups.has(name) || wal.isDropped(name)) continue;
-      const logStart = this.#options.isStateWhole ? undefined : wal.group(name).snapshotIndex();
+      const logStart = this.#options.wasCleanShutdown ? undefined : wal.group(name).snapshotIndex();
       children?.onAdded(name, this.#add(name, await children.open(name, logStart)));
     }
     for (const group of this.#groups.values()) {
@@ -253,8 +258,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Stops this node. At the next start, it drops its replica of the group `name` and fetches a new
-   * one from the leader. For a replica that differs from the majority of the others.
+   * Stops this node. At the next startup, it drops its replica of the group `name` and fetches a
+   * new one from the leader. For a replica that differs from the majority of the others.
    *
    * @throws StoreError DISK_FENCED
    */
@@ -294,14 +299,14 @@ export class MetadataDriver implements TransportReceiver {
     this.#floors.delete(name);
     try {
       await group.close();
-      await this.#writeAside(() => wal.drop(name));
+      await this.#enqueueWrite(() => wal.drop(name));
     } catch (error) {
       this.#fail(error);
       throw error;
     }
   }
 
-  /** See {@link Wal.droppedAt}. */
+  /** Returns the last log position of each replica that was dropped. See {@link Wal.droppedAt}. */
   droppedEnds(): [string, LogPosition][] {
     const all = this.#storage?.groups().map((name) => [name, this.#storage?.droppedAt(name)]);
     return (all ?? []).filter((pair): pair is [string, LogPosition] => pair[1] !== undefined);
@@ -312,7 +317,7 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /** The ends of the logs of all groups. Call this after {@link start}. */
-  logs(): Greeting['logs'] {
+  logs(): Handshake['logs'] {
     return Array.from(this.#groups, ([group, { node }]) => ({
       group,
       ...node.logEnds(),
@@ -327,29 +332,29 @@ export class MetadataDriver implements TransportReceiver {
     this.#groups.get(group)?.node.setVoteFloor(higherOf(floor, dropped));
   }
 
-  /** Requests a check of the stored terms and votes. A damaged copy is written again. */
+  /** Requests a check of the stored terms and votes. A corrupt copy is written again. */
   verifyVotes(): void {
     this.#isVoteCheckDue = true;
     this.#wake();
   }
 
   /**
-   * Verifies the whole log once, while it is in use. If it is damaged, every group is compacted.
-   * The state machines have the effect of the entries, so the damaged segment can be deleted.
+   * Verifies the whole log once, while it is in use. If it is corrupt, every group is compacted.
+   * The state machines have the effect of the entries, so the corrupt segment can be deleted.
    */
-  async verifyLog(pace: (bytes: number) => Promise<void>): Promise<void> {
+  async verifyLog(throttle: (bytes: number) => Promise<void>): Promise<void> {
     if (this.#state !== 'running' || this.#storage === null) return;
-    if (await this.#storage.verify(pace)) return;
-    this.#options.logger.error({ nodeId: this.#options.nodeId }, 'Raft log is damaged');
+    if (await this.#storage.verify(throttle)) return;
+    this.#options.logger.error({ nodeId: this.#options.nodeId }, 'Raft log is corrupt');
     this.#options.onFinding?.({ group: null, problem: 'log', remedy: 'local' });
     for (const { snapshots } of this.#groups.values()) snapshots.request('keep-nothing');
     this.#wake();
   }
 
   /** Verifies the snapshot files of all groups once. See {@link GroupSnapshots.verify}. */
-  async verifySnapshots(pace: (bytes: number) => Promise<void>): Promise<void> {
+  async verifySnapshots(throttle: (bytes: number) => Promise<void>): Promise<void> {
     for (const group of this.#groups.values()) {
-      if (this.#state === 'running') await group.snapshots.verify(pace);
+      if (this.#state === 'running') await group.snapshots.verify(throttle);
     }
   }
 
@@ -367,10 +372,10 @@ export class MetadataDriver implements TransportReceiver {
         }
         // This node has not opened its replica yet, or has dropped it.
         if (group === undefined) continue;
-        this.#silence.hear(message.from);
+        this.#failureDetector.hear(message.from);
         this.#ticker.hear(message.from);
-        // The remaining room is for votes. The leader sends the entries again.
-        if (hasEntries(message) && this.#options.volume?.room === 'exhausted') continue;
+        // Drop appends on a full disk, to keep the remaining space for votes. The leader resends.
+        if (hasEntries(message) && this.#options.volume?.spaceLevel === 'exhausted') continue;
         if (this.#options.admits?.(name, group.node, message) === false) continue;
         if (message.type === 'PreVote' && message.from < message.to) group.node.yieldTo(message);
         group.node.step(message);
@@ -382,8 +387,8 @@ export class MetadataDriver implements TransportReceiver {
 
   disconnected(from: NodeId): void {
     if (this.#state !== 'running') return;
-    this.alert();
-    this.#silence.excuse(from);
+    this.unquiesce();
+    this.#failureDetector.excuse(from);
     this.#replaceLeader(from);
   }
 
@@ -397,7 +402,7 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Call this when the peers can reach this node. They refuse its pre-vote if they have a leader.
+   * Starts early elections once peers can reach this node. Peers with a leader refuse pre-votes.
    */
   seekLeaders(): void {
     for (const group of this.#groups.values()) this.#campaignEarly(group, null);
@@ -411,16 +416,13 @@ export class MetadataDriver implements TransportReceiver {
     });
   }
 
-  async receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer> {
+  async receiveSnapshot(request: SnapshotRequest): Promise<SnapshotResponse> {
     const group = this.#groups.get(request.group);
     if (group === undefined || this.#state !== 'running') throw new StoreError('UNAVAILABLE');
     return group.exchange.receive(request);
   }
 
-  /**
-   * Stops all groups and the transport, and closes the log after the current write. Safe to call
-   * twice.
-   */
+  /** Stops all groups and the transport, and closes the log after the current write. Idempotent. */
   async close(): Promise<void> {
     if (this.#state === 'closed') return;
     const wasFailed = this.#state !== 'running';
@@ -451,8 +453,8 @@ export class MetadataDriver implements TransportReceiver {
         const budgetBytes = keptLogBytes * (isCatchingUp ? CATCH_UP_FACTOR : 1);
         return wal.sizeBytes <= Math.min(budgetBytes, volume?.unneededBytes ?? Infinity);
       },
-      room: () => volume?.room ?? 'ample',
-      hasRoomFor: (sizeBytes) => volume?.hasRoomFor(sizeBytes) ?? true,
+      spaceLevel: () => volume?.spaceLevel ?? 'ample',
+      hasSpaceFor: (sizeBytes) => volume?.hasSpaceFor(sizeBytes) ?? true,
       wake: () => this.#wake(),
       fail: (error) => this.#fail(error),
       hasGroup: (name) => this.#groups.has(name) || this.#children.has(name) || wal.isDropped(name),
@@ -463,7 +465,7 @@ export class MetadataDriver implements TransportReceiver {
     };
   }
 
-  /** The order matters after a crash: first the snapshot, then the log, then the state. */
+  /** Creates and starts a replica. For crash safety: first snapshot, then log, then state. */
   async #addChild(wal: Wal, name: string, seed: ChildSeed | null): Promise<void> {
     const { openSnapshotDisk, random, disk, logger } = this.#options;
     const children = required(this.#options.children, 'options for children');
@@ -472,18 +474,18 @@ export class MetadataDriver implements TransportReceiver {
     if (seed !== null && store.newest === null) await store.clone(seed.manifest, seed.files);
     const isKnownLog = seed?.incarnations.includes(wal.incarnation) === true;
     const start = { isKnownLog, entries: seed?.entries ?? [] };
-    await this.#writeAside(() =>
+    await this.#enqueueWrite(() =>
       wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
     );
-    // The parent need not wait for the rest.
+    // The child is durable now, so the parent may resume applying entries.
     this.#children.add(name);
     this.#wake();
     const recovery = new GroupRecovery(
-      { ...this.#options, isStateWhole: false, isStateSuspected: false },
+      { ...this.#options, wasCleanShutdown: false, isStateSuspected: false },
       {
         group: (group) => wal.group(group),
-        write: (batch) => this.#writeAside(() => wal.write(batch)),
-        forget: (...args) => this.#writeAside(() => wal.forget(...args)),
+        write: (batch) => this.#enqueueWrite(() => wal.write(batch)),
+        forget: (...args) => this.#enqueueWrite(() => wal.forget(...args)),
       },
     );
     const configuration = await recovery.recover({ name, stateMachine, store }, false);
@@ -494,12 +496,12 @@ export class MetadataDriver implements TransportReceiver {
     this.#startGroup(group, parts, configuration, skipped);
     children.onAdded(name, group);
     logger.info({ group: name, isCloned: store.newest !== null }, 'started a replica');
-    this.alert();
+    this.unquiesce();
     this.#campaignEarly(group, null);
   }
 
-  /** @throws StoreError UNAVAILABLE when the driver stops first; the errors of `write` */
-  #writeAside(write: () => Promise<void>): Promise<void> {
+  /** Queues a WAL write between batches. @throws StoreError UNAVAILABLE if the driver stops */
+  #enqueueWrite(write: () => Promise<void>): Promise<void> {
     const run = (): Promise<void> =>
       this.isRunning ? write() : Promise.reject(new StoreError('UNAVAILABLE'));
     if (!this.isRunning) return run();
@@ -526,22 +528,22 @@ export class MetadataDriver implements TransportReceiver {
       hardState: log.hardState(),
       lastApplied: group.stateMachine.lastApplied(),
     });
-    // A transfer or a scrub that was under way fails when the files of a dropped replica go.
+    // Ignore errors after close: dropping a replica deletes files under its transfers and scrubs.
     const fail = (error: unknown): void => (group.isClosed ? undefined : this.#fail(error));
     group.run({ ...parts, host: { ...parts.host, fail }, node }, skipped);
     this.setVoteFloor(group.name, this.#floors.get(group.name) ?? NO_FLOOR);
-    // No other node can vote. Waiting for the election timeout would only delay the start.
+    // No other node can vote. Waiting for the election timeout would only delay startup.
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }
 
-  /** None for a node that is no member: the others would refuse it. */
+  /** Returns the other members of all groups; none if this node is no member, as they refuse it. */
   #peers(): NodeId[] {
     const all = Array.from(this.#groups.values(), ({ node }) => node.state.configuration);
     const peers = new Set(all.flatMap((each) => [...membersOf(each)]));
     return peers.delete(this.#options.nodeId) ? [...peers] : [];
   }
 
-  /** True for a peer that should send heartbeats to this node, or answer its heartbeats. */
+  /** True for a peer that should send heartbeats to this node, or respond to its heartbeats. */
   #isExpected(peer: NodeId): boolean {
     const ends = [peer, this.#options.nodeId];
     return [...this.#groups.values()].some(
@@ -557,8 +559,8 @@ export class MetadataDriver implements TransportReceiver {
     for (let left = isHeartbeatDue ? heartbeatTicks : 1; left > 0; left -= 1) {
       for (const group of this.#groups.values()) group.tick();
     }
-    if (!this.isQuiet) this.#silence.tick((peer) => this.#isExpected(peer));
-    if (this.isQuiet || this.#ticks % TICKS_PER_CHECKPOINT === 0) {
+    if (!this.isQuiesced) this.#failureDetector.tick((peer) => this.#isExpected(peer));
+    if (this.isQuiesced || this.#ticks % TICKS_PER_CHECKPOINT === 0) {
       this.#isCheckpointDue = true;
       for (const name of this.#storage?.groupsToCompact() ?? []) {
         const snapshots = this.#groups.get(name)?.snapshots;
@@ -612,7 +614,7 @@ export class MetadataDriver implements TransportReceiver {
     if (await storage.verifyVotes()) return;
     this.#options.logger.error(
       { nodeId: this.#options.nodeId },
-      'one copy of the Raft vote was damaged; restored it from the other',
+      'one copy of the Raft vote was corrupt; restored it from the other',
     );
     this.#options.onFinding?.({ group: null, problem: 'votes', remedy: 'local' });
   }
@@ -639,8 +641,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Writes the batch, and waits while there is no room, because later batches must not overtake it.
-   * Returns false when the driver stops first.
+   * Writes the batch, and waits while there is no space, because later batches must not overtake
+   * it. Returns false when the driver stops first.
    */
   async #write(storage: Wal, batch: readonly GroupWrite[]): Promise<boolean> {
     const { clock, logger, nodeId } = this.#options;

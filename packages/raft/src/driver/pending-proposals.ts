@@ -10,7 +10,7 @@ interface Waiting {
   readonly onApplied: ((index: LogIndex) => void) | undefined;
 }
 
-/** The proposals that wait for their result. All proposals of one turn become one append. */
+/** Proposals that await their result. Those of one driver iteration become one append. */
 export class PendingProposals {
   #queue: Waiting[] = [];
   readonly #inFlight = new Map<LogIndex, Waiting & { readonly term: Term }>();
@@ -34,7 +34,7 @@ export class PendingProposals {
     }
   }
 
-  /** Answers the proposal of `entry` with the result of `apply`, unless it has its answer. */
+  /** Resolves the proposal of `entry` with the result of `apply`, if it is still pending. */
   settle(entry: Pick<Entry, 'index' | 'term'>, result: unknown): void {
     const waiting = this.#inFlight.get(entry.index);
     if (waiting === undefined) return;

@@ -1,6 +1,6 @@
 import { StoreError, assert, hasCode, required } from '@azimuth/common';
-import { VOLUME_ROOMS } from '@azimuth/records';
-import type { FailedEntry, VolumeRoom } from '@azimuth/records';
+import { SPACE_LEVELS } from '@azimuth/records';
+import type { FailedEntry, SpaceLevel } from '@azimuth/records';
 
 import { isConfigurationEntry } from '../core/configuration-entry';
 import type { MembershipTarget } from '../core/membership';
@@ -24,7 +24,7 @@ import type {
   RaftGroup,
   RaftGroupStatus,
   SnapshotCounts,
-  SnapshotLoan,
+  SnapshotPin,
   StateMachine,
 } from './state-machine';
 
@@ -43,7 +43,7 @@ interface Running extends GroupParts {
 
 interface Halt {
   readonly entry: FailedEntry;
-  /** The committed entries up to this one do not skip it. */
+  /** How far the committed log has been searched for an order to skip the failed entry. */
   searchedIndex: LogIndex;
 }
 
@@ -71,7 +71,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   /** A tick found committed entries. Apply them now, however few they are. */
   #isApplyOverdue = false;
   #halt: Halt | null = null;
-  /** Never rejects. */
+  /** The running creation of a split child's replica, if any. Never rejects. */
   #addingChild: Promise<void> | null = null;
   #isClosed = false;
 
@@ -107,8 +107,6 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return this.#isClosed;
   }
 
-  // Calls from the service.
-
   propose(data: Buffer, onApplied?: (index: LogIndex) => void): Promise<unknown> {
     assert(data.length > 0, 'an empty entry is the no-op');
     const refusal = this.#refusal() ?? this.#halted() ?? this.#overload();
@@ -142,26 +140,26 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     await this.#proposals.enqueue(encodeSkip(entry));
   }
 
-  lendSnapshot(): Promise<SnapshotLoan> {
+  pinSnapshot(): Promise<SnapshotPin> {
     if (this.#running === null || this.#isClosed) return Promise.reject(notRunning());
     this.#running.host.wake();
-    return this.snapshots.lend();
+    return this.snapshots.pin();
   }
 
   snapshotCounts(): Readonly<SnapshotCounts> | null {
     return this.#running?.snapshots.counts ?? null;
   }
 
-  hasRottenFile(): boolean {
-    return this.#running?.snapshots.hasRottenFile ?? false;
+  hasCorruptFile(): boolean {
+    return this.#running?.snapshots.hasCorruptFile ?? false;
   }
 
   status(): RaftGroupStatus {
     return this.#running?.node.status() ?? IDLE_STATUS;
   }
 
-  room(): VolumeRoom {
-    return VOLUME_ROOMS[this.#running?.node.shortage ?? 0] ?? 'exhausted';
+  spaceLevel(): SpaceLevel {
+    return SPACE_LEVELS[this.#running?.node.shortage ?? 0] ?? 'exhausted';
   }
 
   leader(): NodeId | null {
@@ -214,15 +212,13 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     });
   }
 
-  // Calls from the driver's loop.
-
   get hasWork(): boolean {
     return this.node.hasReady || this.snapshots.logStart !== null;
   }
 
-  /** The driver calls this once per tick. */
+  /** Advances the Raft timers, snapshot maintenance and any pending split by one tick. */
   tick(): void {
-    this.node.noteShortage(VOLUME_ROOMS.indexOf(this.#require().host.room()));
+    this.node.noteShortage(SPACE_LEVELS.indexOf(this.#require().host.spaceLevel()));
     this.node.tick();
     this.snapshots.tick();
     this.exchange.tick();
@@ -249,7 +245,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return { group: this.name, hardState, snapshot, entries };
   }
 
-  /** The driver calls this once `write` is durable. */
+  /** Tells the Raft core and the log compaction that `write` is durable. */
   written(write: GroupWrite | null): void {
     this.node.advance();
     if (write?.snapshot != null) this.snapshots.logStarted(write.snapshot);
@@ -300,7 +296,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return this.#addingChild !== null || this.#missingChild() !== undefined;
   }
 
-  /** C1. Do not call this while entries are applied. */
+  /** Starts creating the replica of a split's child (C1). Must not run during an apply. */
   #addMissingChild(): void {
     const child = this.#missingChild();
     if (child === undefined || this.#addingChild !== null || this.#isClosed) return;
@@ -317,23 +313,23 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     const { host, node, log, store } = this.#require();
     // A snapshot from the leader has taken this replica past the split.
     if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
-    let loan: SnapshotLoan;
+    let pin: SnapshotPin;
     try {
-      loan = await this.lendSnapshot();
+      pin = await this.pinSnapshot();
     } catch (error) {
-      // The next tick tries again.
+      // No snapshot can be pinned right now. The next tick retries.
       if (hasCode(error, 'UNAVAILABLE', 'DISK_FULL')) return;
       throw error;
     }
     try {
-      const { manifest } = loan;
+      const { manifest } = pin;
       if (manifest.index !== start.index) return;
       const isAlone = isMajority(node.id, node.membership().configuration);
       const entries = isAlone ? recoveryEntries(log, start.index) : [];
       const files = store.filesOf(manifest);
       await host.addChild(name, { manifest, files, entries, incarnations: start.incarnations });
     } finally {
-      loan.release();
+      pin.release();
     }
   }
 
@@ -370,20 +366,19 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       this.#addMissingChild();
       if (snapshots.isCompactionDue) await snapshots.compact();
     }
-    if (snapshots.isRoomMakingDue) await snapshots.makeRoom();
+    if (snapshots.isReclaimDue) await snapshots.reclaimSpace();
     if (!this.#isClosed && snapshots.isCompactionDue) await snapshots.compact();
   }
 
   #isApplyDue(): boolean {
     const { node, snapshots } = this.#require();
-    if (snapshots.isCompactionDue || snapshots.isRoomMakingDue) return true;
+    if (snapshots.isCompactionDue || snapshots.isReclaimDue) return true;
     return node.snapshotToInstall !== null || this.#areEntriesDue();
   }
 
   /**
-   * A leader applies entries at once, because a client waits for the result. A follower collects
-   * them, because one write of many entries costs a fraction of many writes. It must not collect
-   * too many, because unapplied entries delay a new leader.
+   * True if committed entries should be applied now. A leader applies at once, because a client
+   * waits. A follower batches them to save writes, but not many: they would delay it as leader.
    */
   #areEntriesDue(): boolean {
     const { node } = this.#require();
@@ -402,16 +397,16 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     const { results, failure } = await this.#tryToApply(entries);
     const applied = entries.slice(0, results.length);
     const last = applied.at(-1)?.index ?? node.status().lastApplied;
-    const isWhole = results.length === entries.length;
+    const isComplete = results.length === entries.length;
     const isSplit = this.stateMachine.children?.at(-1)?.start?.index === last;
-    assert(failure !== null || isWhole || isSplit, 'one result an entry');
+    assert(failure !== null || isComplete || isSplit, 'one result an entry');
     assert(this.stateMachine.lastApplied() === last, 'the state machine skipped an entry');
     node.applied(last);
     for (const [position, entry] of applied.entries()) {
       this.#proposals.settle(entry, results[position]);
     }
     if (failure !== null) this.#haltAt(failure.entry, failure.cause);
-    else if (contradicted !== null && isWhole) this.#haltAt(contradicted, null);
+    else if (contradicted !== null && isComplete) this.#haltAt(contradicted, null);
   }
 
   async #tryToApply(
@@ -430,7 +425,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     }
   }
 
-  /** The entry for the state machine, which handles neither changes of membership nor skips. */
+  /** Returns the entry to apply. Membership changes, skips and skipped entries become no-ops. */
   #commandOf(entry: Entry): Entry {
     const isCommand = !isConfigurationEntry(entry.data) && decodeSkip(entry) === null;
     return isCommand && !this.#require().skipped.has(entry)
@@ -438,9 +433,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       : { ...entry, data: NO_COMMAND };
   }
 
-  /**
-   * Marks what `entries` say to skip. Returns the first of them that comes too late for that (H3).
-   */
+  /** Persists the skip orders in `entries`. Returns the first whose target was applied (H3). */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
     for (const entry of entries) {
@@ -457,7 +450,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return null;
   }
 
-  /** H1. */
+  /** Halts the replica before an entry that it cannot apply, and rejects waiting calls (H1). */
   #haltAt(entry: FailedEntry, error: unknown): void {
     this.#halt = { entry, searchedIndex: entry.index };
     const fields = { group: this.name, entry, error };
@@ -466,7 +459,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.#reads.rejectAll(required(this.#halted(), 'halt'));
   }
 
-  /** H2. */
+  /** Searches later committed entries for an order to skip the failed one, and resumes (H2). */
   async #searchSkip(halt: Halt): Promise<void> {
     const { node, host, skipped } = this.#require();
     const entries = node.committedEntries(APPLY_BYTES_MAX, halt.searchedIndex);

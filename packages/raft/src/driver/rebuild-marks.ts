@@ -5,7 +5,7 @@ const PREFIX = 'rebuild-';
 /**
  * Marks a group whose replica on this node is wrong, although all its checksums are right. Its
  * state and its snapshots cannot be trusted. The mark is durable before the node stops. The next
- * start then drops the group and fetches it from a leader.
+ * startup then drops the group and fetches it from a leader.
  */
 export function markForRebuild(disk: LogDisk, group: string): Promise<void> {
   return createMark(disk, `${PREFIX}${group}`);
@@ -25,8 +25,8 @@ export async function groupsToRebuild(disk: LogDisk): Promise<ReadonlySet<string
 }
 
 /**
- * Removes the mark. Call this only after the group was dropped. If the start is interrupted before,
- * the next start drops the group again.
+ * Removes the mark. Call this only after the group was dropped. If startup is interrupted before,
+ * the next startup drops the group again.
  */
 export async function removeRebuildMark(disk: LogDisk, group: string): Promise<void> {
   await disk.remove(`${PREFIX}${group}`);

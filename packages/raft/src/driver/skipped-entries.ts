@@ -2,7 +2,7 @@ import type { Entry, LogPosition } from '../core/message';
 import type { LogDisk } from '../disk/log-disk';
 import { createMark } from './rebuild-marks';
 
-/** No command and no configuration starts with a zero byte. */
+/** Format of a log entry that orders a skip. No other kind of entry starts with a zero byte. */
 const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
 const MARK = /^skipped-(.+)-\d+-\d+$/;
 
@@ -18,8 +18,8 @@ export function decodeSkip({ data }: Entry): LogPosition | null {
 }
 
 /**
- * The entries that an operator has skipped, as empty files beside the log. A replay meets such an
- * entry before the one that skips it, and a newer build may be able to apply it. It must not.
+ * The entries that an operator has skipped, as empty files beside the log. Replay reaches such an
+ * entry before its skip order, and must skip it even if a newer build could apply it.
  */
 export class SkippedEntries {
   readonly #disk: LogDisk;
@@ -41,7 +41,7 @@ export class SkippedEntries {
     return this.#marks.size > 0 && this.#marks.has(this.#markOf(entry));
   }
 
-  /** Resolves when the mark is durable. */
+  /** Durably records that `entry` is skipped. */
   async add(entry: LogPosition): Promise<void> {
     const mark = this.#markOf(entry);
     await createMark(this.#disk, mark);

@@ -7,23 +7,23 @@ import type { InstallSnapshot, NodeId, Term } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 import { IncomingSnapshot } from '../snapshot/incoming-snapshot';
 import type { SnapshotStore } from '../snapshot/snapshot-store';
-import type { SnapshotAnswer, SnapshotPiece, SnapshotRequest } from '../transport/transport';
+import type { SnapshotResponse, SnapshotPiece, SnapshotRequest } from '../transport/transport';
 import type { GroupHost } from './group-host';
 import type { GroupParts, GroupSnapshots, SnapshotOwner } from './group-snapshots';
-import type { SnapshotLoan } from './state-machine';
+import type { SnapshotPin } from './state-machine';
 
-const REFUSED: SnapshotAnswer = { state: 'refused', wanted: null };
-const DONE: SnapshotAnswer = { state: 'done', wanted: null };
+const REFUSED: SnapshotResponse = { state: 'refused', wanted: null };
+const DONE: SnapshotResponse = { state: 'done', wanted: null };
 
-/** Sends the snapshots of a group to followers, and receives those of a leader (paper, section 7). */
+/** Sends a Raft group's snapshots to followers, and receives the leader's (paper, section 7). */
 export class SnapshotExchange {
   readonly #group: SnapshotOwner;
   readonly #host: GroupHost;
   readonly #node: RaftNode;
   readonly #store: SnapshotStore;
   readonly #snapshots: GroupSnapshots;
-  /** Transfers that broke. The next attempt sends the same snapshot, so that it loses nothing. */
-  readonly #broken = new Map<NodeId, SnapshotLoan>();
+  /** The snapshot of each interrupted transfer, kept pinned so that the next attempt can resume. */
+  readonly #broken = new Map<NodeId, SnapshotPin>();
   /** The term of each transfer that runs. */
   readonly #sending = new Map<NodeId, Term>();
   #incoming: IncomingSnapshot | null = null;
@@ -40,10 +40,10 @@ export class SnapshotExchange {
   /** Gives up the transfers that cannot be resumed any more. */
   tick(): void {
     const node = this.#node;
-    for (const [to, loan] of this.#broken) {
-      if (node.role === 'leader' && node.termOf(loan.manifest.index) !== null) continue;
+    for (const [to, pin] of this.#broken) {
+      if (node.role === 'leader' && node.termOf(pin.manifest.index) !== null) continue;
       this.#broken.delete(to);
-      loan.release();
+      pin.release();
     }
     const { receivers } = this.#snapshots;
     for (const to of receivers) {
@@ -56,60 +56,63 @@ export class SnapshotExchange {
 
   /** Brings a follower up to date that needs entries which are compacted away. */
   send({ to, term, lastIncludedIndex }: InstallSnapshot): void {
-    // The transfer that runs will report to Raft.
+    // A transfer to this follower is already running, and will report its outcome to Raft.
     if (this.#sending.get(to) === term) return;
-    const loan = this.#broken.get(to) ?? this.#snapshots.lendNewest();
+    const pin = this.#broken.get(to) ?? this.#snapshots.pinNewest();
     this.#broken.delete(to);
-    if (loan === null || loan.manifest.index < lastIncludedIndex) {
-      loan?.release();
+    if (pin === null || pin.manifest.index < lastIncludedIndex) {
+      pin?.release();
       this.#node.reportSnapshot(to, false);
       return;
     }
     this.#sending.set(to, term);
     this.#snapshots.receivers.add(to);
-    this.#sendAndReport(to, term, loan).catch((error: unknown) => this.#host.fail(error));
+    this.#sendAndReport(to, term, pin).catch((error: unknown) => this.#host.fail(error));
   }
 
-  async #sendAndReport(to: NodeId, term: Term, loan: SnapshotLoan): Promise<void> {
-    const fields = { group: this.#group.name, to, index: loan.manifest.index };
+  async #sendAndReport(to: NodeId, term: Term, pin: SnapshotPin): Promise<void> {
+    const fields = { group: this.#group.name, to, index: pin.manifest.index };
     let isDone = false;
     let isResumable = true;
     try {
-      isDone = await this.#transfer(to, term, loan);
+      isDone = await this.#transfer(to, term, pin);
       if (isDone) this.#host.logger.info(fields, 'sent a snapshot to a follower');
     } catch (error) {
       this.#host.logger.warn({ ...fields, error }, 'cannot send a snapshot; will retry');
       if (hasCode(error, 'CHECKSUM_MISMATCH', 'STATE_CORRUPT')) {
-        const file = loan.manifest.files.find(({ id }) => id === error.detail['id']);
+        const file = pin.manifest.files.find(({ id }) => id === error.detail['id']);
         isResumable = file !== undefined && (await this.#snapshots.verifyFile(file));
       }
     }
     const isCurrent = this.#sending.get(to) === term;
     if (isCurrent) this.#sending.delete(to);
-    if (isCurrent && !isDone && isResumable) this.#broken.set(to, loan);
-    else loan.release();
+    if (isCurrent && !isDone && isResumable) this.#broken.set(to, pin);
+    else pin.release();
     if (this.#group.isClosed || this.#node.term !== term) return;
     this.#node.reportSnapshot(to, isDone);
     this.#host.wake();
   }
 
-  /** Returns false when the follower refuses, or this node no longer leads. */
-  async #transfer(to: NodeId, term: Term, loan: SnapshotLoan): Promise<boolean> {
+  /** Sends a snapshot chunk by chunk. False if the follower refuses or leadership is lost. */
+  async #transfer(to: NodeId, term: Term, pin: SnapshotPin): Promise<boolean> {
     const node = this.#node;
-    const head = { group: this.#group.name, from: node.id, term, index: loan.manifest.index };
-    let manifest: SnapshotManifest | null = loan.manifest;
+    const head = { group: this.#group.name, from: node.id, term, index: pin.manifest.index };
+    let manifest: SnapshotManifest | null = pin.manifest;
     let piece: SnapshotPiece | null = null;
     while (!this.#group.isClosed && node.role === 'leader' && node.term === term) {
       const { state, wanted } = await this.#host.sendSnapshot(to, { ...head, manifest, piece });
       if (state !== 'receiving') return state === 'done';
       manifest = null;
-      piece = wanted && { ...wanted, data: await loan.read(wanted.fileId, wanted.offset) };
+      piece = wanted && { ...wanted, data: await pin.read(wanted.fileId, wanted.offset) };
     }
     return false;
   }
 
-  /** @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED, UNAVAILABLE */
-  async receive(request: SnapshotRequest): Promise<SnapshotAnswer> {
+  /**
+   * Handles one step of a snapshot transfer from the leader.
+   * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED, UNAVAILABLE
+   */
+  async receive(request: SnapshotRequest): Promise<SnapshotResponse> {
     if (this.#isReceiving || request.term < this.#node.term) return REFUSED;
     this.#isReceiving = true;
     try {
@@ -122,7 +125,7 @@ export class SnapshotExchange {
     }
   }
 
-  async #receive(request: SnapshotRequest): Promise<SnapshotAnswer> {
+  async #receive(request: SnapshotRequest): Promise<SnapshotResponse> {
     const { manifest, index, piece } = request;
     if (manifest !== null && index <= this.#node.status().commitIndex) {
       return this.#handOver(request, manifest);
@@ -132,11 +135,11 @@ export class SnapshotExchange {
     }
     const incoming = this.#incoming;
     if (incoming?.manifest.index !== index) return REFUSED;
-    this.#requireRoom(0);
+    this.#requireSpace(0);
     this.#snapshots.counts.receivedBytes += piece?.data.length ?? 0;
     const wanted = await incoming.step(piece);
     if (!incoming.isComplete) return { state: 'receiving', wanted };
-    // Entries may have arrived meanwhile. A snapshot of this node may then have the same name.
+    // Do not publish if the log caught up meanwhile: a local snapshot may have the same name.
     if (index > this.#node.status().commitIndex) await this.#store.publish(incoming.manifest);
     this.#setIncoming(null);
     return this.#handOver(request, incoming.manifest);
@@ -147,15 +150,15 @@ export class SnapshotExchange {
     try {
       // Frees the files of an earlier transfer that this one cannot use.
       await this.#store.sweep(0);
-      this.#requireRoom(await this.#store.missingBytes(manifest));
+      this.#requireSpace(await this.#store.missingBytes(manifest));
     } catch (error) {
       this.#setIncoming(null);
       throw error;
     }
   }
 
-  #requireRoom(sizeBytes: number): void {
-    if (!this.#host.hasRoomFor(sizeBytes)) throw new StoreError('DISK_FULL', { sizeBytes });
+  #requireSpace(sizeBytes: number): void {
+    if (!this.#host.hasSpaceFor(sizeBytes)) throw new StoreError('DISK_FULL', { sizeBytes });
   }
 
   #setIncoming(incoming: IncomingSnapshot | null): void {
@@ -163,7 +166,7 @@ export class SnapshotExchange {
     this.#incoming = incoming;
   }
 
-  #handOver({ from, term }: SnapshotRequest, manifest: SnapshotManifest): SnapshotAnswer {
+  #handOver({ from, term }: SnapshotRequest, manifest: SnapshotManifest): SnapshotResponse {
     if (this.#group.isClosed)
       throw new StoreError('UNAVAILABLE', { reason: 'the group is closing' });
     this.#node.step({

@@ -1,4 +1,4 @@
-import type { FailedEntry, MetadataFinding, SnapshotManifest, VolumeRoom } from '@azimuth/records';
+import type { FailedEntry, MetadataFinding, SnapshotManifest, SpaceLevel } from '@azimuth/records';
 
 import type { MembershipTarget } from '../core/membership';
 import type { LogIndex, NodeId, Term } from '../core/message';
@@ -15,11 +15,11 @@ export interface CommittedEntry {
 /** A group that has split off another. */
 export interface ChildGroup {
   readonly name: string;
-  /** Null when the parent has split again since. */
+  /** The split point in the parent's log; null if the parent has split again since. */
   readonly start: {
     /** The child starts with the state of its parent after this entry. */
     readonly index: LogIndex;
-    /** The logs that the voters had when the split was proposed. */
+    /** The log incarnations that the voters had when the split was proposed. */
     readonly incarnations: readonly string[];
   } | null;
 }
@@ -58,7 +58,7 @@ export interface StateMachine {
    * @throws StoreError STATE_CORRUPT
    */
   verify?(): Promise<void>;
-  /** Writes what only a log of the store has to a table. Entries may be applied meanwhile. */
+  /** Flushes the store's memtable to a table file. Entries may be applied meanwhile. */
   flush?(): Promise<void>;
   /** How many bytes of these files the state rewrites over time. */
   rewrittenBytes?(files: SnapshotManifest['files']): number;
@@ -77,24 +77,24 @@ export interface StateMachine {
   stateHash?(): Promise<string>;
 }
 
-/** Damage to data on this node, and the source of the repair. */
+/** A report of corrupt data on this node, and of where the repair comes from. */
 export type Finding = Omit<MetadataFinding, 'foundMs'>;
 
 export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
 
-/** Totals since the start of the node. */
+/** A Raft group's snapshot statistics since startup. */
 export interface SnapshotCounts {
   count: number;
   durationMs: number;
   /** The part of the duration in which no entry was applied. */
   pauseMs: number;
   receivedBytes: number;
-  /** Of the newest snapshot. */
+  /** Total file size of the newest snapshot. */
   sizeBytes: number;
 }
 
 /** A snapshot whose files stay until `release` is called. */
-export interface SnapshotLoan {
+export interface SnapshotPin {
   readonly manifest: SnapshotManifest;
   /**
    * Returns up to 1 MiB of a file; nothing at its end. The caller compares the checksum.
@@ -105,7 +105,7 @@ export interface SnapshotLoan {
   release(): void;
 }
 
-/** One group, as the service of this node uses it. */
+/** The application's interface to the local replica of a Raft group. */
 export interface RaftGroup {
   /**
    * Replicates `data` (not empty) and returns the result of `apply` on this node.
@@ -133,20 +133,20 @@ export interface RaftGroup {
    */
   skipEntry(entry: Pick<FailedEntry, 'index' | 'term'>): Promise<void>;
   /**
-   * Makes a snapshot of all that this replica has applied, unless it has one.
+   * Pins a snapshot of all that this replica has applied, creating one if needed.
    *
    * @throws StoreError UNAVAILABLE, DISK_FULL
    */
-  lendSnapshot(): Promise<SnapshotLoan>;
+  pinSnapshot(): Promise<SnapshotPin>;
   snapshotCounts(): Readonly<SnapshotCounts> | null;
-  /** True when a file of the snapshot has rotted, and the state may share the damage. */
-  hasRottenFile(): boolean;
+  /** True if a snapshot file was found corrupt, so that the state may be corrupt too. */
+  hasCorruptFile(): boolean;
   status(): RaftGroupStatus;
   leader(): NodeId | null;
-  /** True when the entry at `index` was in the log when this node started, so it is applied again. */
+  /** True when the entry at `index` was in the log at startup, so it is applied again. */
   isReplayed(index: LogIndex): boolean;
-  /** On the leader: the room that a quorum has on its volumes. On other nodes: this node's room. */
-  room(): VolumeRoom;
+  /** Returns the free space level: of a quorum on the leader, of the local volume elsewhere. */
+  spaceLevel(): SpaceLevel;
   /**
    * Calls `callback` after each change of role, term or leader. The returned function unsubscribes.
    */

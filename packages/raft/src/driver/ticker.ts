@@ -3,42 +3,42 @@ import type { Clock } from '@azimuth/common';
 
 import type { NodeId } from '../core/message';
 
-/** How long a cluster stays alert after its last request, change or trouble. */
-export const ALERT_MS = 3_000;
-/** A node wakes its peers at most this often in the time for which they then stay alert. */
-const WAKES_PER_ALERT = 3;
-/** A quiet peer sends a message in each beat. */
+/** How long a cluster stays active after its last request, change or fault, before it quiesces. */
+export const QUIESCE_AFTER_MS = 3_000;
+/** Maximum number of times that a node wakes its peers within one active period. */
+const WAKES_PER_ACTIVE_PERIOD = 3;
+/** When a quiesced peer's message is overdue. It sends one every `BEAT_MS`. */
 const OVERDUE_MS = BEAT_MS + 200;
 
 export interface TickerOptions {
   readonly clock: Clock;
   readonly tickMs: number;
-  /** Infinity: this node is never quiet, and wakes nobody. */
-  readonly alertMs: number;
-  /** @param isHeartbeatDue true for the tick of a quiet node, and for the first tick after that */
+  /** Idle time before the node quiesces. With Infinity it never does, and wakes no peers. */
+  readonly quiesceAfterMs: number;
+  /** Runs one Raft tick. `isHeartbeatDue` is true while quiesced, and once after waking. */
   readonly tick: (isHeartbeatDue: boolean) => void;
   /** False while an election, a repair or a missing peer needs quick ticks. */
   readonly isSettled: () => boolean;
-  /** The peers that should send heartbeats to this node, or answer its heartbeats. */
+  /** The peers that should send heartbeats to this node, or respond to its heartbeats. */
   readonly expectedPeers: () => Iterable<NodeId>;
   readonly wakePeers: () => void;
 }
 
 /**
- * Sets the pace of Raft. An alert node ticks every `tickMs`, and a quiet one once in each beat. No
- * rule of Raft's safety depends on time, so a wrong pace can only delay or cause an election.
+ * Drives Raft's clock. An active node ticks every `tickMs`, a quiesced one every `BEAT_MS`. Raft's
+ * safety does not depend on time, so a wrong rate can only delay or cause an election.
  *
- * Q1 A node that has a reason to be alert wakes all its peers, and they stay alert equally long. So
- *    an alert follower has an alert leader. A node that was woken wakes nobody, so the alert ends.
- *    With many nodes, a node wakes only the hub, and the hub wakes all.
- * Q2 A quiet node suspects nobody. When a message is overdue, that is a reason to be alert.
+ * Q1 A node with local activity wakes all its peers, which stay active equally long. So an active
+ *    follower has an active leader. A woken node wakes nobody, so the cluster quiesces again. With
+ *    many nodes, a node wakes only the hub, and the hub wakes all.
+ * Q2 A quiesced node suspects nobody. An overdue message makes it active.
  */
 export class Ticker {
   readonly #options: TickerOptions;
-  /** Cancels the wait for the next message of each peer. Empty while alert. */
+  /** For each peer, cancels the timer that awaits its next message. Empty unless quiesced. */
   readonly #deadlines = new Map<NodeId, () => void>();
-  #state: 'stopped' | 'alert' | 'quiet' = 'stopped';
-  #alertSinceMs = 0;
+  #state: 'stopped' | 'active' | 'quiesced' = 'stopped';
+  #activeSinceMs = 0;
   #wokePeersMs = -Infinity;
   #isRelayDue = false;
   #cancelTick: () => void = () => undefined;
@@ -47,13 +47,13 @@ export class Ticker {
     this.#options = options;
   }
 
-  get isQuiet(): boolean {
-    return this.#state === 'quiet';
+  get isQuiesced(): boolean {
+    return this.#state === 'quiesced';
   }
 
   start(): void {
-    this.#state = 'alert';
-    this.#alertSinceMs = this.#options.clock.monotonicMs();
+    this.#state = 'active';
+    this.#activeSinceMs = this.#options.clock.monotonicMs();
     this.#schedule(this.#options.tickMs, false);
   }
 
@@ -63,32 +63,29 @@ export class Ticker {
     this.#endDeadlines();
   }
 
-  /** This node has a reason to be alert (Q1). */
-  alert(): void {
-    const { clock, alertMs, wakePeers } = this.#options;
-    if (this.#state === 'stopped' || alertMs === Infinity) return;
+  /** Reports local activity: unquiesces this node and wakes its peers, rate-limited (Q1). */
+  unquiesce(): void {
+    const { clock, quiesceAfterMs, wakePeers } = this.#options;
+    if (this.#state === 'stopped' || quiesceAfterMs === Infinity) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#wokePeersMs < alertMs / WAKES_PER_ALERT) return;
+    if (nowMs - this.#wokePeersMs < quiesceAfterMs / WAKES_PER_ACTIVE_PERIOD) return;
     this.#wokePeersMs = nowMs;
     this.#isRelayDue = false;
     wakePeers();
     this.wake();
   }
 
-  /**
-   * A peer has woken the hub. The others follow, at the latest while they are still alert from the
-   * last time.
-   */
+  /** On the hub, forwards a peer's wake-up to all: at once, or before the last one wears off. */
   relay(): void {
     this.#isRelayDue = true;
-    this.alert();
+    this.unquiesce();
   }
 
-  /** A peer has a reason to be alert. */
+  /** Unquiesces this node, or keeps it active, without waking its peers. */
   wake(): void {
-    this.#alertSinceMs = this.#options.clock.monotonicMs();
-    if (this.#state !== 'quiet') return;
-    this.#state = 'alert';
+    this.#activeSinceMs = this.#options.clock.monotonicMs();
+    if (this.#state !== 'quiesced') return;
+    this.#state = 'active';
     this.#endDeadlines();
     this.#schedule(0, true);
   }
@@ -101,26 +98,26 @@ export class Ticker {
     this.#cancelTick();
     this.#cancelTick = this.#options.clock.schedule(delayMs, () => {
       this.#options.tick(isHeartbeatDue);
-      if (this.#state !== 'stopped') this.#choosePace();
+      if (this.#state !== 'stopped') this.#scheduleNextTick();
     });
   }
 
-  #choosePace(): void {
-    const { clock, tickMs, alertMs, isSettled, expectedPeers } = this.#options;
-    if (this.#isRelayDue || !isSettled()) this.alert();
-    if (this.#state === 'alert' && clock.monotonicMs() - this.#alertSinceMs >= alertMs) {
-      this.#state = 'quiet';
+  #scheduleNextTick(): void {
+    const { clock, tickMs, quiesceAfterMs, isSettled, expectedPeers } = this.#options;
+    if (this.#isRelayDue || !isSettled()) this.unquiesce();
+    if (this.#state === 'active' && clock.monotonicMs() - this.#activeSinceMs >= quiesceAfterMs) {
+      this.#state = 'quiesced';
       for (const peer of expectedPeers()) this.#expect(peer);
     }
-    this.#schedule(this.isQuiet ? untilBeatMs(clock) : tickMs, this.isQuiet);
+    this.#schedule(this.isQuiesced ? untilBeatMs(clock) : tickMs, this.isQuiesced);
   }
 
-  /** Q2. */
+  /** Restarts the timer that unquiesces this node if the peer's next message is overdue (Q2). */
   #expect(peer: NodeId): void {
     this.#deadlines.get(peer)?.();
     this.#deadlines.set(
       peer,
-      this.#options.clock.schedule(OVERDUE_MS, () => this.alert()),
+      this.#options.clock.schedule(OVERDUE_MS, () => this.unquiesce()),
     );
   }
 

@@ -9,10 +9,7 @@ import { withConfiguration } from './log-storage';
 import { decodeRecord } from './wal-segment';
 import type { WalSegment } from './wal-segment';
 
-/**
- * The position of an entry. Recent entries stay in `entry`, so that followers are served from
- * memory.
- */
+/** A log entry's location in the WAL. Recent entries are cached in `entry`, for replication. */
 export interface LogSlot {
   readonly term: Term;
   readonly segment: WalSegment;
@@ -23,7 +20,7 @@ export interface LogSlot {
 
 /** The index of one group's log in the WAL. All entries in it are durable. */
 export class GroupIndex implements GroupLog {
-  /** See {@link drop}. */
+  /** True from when this node gives up its replica until the group is written again. */
   isDropped = false;
   droppedAt: LogPosition | undefined;
   readonly #cacheBytesMax: number;
@@ -31,7 +28,7 @@ export class GroupIndex implements GroupLog {
   #slots: LogSlot[] = [];
   #snapshot: StartMark;
   #hardState: HardState;
-  /** `#starts[i]` is the size of all entries that were ever before `#slots[i]`. */
+  /** Prefix sums of entry sizes: `#starts[i]` is the logical byte offset of `#slots[i]`. */
   #starts: number[] = [];
   #endBytes = 0;
   #cachedBytes = 0;
@@ -115,7 +112,7 @@ export class GroupIndex implements GroupLog {
     }
   }
 
-  /** See {@link GroupWrite.snapshot}. */
+  /** Moves the log's start to `mark`. Later entries stay only if the term at the mark matches. */
   setSnapshot(mark: SnapshotMark): void {
     if (mark.index <= this.#snapshot.index) {
       this.#snapshot = withConfiguration(this.#snapshot, mark);
@@ -134,11 +131,11 @@ export class GroupIndex implements GroupLog {
   forget(configuration: ConfigurationRecord): void {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
-    // Keep the last known configuration of the group. This node decides nothing by itself.
+    // Keep the last known configuration, so that the emptied node cannot act as a quorum alone.
     this.#clear(configuration);
   }
 
-  /** Empties the log of a group that no longer counts on this node. Nothing needs a repair. */
+  /** Empties the log of a Raft group that this node has left. No repair is scheduled. */
   drop(): void {
     this.#hardState = { ...this.#hardState, repairIndex: 0, isRejoining: false };
     this.isDropped = true;
@@ -155,7 +152,7 @@ export class GroupIndex implements GroupLog {
     this.#snapshot = { index: 0, term: 0, configuration };
   }
 
-  /** Slots with their indexes, oldest first. */
+  /** Yields each entry's log index and WAL location, oldest first. */
   *slots(): Generator<readonly [LogIndex, LogSlot]> {
     for (const [position, slot] of this.#slots.entries()) {
       yield [this.#snapshot.index + 1 + position, slot];
@@ -186,7 +183,7 @@ export class GroupIndex implements GroupLog {
   }
 }
 
-/** @throws StoreError LOG_CORRUPT when the data on disk differs from what was written. */
+/** Reads and verifies one entry from its WAL segment. @throws StoreError LOG_CORRUPT */
 export function readEntry(slot: LogSlot, index: LogIndex): Entry {
   const record = decodeRecord(slot.segment.file.read(slot.offset, slot.sizeBytes), 0);
   if (record === null || record.index !== index || record.term !== slot.term) {

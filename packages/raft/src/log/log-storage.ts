@@ -12,19 +12,16 @@ export interface GroupWrite {
    * durable.
    */
   readonly snapshot: SnapshotMark | null;
-  /** Without gaps. They replace all log entries from the index of the first one on. */
+  /** Contiguous entries to persist. They replace the log from the first one's index on. */
   readonly entries: readonly Entry[];
 }
 
-/** The start of a log. A new log has no configuration until the first start records it. */
+/** The start of a log. A new log has no configuration until the first startup records it. */
 export type StartMark = Omit<SnapshotMark, 'configuration'> & {
   readonly configuration: ConfigurationRecord | null;
 };
 
-/**
- * Adds the configuration that `start` lacks, if `mark` has the same index. Never changes an
- * existing one.
- */
+/** Fills in a missing configuration of `start` from `mark`, if both have the same index. */
 export function withConfiguration(start: StartMark, mark: SnapshotMark): StartMark {
   const isFirst = start.configuration === null && start.index === mark.index;
   return isFirst ? { ...start, configuration: mark.configuration } : start;

@@ -75,7 +75,7 @@ export class MemoryGroupLog implements GroupLog {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
     this.#entries = [];
-    // Keep the last known configuration of the group. This node decides nothing by itself.
+    // Keep the last known configuration, so that the emptied node cannot act as a quorum alone.
     this.#snapshot = { index: 0, term: 0, configuration };
   }
 

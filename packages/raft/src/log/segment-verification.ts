@@ -11,7 +11,7 @@ const PIECE_BYTES = 512 * 1024;
 export async function isSegmentIntact(
   segment: WalSegment,
   isInUse: () => boolean,
-  pace: (bytes: number) => Promise<void>,
+  throttle: (bytes: number) => Promise<void>,
 ): Promise<boolean> {
   const { file, number, endOffset } = segment;
   if (!isInUse()) return true;
@@ -28,15 +28,12 @@ export async function isSegmentIntact(
     if (found === null) return false;
     chain = found.chain;
     offset += found.sizeBytes;
-    await pace(found.sizeBytes);
+    await throttle(found.sizeBytes);
   }
   return chain !== null;
 }
 
-/**
- * Follows the complete records at the start of `bytes`. Null when no record there continues the
- * chain.
- */
+/** Follows the CRC chain over the complete records in `bytes`. Null if the first one breaks it. */
 function followChain(
   bytes: Buffer,
   previousCrc: number,

@@ -9,7 +9,7 @@ import type { LogDisk, LogFile } from '../disk/log-disk';
 export interface GroupState extends HardState {
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  /** Null until the first start of the group has recorded it. */
+  /** The configuration at the log's start. Null until the group's first startup records it. */
   readonly snapshotConfiguration: ConfigurationRecord | null;
   /** This node has acknowledged at least this index. */
   readonly ackedIndex: LogIndex;
@@ -20,16 +20,13 @@ export interface GroupState extends HardState {
 }
 
 export interface NodeState {
-  /** The current segments have this epoch. Others are left from an interrupted rewrite. */
+  /** The generation of the current WAL segments. Others are left from an interrupted rewrite. */
   readonly epoch: number;
-  /** The first current segment. It must exist. */
+  /** Number of the oldest live WAL segment, which must exist. */
   readonly firstSegment: number;
-  /** At least this batch was synced. */
+  /** A lower bound on the last synced WAL batch. A log that ends before it has lost data. */
   readonly ackedBatch: number;
-  /**
-   * The node lost its disk and this directory is new. Groups that are not listed abstain until they
-   * are repaired.
-   */
+  /** True if this directory replaces a lost disk. Unlisted groups abstain until repaired. */
   readonly isRejoining: boolean;
   /** Identifies this log. A new log of the same node gets another value. */
   readonly incarnation: string;
@@ -38,11 +35,11 @@ export interface NodeState {
 
 export const STATE_FILE_NAME = 'raft-state';
 const NEW_FILE_NAME = 'raft-state.new';
-/** Raise it with the format of the segments too: their checksum does not cover their version. */
+/** Format version of the state file and of the segments, whose own version is not checksummed. */
 const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;
-/** The space for one copy of one version. */
+/** Bytes reserved in the state file for each copy of the node state. */
 const COPY_BYTES = 64 * 1024;
 const COPIES = 2;
 const VERSION_BYTES = COPY_BYTES * COPIES;
@@ -50,7 +47,7 @@ const VERSION_BYTES = COPY_BYTES * COPIES;
 /**
  * Stores the terms and votes in one small file, with two versions and two copies of each. A save
  * overwrites the older version, so an interrupted save leaves the newer one intact. The second copy
- * protects against a damaged sector: the node never falls back to a vote that it has replaced.
+ * protects against a corrupt sector: the node never falls back to a vote that it has replaced.
  */
 export class StateStorage {
   readonly #file: LogFile;
@@ -74,8 +71,8 @@ export class StateStorage {
   }
 
   /**
-   * @throws StoreError STATE_CORRUPT when no version is readable. The node may have voted and does
-   *   not know for which candidate, so it must not run.
+   * Opens the state file and reads its newest intact version.
+   * @throws StoreError STATE_CORRUPT if there is none: a node that lost its vote must not run
    */
   static async load(
     disk: LogDisk,
@@ -101,14 +98,13 @@ export class StateStorage {
     );
   }
 
-  /** The state is durable when the promise resolves. One call at a time. */
+  /** Durably stores `state`, overwriting the older version. One call at a time. */
   save(state: NodeState): Promise<void> {
     return this.#write(this.#sequence + 1, state);
   }
 
   /**
-   * Makes `state` durable, which `load` has just returned. It stays in its place, because the
-   * other version may be the only one on the disk.
+   * Rewrites and syncs the loaded state in place: the other version may be the only durable one.
    */
   saveAgain(state: NodeState): Promise<void> {
     return this.#write(this.#sequence, state);
@@ -121,8 +117,7 @@ export class StateStorage {
       await this.#file.write(offset + index * COPY_BYTES, copy);
     }
     await this.#file.sync();
-    // Set this only after the sync. After a failed write, the next one must not replace the other
-    // version.
+    // Advance only after the sync, so that a retry cannot overwrite the last good version.
     this.#sequence = sequence;
   }
 

@@ -22,21 +22,21 @@ import {
  */
 export interface WalScan {
   readonly segments: WalSegment[];
-  readonly condition: 'whole' | 'torn' | 'damaged';
-  /** The end of the valid part of the last segment. Only for `torn` and `whole`. */
+  readonly condition: 'intact' | 'torn' | 'damaged';
+  /** The end of the valid part of the last segment. Only for `torn` and `intact`. */
   readonly endOffset: number;
-  /** The batch or the segment header that ends there. Only these bytes may not be durable. */
+  /** The batch or segment header that ends at `endOffset`. Only it may not be durable yet. */
   readonly lastWrite: Buffer;
   readonly lastBatch: number;
   readonly lastCrc: number;
-  /** The largest index that was seen for each group, also after the damage. */
+  /** The largest index that was seen for each group, also after the corruption. */
   readonly maxIndex: ReadonlyMap<string, LogIndex>;
 }
 
 interface Fault {
   /** The batch that contains the first unreadable byte. */
   readonly batch: number;
-  /** A later batch is readable, so this one had been synced. */
+  /** True if later data proves that the batch was synced: corruption, rather than a torn write. */
   isProven: boolean;
 }
 
@@ -81,7 +81,7 @@ class Scanner {
   #isHeaderBad = false;
   /**
    * The records of a batch whose end was not found yet. They count only if the batch is complete,
-   * or if the log is damaged.
+   * or if the log is corrupt.
    */
   #open: (readonly [WalSegment, FoundRecord])[] = [];
   /** The end of the last complete batch, and the CRC of its last record. */
@@ -117,13 +117,13 @@ class Scanner {
 
   finish(ackedBatch: number): WalScan {
     const { segmentCount, offset, batch, crc } = this.#complete;
-    // Nothing can be appended without the header of the first segment. That header had been synced.
+    // A bad first segment header counts as corruption too, since it is synced before any append.
     const isDamaged = this.#fault?.isProven === true || ackedBatch > batch || segmentCount === 0;
     const isTorn = this.#fault !== null || !this.#isBatchComplete;
     if (isDamaged) this.#visitOpen();
     return {
       segments: isDamaged ? this.#segments : this.#segments.slice(0, segmentCount),
-      condition: isDamaged ? 'damaged' : isTorn ? 'torn' : 'whole',
+      condition: isDamaged ? 'damaged' : isTorn ? 'torn' : 'intact',
       endOffset: offset,
       lastWrite: this.#lastWrite,
       lastBatch: isDamaged ? this.#lastBatch : batch,
@@ -159,7 +159,7 @@ class Scanner {
   }
 
   #found(segment: WalSegment, record: FoundRecord, bytes: Buffer): void {
-    // A header is synced before records are written after it.
+    // Records after a bad header or from a later batch prove that the bad bytes had been synced.
     if (this.#fault !== null && (this.#isHeaderBad || record.batch > this.#fault.batch)) {
       this.#fault.isProven = true;
     }
@@ -169,7 +169,7 @@ class Scanner {
     this.#maxIndex.set(record.group, Math.max(this.#maxIndex.get(record.group) ?? 0, record.index));
     this.#open.push([segment, record]);
     if (!record.isLastOfBatch) return;
-    // The end of a batch with a hole may yet be cut off. No entry may point into it.
+    // Do not index a batch with a hole while it may still be truncated as a torn write.
     if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
       this.#lastWrite = bytes.subarray(this.#complete.offset, record.offset + record.sizeBytes);

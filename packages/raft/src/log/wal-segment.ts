@@ -5,7 +5,7 @@ import type { LogIndex, Term } from '../core/message';
 
 import type { LogFile } from '../disk/log-disk';
 
-/** `wal-<epoch>-<number>`, both decimal with leading zeros. */
+/** Returns a WAL segment's file name, `wal-<epoch>-<number>`, in zero-padded decimals. */
 export function segmentName(epoch: number, number: number): string {
   return `wal-${String(epoch).padStart(6, '0')}-${String(number).padStart(10, '0')}`;
 }
@@ -44,7 +44,7 @@ export function encodeSegmentHeader(number: number, previousCrc: number): Buffer
   return header;
 }
 
-/** The CRC of the last record before the segment. Null when the header is damaged or incomplete. */
+/** The CRC of the last record before the segment. Null when the header is corrupt or incomplete. */
 export function decodeSegmentHeader(header: Buffer, number: number): number | null {
   if (header.length < SEGMENT_HEADER_BYTES || !header.subarray(0, 8).equals(SEGMENT_MAGIC)) {
     return null;
@@ -56,7 +56,7 @@ export function decodeSegmentHeader(header: Buffer, number: number): number | nu
 
 export const RECORD_HEADER_BYTES = 60;
 const RECORD_MAGIC = Buffer.from('AZWR');
-/** A larger length means damage, because no proposal is nearly that large. */
+/** Maximum record payload. A larger length means corruption: no proposal comes close. */
 const PAYLOAD_BYTES_MAX = 256 * 1024 * 1024;
 const FLAG_LAST_OF_BATCH = 1;
 

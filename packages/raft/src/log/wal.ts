@@ -37,17 +37,14 @@ export interface WalOptions {
   readonly segmentBytesMax?: number;
   /** Most bytes of recent entries that stay in memory, per group. */
   readonly cacheBytesMax?: number;
-  /**
-   * When the log has more bytes than this per group, `groupsToCompact` names the groups that use
-   * old segments.
-   */
+  /** WAL bytes per group above which `groupsToCompact` reports the groups that pin old segments. */
   readonly groupBytesTarget?: number;
 }
 
 export interface WalOpening {
   readonly wal: Wal;
   /** `damaged`: acknowledged records are missing. Every group abstains until it is repaired. */
-  readonly condition: 'created' | 'whole' | 'torn' | 'damaged';
+  readonly condition: 'created' | 'intact' | 'torn' | 'damaged';
 }
 
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
@@ -57,10 +54,8 @@ const GROUP_BYTES_TARGET = 24 * 1024 * 1024;
 const BATCHES_PER_CHECKPOINT = 256;
 
 /**
- * - `writing`: one write is in progress. There is only one at a time.
- * - `fenced`: a write failed. The log accepts no others, because it does not know what is durable.
- *   A log that is only read is fenced from the start.
- * - `closed`: the files are closed.
+ * The WAL's write state. Only one write runs at a time. `fenced` accepts no writes: one has failed,
+ * so it is unknown what is durable, or the log was opened read-only.
  */
 type Phase = 'ready' | 'writing' | 'fenced' | 'closed';
 
@@ -129,10 +124,7 @@ export class Wal {
     }
   }
 
-  /**
-   * Shows what {@link open} would find, but changes no file and accepts no write. Null when there
-   * is no log.
-   */
+  /** Opens the WAL read-only, as {@link open} would find it. Returns null if there is none. */
   static async read(disk: LogDisk): Promise<Wal | null> {
     if (!(await hasLog(disk))) return null;
     const { storage, state } = await StateStorage.load(disk);
@@ -143,8 +135,7 @@ export class Wal {
   }
 
   static async #create(options: WalOptions): Promise<Wal> {
-    // Create the first segment before the state file, because the state file promises that it
-    // exists.
+    // Create the first segment before the state file, which promises that the segment exists.
     const segment = await createSegment(options.disk, 1, 1, 0);
     const state: NodeState = {
       epoch: 1,
@@ -164,7 +155,7 @@ export class Wal {
     return this.#groupIndex(name);
   }
 
-  /** All groups, also the dropped ones. */
+  /** Returns the names of all Raft groups in the WAL, including dropped ones. */
   groups(): readonly string[] {
     return [...this.#groups.keys()];
   }
@@ -186,7 +177,7 @@ export class Wal {
    * Resolves when all of `batch` is durable. One call at a time. After a crash, only the first part
    * of the batch's entries may be present.
    *
-   * @throws StoreError DISK_FULL: there is no room, and the caller may write the same batch again.
+   * @throws StoreError DISK_FULL: there is no space, and the caller may write the same batch again.
    *   DISK_FENCED: any other failure. No write is accepted afterwards.
    */
   async write(batch: readonly GroupWrite[]): Promise<void> {
@@ -194,8 +185,7 @@ export class Wal {
   }
 
   /**
-   * Runs one write at a time. After a failed write, no other is accepted. @throws StoreError
-   * DISK_FENCED, DISK_FULL
+   * Runs one exclusive write; a failure fences the WAL. @throws StoreError DISK_FENCED, DISK_FULL
    */
   async #writeAlone(work: () => Promise<void>): Promise<void> {
     if (this.#phase === 'fenced' || this.#phase === 'closed') throw new StoreError('DISK_FENCED');
@@ -217,7 +207,7 @@ export class Wal {
     }
   }
 
-  /** Keeps a log closed that was abandoned during the write. */
+  /** Leaves the `writing` phase, unless the WAL was closed during the write. */
   #endWriting(next: 'ready' | 'fenced'): void {
     if (this.#phase === 'writing') this.#phase = next;
   }
@@ -248,7 +238,7 @@ export class Wal {
       reasons[0];
     if (reason !== undefined) throw reason;
     if (!isCompacted) return;
-    // Replace a damaged segment now, so that it can be deleted.
+    // Replace a corrupt segment now, so that it can be deleted.
     if (this.#isRotationDue) await this.#segmentToWrite();
     await this.#dropSegments();
   }
@@ -263,14 +253,14 @@ export class Wal {
     return this.#empty(() => this.#groupIndex(name).forget(configuration));
   }
 
-  /** As {@link forget}, for a group of which this node is no member any more. */
+  /** Durably drops the log of a Raft group that this node has left. Term and vote stay. */
   drop(name: string): Promise<void> {
     return this.#empty(() => this.#groupIndex(name).drop());
   }
 
   async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
-      // A later start may find records of the old log again. They either fit after the new log's
+      // A later startup may find records of the old log again. They either fit after the new log's
       // entries or are skipped, because the term of the previous entry is checked.
       emptyIndex();
       await this.#saveState();
@@ -278,24 +268,21 @@ export class Wal {
     });
   }
 
-  /**
-   * Records how far the log was acknowledged. Cheap when nothing is new. Do not call it during a
-   * write.
-   */
+  /** Persists how far the log was acknowledged, if that changed. Must not overlap a write. */
   async checkpoint(): Promise<void> {
     if (this.#phase !== 'ready' || this.#batchesSinceCheckpoint === 0) return;
     await this.#writeAlone(() => this.#saveState());
   }
 
   /**
-   * Checks the durable data against its checksums, while it is in use. Awaits `pace` after each
-   * piece. Returns false when something is damaged. The next batch then starts a new segment, so
-   * the damaged one can be deleted once every group is compacted.
+   * Checks the durable data against its checksums, while it is in use. Awaits `throttle` after each
+   * piece. Returns false when something is corrupt. The next batch then starts a new segment, so
+   * the corrupt one can be deleted once every group is compacted.
    */
-  async verify(pace: (bytes: number) => Promise<void>): Promise<boolean> {
+  async verify(throttle: (bytes: number) => Promise<void>): Promise<boolean> {
     for (const segment of [...this.#segments]) {
       const isInUse = (): boolean => this.#phase !== 'closed' && this.#segments.includes(segment);
-      if (await isSegmentIntact(segment, isInUse, pace)) continue;
+      if (await isSegmentIntact(segment, isInUse, throttle)) continue;
       this.#isRotationDue ||= segment === this.#segments.at(-1);
       return false;
     }
@@ -304,7 +291,7 @@ export class Wal {
 
   /**
    * Checks the stored terms and votes against their checksums. Returns false when a copy was
-   * damaged. That copy is repaired by then. Do not call this during a write.
+   * corrupt. That copy is repaired by then. Do not call this during a write.
    */
   async verifyVotes(): Promise<boolean> {
     assert(this.#phase !== 'writing', 'one write at a time');
@@ -328,8 +315,7 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // A group with more than its share makes snapshots by itself. Its log is kept for a slow
-    // member.
+    // Skip groups above their share: they snapshot by themselves, or retain log for a slow member.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -400,7 +386,7 @@ export class Wal {
         offset += sizeBytes;
       }
     }
-    await this.#writeWhole(segment, target);
+    await this.#writeOrTruncate(segment, target);
     await segment.file.sync();
     segment.endOffset += target.length;
     this.#batch = batchNumber;
@@ -410,10 +396,10 @@ export class Wal {
   }
 
   /**
-   * Removes a partial write when the disk is full. Otherwise its records could be found after those
-   * of the next write.
+   * Appends to a segment. On DISK_FULL it truncates the partial write, whose records could
+   * otherwise reappear after those of the next write.
    */
-  async #writeWhole({ file, endOffset }: WalSegment, target: Buffer): Promise<void> {
+  async #writeOrTruncate({ file, endOffset }: WalSegment, target: Buffer): Promise<void> {
     try {
       await file.write(endOffset, target);
     } catch (error) {
@@ -448,7 +434,7 @@ export class Wal {
     if (count === 0) return;
     const dropped = this.#segments.splice(0, count);
     // First remove the segments from the state file, then delete them. In the other order, a crash
-    // in between would look like damage.
+    // in between would look like corruption.
     await this.#saveState();
     for (const segment of dropped) {
       await segment.file.close();
@@ -471,7 +457,7 @@ export class Wal {
       };
     }
     this.#batchesSinceCheckpoint = 0;
-    // Without records, a start would miss the last batch, and take that for damage.
+    // Reset the batch number of an empty WAL, or startup would report the last batch as lost.
     if (this.sizeBytes === this.#segments.length * SEGMENT_HEADER_BYTES) this.#batch = 0;
     await this.#state.save({
       epoch: this.#epoch,
@@ -497,9 +483,9 @@ export class Wal {
   }
 
   /**
-   * The last entries and the last vote may be only in the page cache, and this process will
-   * acknowledge them. A sync is not enough: after a failed one, Linux keeps the pages but takes
-   * them for clean (pitfall 10). So they are written again, with the same bytes in the same place.
+   * Truncates a torn tail or rewrites a corrupt log. The last entries and vote may be only in the
+   * page cache, yet will be acknowledged. A sync is not enough: after a failed one, Linux marks the
+   * pages clean (pitfall 10). So the same bytes are written again in place.
    */
   async #repair(stored: NodeState, scan: WalScan): Promise<void> {
     await this.#state.saveAgain(stored);
@@ -547,10 +533,7 @@ export class Wal {
     }
   }
 
-  /**
-   * Copies the remaining entries into a new epoch, so that the next start does not find the damage
-   * again.
-   */
+  /** Copies the readable entries into a new epoch of segments, leaving the corruption behind. */
   async #rewrite(): Promise<void> {
     const old = this.#segments;
     const epoch = this.#epoch + 1;
@@ -576,7 +559,7 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
-      // A batch of its own, or damage to a later record would look like a torn end.
+      // One batch per record, or corruption among them would look like a torn tail.
       this.#batch += 1;
       this.#chain = encodeRecord(
         target,
@@ -604,7 +587,7 @@ export class Wal {
   }
 }
 
-/** @throws StoreError STATE_CORRUPT when there are records without a state file. */
+/** True if a WAL exists. @throws StoreError STATE_CORRUPT for records without a state file */
 async function hasLog(disk: LogDisk): Promise<boolean> {
   const names = await disk.list();
   if (names.includes(STATE_FILE_NAME)) return true;

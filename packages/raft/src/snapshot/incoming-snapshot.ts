@@ -9,11 +9,11 @@ import type { SnapshotStore } from './snapshot-store';
  */
 export class IncomingSnapshot {
   readonly manifest: SnapshotManifest;
-  /** Lets the store delete what has arrived. */
+  /** Unpins the files received so far, so that the store may delete them. */
   readonly release: () => void;
   readonly #store: SnapshotStore;
   #completeCount = 0;
-  /** Of the next file. Null until it is known that the store lacks that file. */
+  /** Bytes received of the current file. Null until the store is known to lack that file. */
   #receivedBytes: number | null = null;
 
   constructor(store: SnapshotStore, manifest: SnapshotManifest) {
@@ -27,8 +27,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Takes a piece if it is the wanted one. Returns what it wants next; null: only another call. A
-   * call reads one file at most, so its time does not grow with the state. One call at a time.
+   * Stores `piece` if it is the requested one. Returns the next position to send, or null to be
+   * called again without data. A call verifies at most one file, so it is short. One at a time.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */
@@ -38,7 +38,7 @@ export class IncomingSnapshot {
     if (file === undefined) return null;
     if (this.#receivedBytes !== null || !(await store.has(file))) {
       let offset = this.#receivedBytes ?? (await store.partBytes(file));
-      // After a failure, the disk knows best how much it has.
+      // Clear the cached offset, so that after a failed write it is read from disk again.
       this.#receivedBytes = null;
       if (piece?.fileId === file.id && piece.offset === offset) {
         offset = await store.writePart(file, offset, piece.data);

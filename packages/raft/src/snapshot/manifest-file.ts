@@ -11,7 +11,7 @@ export function encodeManifest(manifest: SnapshotManifest): Buffer {
   return Buffer.from(`${text}\n${crc32c(text)}\n`);
 }
 
-/** Null for damaged bytes. @throws StoreError INVALID_ARGUMENT for another format */
+/** Parses a manifest; null if corrupt. @throws StoreError INVALID_ARGUMENT for another format */
 export function decodeManifest(bytes: Buffer): SnapshotManifest | null {
   const line = bytes.subarray(0, bytes.indexOf('\n'));
   if (line.length === 0 || bytes.toString('latin1', line.length) !== `\n${crc32c(line)}\n`)

@@ -13,28 +13,28 @@ import type { KeptFile, StateFile } from './state-files';
 
 const ID_BYTES = 12;
 const CHUNK_BYTES = 4 * 1024 * 1024;
-/** A checksum reads pieces that stay in the cache of the processor. */
+/** Read size for checksumming, small enough to stay in the CPU cache. */
 const CHECKSUM_PIECE_BYTES = 1024 * 1024;
-/** Leaves I/O threads for the log. */
+/** Files checksummed concurrently. Few, to leave I/O threads for the WAL. */
 const FILES_IN_PARALLEL = 2;
-/** The group applies nothing meanwhile, and each call waits for a turn of a busy event loop. */
+/** Hard links created concurrently. Apply is paused meanwhile, and each awaits the event loop. */
 const LINKS_IN_PARALLEL = 16;
-/** A compaction seldom deletes a file between the list and the link. */
+/** Attempts to link the state's files. Rarely, a compaction deletes one after it was listed. */
 const FREEZE_ATTEMPTS = 10;
 const MANIFEST = /^manifest-\d{16}$/;
 const FILE_ID = /^[0-9a-f]{24}$/;
-/** Only the manifest says which file is which, so it is stored twice. */
+/** Suffix of a manifest's second copy. Without a manifest, the files cannot be identified. */
 const COPY = '.copy';
 const PART = '.part';
-const ROTTEN_MARK = 'rotten';
+const CORRUPT_MARKER = 'rotten';
 
-/** The first bytes of a file. */
+/** Length and checksum of a file's leading bytes. */
 type Prefix = Pick<SnapshotFile, 'sizeBytes' | 'checksum'>;
 type AfterRead = (bytes: number) => Promise<void>;
 
 const NO_BYTES: Prefix = { sizeBytes: 0, checksum: 0 };
 
-/** A file of the state that is linked here. The size and the checksum are those of its durable part. */
+/** A hard link to a state file, with the size and checksum of its durable prefix. */
 type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
 
 /**
@@ -44,22 +44,22 @@ type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
  * D1 A manifest gets its name only when it and all its files are durable.
  * D2 A file stays while a manifest, a hold or the state names it.
  * D3 A snapshot computes checksums only for the bytes that are new since the last one. So it costs
- *    what has changed, and cannot hide rot.
- * D4 A compaction copies rot into new files. So a snapshot checks the files that the state has
- *    dropped since the last one.
+ *    what has changed, and cannot hide corruption.
+ * D4 A compaction copies corruption into new files. So a snapshot checks the files that the state
+ *    has dropped since the last one.
  * D5 Nothing here writes to a file that has its id as its name, because a state may share it.
  */
 export class SnapshotStore {
   readonly #disk: LogDisk;
   readonly #random: Random;
-  /** Oldest first. */
+  /** The published snapshots, oldest first. */
   #manifests: readonly SnapshotManifest[];
   readonly #holds = new Set<{ readonly manifest: SnapshotManifest }>();
-  /** By the name in the state. */
+  /** Hard links to the state's current files, keyed by their name in the state. */
   #links = new Map<string, Link>();
-  readonly #damagedIds = new Set<string>();
-  #isRotten = false;
-  /** Never rejects. */
+  readonly #corruptIds = new Set<string>();
+  #isCorrupt = false;
+  /** Resolves when the last queued deletion of unneeded files has ended. Never rejects. */
   #sweeping: Promise<unknown> = Promise.resolve();
 
   private constructor(disk: LogDisk, random: Random, manifests: readonly SnapshotManifest[]) {
@@ -89,20 +89,20 @@ export class SnapshotStore {
     }
     if (manifests.length > 0) await disk.syncDirectory();
     const store = new SnapshotStore(disk, random, manifests);
-    store.#isRotten = names.includes(ROTTEN_MARK);
+    store.#isCorrupt = names.includes(CORRUPT_MARKER);
     return store;
   }
 
-  /** True when the files may have rot that their checksums do not show. It outlives a restart. */
-  get isRotten(): boolean {
-    return this.#isRotten;
+  /** True if the files may have corruption that their checksums do not show. Survives restarts. */
+  get isCorrupt(): boolean {
+    return this.#isCorrupt;
   }
 
-  async setRotten(isRotten: boolean): Promise<void> {
-    if (!isRotten && !this.#isRotten) return;
-    this.#isRotten = isRotten;
-    if (isRotten) await withFile(this.#disk, ROTTEN_MARK, (file) => file.sync());
-    else await this.#disk.remove(ROTTEN_MARK);
+  async setCorrupt(isCorrupt: boolean): Promise<void> {
+    if (!isCorrupt && !this.#isCorrupt) return;
+    this.#isCorrupt = isCorrupt;
+    if (isCorrupt) await withFile(this.#disk, CORRUPT_MARKER, (file) => file.sync());
+    else await this.#disk.remove(CORRUPT_MARKER);
     await this.#disk.syncDirectory();
   }
 
@@ -121,27 +121,25 @@ export class SnapshotStore {
     return () => this.#holds.delete(hold);
   }
 
-  // Snapshots of this node's state.
-
   /**
    * Links the new files of the state, which must not change meanwhile. The returned function
    * completes the snapshot, while the state goes on. One snapshot at a time.
    *
-   * @param onRot is awaited for a rotten file that the state has dropped (D4), and may reject
+   * @param onCorrupt is awaited for a corrupt file that the state has dropped (D4), and may reject
    * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file; CHECKSUM_MISMATCH when a
    *   log of the state is corrupt: flush the state, and try again
    */
   async freeze(
     mark: SnapshotMark,
     listFiles: () => Promise<readonly StateFile[]>,
-    onRot?: (file: SnapshotFile) => Promise<void>,
+    onCorrupt?: (file: SnapshotFile) => Promise<void>,
   ): Promise<() => Promise<SnapshotManifest>> {
     for (let attempt = 1; ; attempt += 1) {
       try {
         const frozen = await this.#linkAll(await listFiles());
         return async () => {
-          const [rotten] = await Promise.all([this.#findDroppedRot(), this.#secure(frozen)]);
-          if (rotten !== undefined) await onRot?.(rotten);
+          const [corrupt] = await Promise.all([this.#findCorruptDropped(), this.#secure(frozen)]);
+          if (corrupt !== undefined) await onCorrupt?.(corrupt);
           const manifest = { ...mark, files: frozen.map(([link]) => ({ ...link })) };
           await this.publish(manifest);
           return manifest;
@@ -152,14 +150,14 @@ export class SnapshotStore {
     }
   }
 
-  /** Call this when the state was replaced, because its names then stand for other files. */
+  /** Clears the link cache after the state was replaced, since its file names are reused. */
   forgetLinks(): void {
     this.#links = new Map();
   }
 
   /** Makes the next snapshot take this file as it is now, under another id. */
   distrust(id: string): void {
-    this.#damagedIds.add(id);
+    this.#corruptIds.add(id);
   }
 
   async #linkAll(files: readonly StateFile[]): Promise<readonly (readonly [Link, StateFile])[]> {
@@ -167,9 +165,9 @@ export class SnapshotStore {
     const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
       const before = link === undefined ? kept.get(file.name) : undefined;
-      // After a start, the state may or may not come from the newest snapshot.
+      // After startup, the state may or may not come from the newest snapshot.
       if (before && (await this.#disk.isLink(file.address, before.id))) link = { ...before };
-      if (link === undefined || link.sizeBytes > file.sizeBytes || this.#damagedIds.has(link.id)) {
+      if (link === undefined || link.sizeBytes > file.sizeBytes || this.#corruptIds.has(link.id)) {
         link = await this.#link(file);
       }
       return [link, file] as const;
@@ -181,7 +179,7 @@ export class SnapshotStore {
   async #link({ name, address }: StateFile): Promise<Link> {
     const id = this.#newId();
     const link = { id, name, sizeBytes: 0, checksum: 0 };
-    // First, so that a sweep keeps the file (D2).
+    // Register the link before creating it, so that a concurrent sweep keeps the file (D2).
     this.#links.set(name, link);
     await this.#disk.link(address, id).catch((error: unknown) => {
       this.#links.delete(name);
@@ -190,9 +188,9 @@ export class SnapshotStore {
     return link;
   }
 
-  async #findDroppedRot(): Promise<SnapshotFile | undefined> {
+  async #findCorruptDropped(): Promise<SnapshotFile | undefined> {
     const dropped = (this.newest?.files ?? []).filter(
-      ({ id, name }) => this.#links.get(name)?.id !== id && !this.#damagedIds.has(id),
+      ({ id, name }) => this.#links.get(name)?.id !== id && !this.#corruptIds.has(id),
     );
     const areSound = await mapLimited(dropped, FILES_IN_PARALLEL, (file) => this.isSound(file));
     return dropped[areSound.indexOf(false)];
@@ -204,17 +202,15 @@ export class SnapshotStore {
     await mapLimited(grown, FILES_IN_PARALLEL, async ([link, { sizeBytes, isIntact }]) => {
       const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
       if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
-      // Our checksum would otherwise vouch for bytes that have been corrupt since they were written.
+      // Check the file's own checksums too, or ours would vouch for bytes that are already corrupt.
       if ((await isIntact?.(this.#disk.addressOf(link.id), link.sizeBytes)) === false)
         throw new StoreError('CHECKSUM_MISMATCH', { file: link.name });
       Object.assign(link, { sizeBytes, checksum });
     });
   }
 
-  // Snapshots from elsewhere. The caller holds the manifest.
-
   /**
-   * Stores a whole snapshot. Keeps the files that an interrupted call has completed.
+   * Imports a snapshot whose manifest the caller holds. Resumes an interrupted call.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */
@@ -256,7 +252,7 @@ export class SnapshotStore {
     return sumOf(files.filter(({ id }) => !ids.has(id)).map(({ sizeBytes }) => sizeBytes));
   }
 
-  /** True when the file is here, intact and durable. */
+  /** True if the file is here, intact and durable. The caller must hold its manifest. */
   async has(file: SnapshotFile): Promise<boolean> {
     // A sweep that began before the hold may still delete the file.
     await this.#sweeping;
@@ -268,27 +264,28 @@ export class SnapshotStore {
     return withFile(this.#disk, id + PART, (file) => Promise.resolve(file.sizeBytes));
   }
 
-  /** Returns the offset after `data`. */
+  /** Writes a received chunk to the partial file, and returns the offset after it. */
   async writePart({ id }: SnapshotFile, offset: number, data: Buffer): Promise<number> {
     await withFile(this.#disk, id + PART, (file) => file.write(offset, data));
     return offset + data.length;
   }
 
-  /** @throws StoreError CHECKSUM_MISMATCH, DISK_FENCED: the part is deleted */
+  /** Verifies and commits a received file, or deletes it. @throws CHECKSUM_MISMATCH, DISK_FENCED */
   async completePart(file: SnapshotFile): Promise<void> {
     const part = file.id + PART;
     try {
       if (!(await this.#isIntact(part, file)))
         throw new StoreError('CHECKSUM_MISMATCH', { file: file.name, id: file.id });
     } catch (error) {
-      // After a failed sync, the next start would find the part intact, but only in the page cache.
+      // After a failed sync, the next startup would find the part intact, but only in the page
+      // cache.
       await this.#disk.remove(part).catch(() => undefined);
       throw error;
     }
     await this.#disk.rename(part, file.id);
   }
 
-  /** D1. Replaces a manifest of the same index. The content of the files must be durable. */
+  /** Durably writes a manifest, replacing one of the same index. Its files must be synced (D1). */
   async publish(manifest: SnapshotManifest): Promise<void> {
     const name = manifestName(manifest);
     const release = this.hold(manifest);
@@ -301,7 +298,7 @@ export class SnapshotStore {
           await file.write(0, bytes);
           await file.sync();
         });
-        // The first time for the names of the files, and then for that of the copy.
+        // Sync the names before each rename: first of the data files, then of the manifest's copy.
         await this.#disk.syncDirectory();
         await this.#disk.rename(name + PART, target);
       }
@@ -312,8 +309,6 @@ export class SnapshotStore {
       release();
     }
   }
-
-  // Reading.
 
   /** The files for `StateMachine.restore`. */
   filesOf({ files }: SnapshotManifest): readonly KeptFile[] {
@@ -338,16 +333,16 @@ export class SnapshotStore {
     return chunk;
   }
 
-  /** Reads a file, and compares its checksum. Awaits `pace` after each chunk. */
-  async isSound({ id, sizeBytes, checksum }: SnapshotFile, pace?: AfterRead): Promise<boolean> {
+  /** Reads a file, and compares its checksum. Awaits `throttle` after each chunk. */
+  async isSound({ id, sizeBytes, checksum }: SnapshotFile, throttle?: AfterRead): Promise<boolean> {
     const found = await withFile(this.#disk, id, (file) =>
-      checksumOf(file, NO_BYTES, sizeBytes, pace),
+      checksumOf(file, NO_BYTES, sizeBytes, throttle),
     );
     return found === checksum;
   }
 
   /** True when both copies of the manifest are intact. */
-  async isManifestSound(manifest: SnapshotManifest): Promise<boolean> {
+  async isManifestIntact(manifest: SnapshotManifest): Promise<boolean> {
     const name = manifestName(manifest);
     const copies = [
       await readManifest(this.#disk, name),
@@ -378,8 +373,6 @@ export class SnapshotStore {
       return checksum;
     });
   }
-
-  // Deleting.
 
   /** Deletes the manifests before `index`, and all files that nothing needs (D2). */
   sweep(index: LogIndex): Promise<void> {
@@ -415,7 +408,7 @@ async function checksumOf(
   file: LogFile,
   start: Prefix,
   sizeBytes: number,
-  pace?: AfterRead,
+  throttle?: AfterRead,
 ): Promise<number | null> {
   if (file.sizeBytes < sizeBytes) return null;
   const buffer = Buffer.allocUnsafe(Math.min(CHECKSUM_PIECE_BYTES, sizeBytes - start.sizeBytes));
@@ -424,7 +417,7 @@ async function checksumOf(
     const piece = buffer.subarray(0, sizeBytes - offset);
     if ((await file.readInto(offset, piece)).length < piece.length) return null;
     checksum = crc32c(piece, checksum);
-    await pace?.(piece.length);
+    await throttle?.(piece.length);
   }
   return checksum;
 }

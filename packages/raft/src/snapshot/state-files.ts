@@ -9,6 +9,6 @@ export interface StateFile {
 
 /** A file of a snapshot. A state may link to it, but must never write to it. */
 export interface KeptFile extends StateFile {
-  /** @throws StoreError STATE_CORRUPT, at the latest after the last chunk */
+  /** Streams and verifies the file. @throws StoreError STATE_CORRUPT, at the latest at its end */
   read(): AsyncIterable<Buffer>;
 }

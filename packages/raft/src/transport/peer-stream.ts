@@ -14,7 +14,7 @@ const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The estimated size of a message without its entries. */
 const MESSAGE_OVERHEAD_BYTES = 128;
 const RECONNECT_BACKOFF = { baseMs: 50, maxMs: 500 };
-/** The heartbeats notice a silent peer. Pings only end a stream that TCP would keep for long. */
+/** Keepalive interval. It only reaps dead TCP streams; Raft heartbeats detect failed peers. */
 const PING_INTERVAL_MS = 3_000;
 
 interface OutgoingBatch {
@@ -31,7 +31,7 @@ interface Queued {
 export interface PeerStreamOptions {
   readonly address: PeerAddress;
   /** Returns the bytes that open each stream. */
-  readonly greeting: () => Buffer;
+  readonly handshake: () => Buffer;
   /** Called each time the stream breaks or cannot be opened. */
   readonly onEnded: () => void;
   readonly clock: Clock;
@@ -42,7 +42,8 @@ export interface PeerStreamOptions {
 /**
  * The message stream to one peer, for all groups. It never waits for the peer. The queue is
  * limited: when it is full, it drops the oldest heartbeats first, then the oldest messages. Raft
- * sends them again. The pings of the channel notice a silent peer and end the stream (pitfall 29).
+ * sends them again. The pings of the channel notice an unresponsive peer and end the stream
+ * (pitfall 29).
  */
 export class PeerStream {
   readonly #options: PeerStreamOptions;
@@ -92,11 +93,11 @@ export class PeerStream {
     this.stub.close();
   }
 
-  /** New messages wait while one batch is being written. So batches grow with the load. */
+  /** Sends queued messages as one batch. Only one is in flight, so batches grow with the load. */
   #flush(): void {
     if (this.#isWriting || this.#isClosed || this.#cancelReconnect !== null) return;
     if (this.#queue.length === 0 && !this.#wakes) return;
-    const opening = this.#stream === null ? { greeting: this.#options.greeting() } : {};
+    const opening = this.#stream === null ? { greeting: this.#options.handshake() } : {};
     const stream = (this.#stream ??= this.#open());
     let count = 0;
     let sizeBytes = 0;

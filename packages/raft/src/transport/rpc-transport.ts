@@ -11,7 +11,11 @@ import type {
 
 import type { NodeId } from '../core/message';
 import { PeerStream } from './peer-stream';
-import { callInstallSnapshot, decodeSnapshotRequest, encodeSnapshotAnswer } from './snapshot-call';
+import {
+  callInstallSnapshot,
+  decodeSnapshotRequest,
+  encodeSnapshotResponse,
+} from './snapshot-call';
 import type { RaftTransport, TransportReceiver } from './transport';
 import { decodeMessage } from './wire-message';
 
@@ -23,18 +27,18 @@ export interface RaftPeer {
   readonly port: number;
 }
 
-/** Decides whose messages Raft may see. Each stream begins with a greeting of its sender. */
+/** Decides whose messages Raft may see. Each stream begins with a handshake of its sender. */
 export interface PeerGate {
-  greeting(): Buffer;
-  /** @throws StoreError INVALID_ARGUMENT */
-  hear(sender: NodeId, greeting: Buffer): void;
+  handshake(): Buffer;
+  /** Processes a peer's handshake. @throws StoreError INVALID_ARGUMENT if it is malformed */
+  hear(sender: NodeId, handshake: Buffer): void;
   trusts(sender: NodeId): boolean;
 }
 
 export interface RpcTransportOptions extends RpcAccess {
   readonly gate: PeerGate;
   readonly nodeId: NodeId;
-  /** All voters. This node is skipped. */
+  /** The nodes to connect to. An entry for this node itself is ignored. */
   readonly peers: readonly RaftPeer[];
   /** Called each time the stream to a peer breaks or cannot be opened. */
   readonly onUnreachable?: (peer: RaftPeer) => void;
@@ -50,13 +54,10 @@ export interface RaftRpcTransport extends RaftTransport {
   setPeers(peers: readonly RaftPeer[]): void;
 }
 
-/**
- * Connects Raft nodes with one stream per peer and direction. Only metadata nodes that are peers
- * may call.
- */
+/** Creates a Raft transport with one stream per peer and direction. Only known peers may call. */
 export function createRpcTransport(options: RpcTransportOptions): RaftRpcTransport {
   const { clock, random, logger, gate } = options;
-  const greeting = (): Buffer => gate.greeting();
+  const handshake = (): Buffer => gate.handshake();
   let receiver: TransportReceiver | null = null;
   const streams = new Map<NodeId, PeerStream>();
   const setPeers = (peers: readonly RaftPeer[]): void => {
@@ -72,14 +73,14 @@ export function createRpcTransport(options: RpcTransportOptions): RaftRpcTranspo
       if (streams.has(nodeId)) continue;
       const address = addressOfPeer(peer, options);
       const onEnded = (): void => options.onUnreachable?.(peer);
-      streams.set(nodeId, new PeerStream({ address, greeting, onEnded, clock, random, logger }));
+      streams.set(nodeId, new PeerStream({ address, handshake, onEnded, clock, random, logger }));
     }
   };
   setPeers(options.peers);
   const requireSender: RequireSender = (sender, opening) => {
     if (receiver === null)
       throw new StoreError('UNAVAILABLE', { reason: 'the node has not started' });
-    // Also from a stranger: its greeting may show that our list of peers is out of date.
+    // Process an unknown sender's handshake too: it may show that our peer list is stale.
     if (opening !== undefined) gate.hear(sender, opening);
     if (!streams.has(sender) || !gate.trusts(sender)) {
       throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
@@ -126,11 +127,11 @@ function makeRegistration(
     implementation: {
       Messages(call) {
         const sender = call.peer.nodeId;
-        let isGreeted = false;
+        let hasHandshake = false;
         const onMessage = (batch: MessageBatch): void => {
           try {
-            const to = requireSender(sender, isGreeted ? undefined : batch.greeting);
-            isGreeted = true;
+            const to = requireSender(sender, hasHandshake ? undefined : batch.greeting);
+            hasHandshake = true;
             const messages = batch.messages.map(decodeMessage);
             if (messages.some(({ message }) => message.from !== sender)) {
               throw new StoreError('PERMISSION_DENIED', { nodeId: sender });
@@ -150,7 +151,9 @@ function makeRegistration(
       },
       InstallSnapshot: unaryHandler(async (step: SnapshotStep, { nodeId }) => {
         const to = requireSender(nodeId);
-        return encodeSnapshotAnswer(await to.receiveSnapshot(decodeSnapshotRequest(nodeId, step)));
+        return encodeSnapshotResponse(
+          await to.receiveSnapshot(decodeSnapshotRequest(nodeId, step)),
+        );
       }),
     },
   };

@@ -3,9 +3,9 @@ import type { raftService, RpcClient, SnapshotResult, SnapshotStep } from '@azim
 
 import type { NodeId } from '../core/message';
 import { decodeManifest, encodeManifest } from '../snapshot/manifest-file';
-import type { SnapshotAnswer, SnapshotRequest } from './transport';
+import type { SnapshotResponse, SnapshotRequest } from './transport';
 
-/** For one step: a piece of a file, or the check and the sync of one file. */
+/** Timeout of one snapshot transfer step: sending a chunk, or verifying and syncing a file. */
 const STEP_TIMEOUT_MS = 30_000;
 const NOTHING = Buffer.alloc(0);
 const NO_PIECE = { fileId: '', offset: 0, data: NOTHING };
@@ -13,7 +13,7 @@ const NO_PIECE = { fileId: '', offset: 0, data: NOTHING };
 export async function callInstallSnapshot(
   stub: RpcClient<typeof raftService>,
   { group, term, index, manifest, piece }: SnapshotRequest,
-): Promise<SnapshotAnswer> {
+): Promise<SnapshotResponse> {
   const encoded = manifest === null ? NOTHING : encodeManifest(manifest);
   const step = { group, term, index, manifest: encoded, ...(piece ?? NO_PIECE) };
   const { state, fileId, offset } = await stub.call('InstallSnapshot', step, {
@@ -25,16 +25,16 @@ export async function callInstallSnapshot(
   };
 }
 
-/** @throws StoreError INVALID_ARGUMENT for a manifest that cannot be read */
+/** Decodes a snapshot transfer step. @throws StoreError INVALID_ARGUMENT for a bad manifest */
 export function decodeSnapshotRequest(from: NodeId, step: SnapshotStep): SnapshotRequest {
   const { group, term, index, fileId, offset, data } = step;
   const manifest = decodeManifest(step.manifest);
   if (step.manifest.length > 0 && manifest?.index !== index)
-    throw new StoreError('INVALID_ARGUMENT', { reason: 'the manifest of the snapshot is damaged' });
+    throw new StoreError('INVALID_ARGUMENT', { reason: 'the manifest of the snapshot is corrupt' });
   const piece = fileId === '' ? null : { fileId, offset, data };
   return { group, from, term, index, manifest, piece };
 }
 
-export function encodeSnapshotAnswer({ state, wanted }: SnapshotAnswer): SnapshotResult {
+export function encodeSnapshotResponse({ state, wanted }: SnapshotResponse): SnapshotResult {
   return { state, fileId: wanted?.fileId ?? '', offset: wanted?.offset ?? 0 };
 }

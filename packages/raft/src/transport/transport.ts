@@ -16,20 +16,20 @@ export interface SnapshotPiece extends FilePosition {
   readonly data: Buffer;
 }
 
-/** One step of a transfer. Each has its own deadline, so a transfer may take any time. */
+/** One step of a snapshot transfer. Each has its own deadline, so the total time is unbounded. */
 export interface SnapshotRequest {
   readonly group: string;
   readonly from: NodeId;
   readonly term: Term;
   /** The last index of the snapshot. */
   readonly index: number;
-  /** Only in the first step. */
+  /** The snapshot's file list. Sent in the first step only. */
   readonly manifest: SnapshotManifest | null;
-  /** What the last answer wanted. */
+  /** The file chunk that the receiver requested in its last response, if any. */
   readonly piece: SnapshotPiece | null;
 }
 
-export interface SnapshotAnswer {
+export interface SnapshotResponse {
   /** `done`: the snapshot is durable, or not needed. `refused`: the transfer must begin again. */
   readonly state: 'receiving' | 'done' | 'refused';
   readonly wanted: FilePosition | null;
@@ -42,7 +42,7 @@ export interface TransportReceiver {
   disconnected?(from: NodeId): void;
   /** Another node has called {@link RaftTransport.wake}. */
   woken(): void;
-  receiveSnapshot(request: SnapshotRequest): Promise<SnapshotAnswer>;
+  receiveSnapshot(request: SnapshotRequest): Promise<SnapshotResponse>;
 }
 
 /**
@@ -52,9 +52,9 @@ export interface RaftTransport {
   start(receiver: TransportReceiver): void;
   /** Never blocks and never throws. Drops messages that do not fit in the queue. */
   send(to: NodeId, messages: readonly GroupMessage[]): void;
-  /** Tells a quiet node to tick quickly. It may be lost like a message. */
+  /** Tells a quiesced node to tick quickly. It may be lost like a message. */
   wake(to: NodeId): void;
-  /** @throws StoreError UNAVAILABLE, TIMEOUT, and the errors of the receiver. */
-  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotAnswer>;
+  /** Sends one snapshot transfer step. @throws StoreError UNAVAILABLE, TIMEOUT, receiver errors */
+  sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotResponse>;
   close(): Promise<void>;
 }

@@ -23,10 +23,7 @@ const CORE_TYPES = new Map<WireType, keyof typeof WIRE_TYPES>(
   Object.entries(WIRE_TYPES).map(([type, wire]) => [wire, type as keyof typeof WIRE_TYPES]),
 );
 
-/**
- * Converts a message to its wire format. Snapshots have their own stream, so they are not supported
- * here.
- */
+/** Converts a message to its wire format. Rejects InstallSnapshot, which has its own RPC. */
 export function encodeMessage({ group, message }: GroupMessage): OutgoingMessage {
   if (message.type === 'InstallSnapshot') {
     throw new StoreError('INVALID_ARGUMENT', { type: message.type });

@@ -28,7 +28,7 @@ export class CoreNode {
     this.node = make(id, this.log, 0);
   }
 
-  /** Everything that ready asks for, at once; answers what is to be sent. */
+  /** Persists all pending Ready work, and returns the messages to send. */
   persist(): Message[] {
     const sent: Message[] = [];
     while (this.node.hasReady) sent.push(...this.sync());
@@ -39,7 +39,7 @@ export class CoreNode {
     return sent;
   }
 
-  /** One ready; `before` runs when it is not durable yet. */
+  /** Processes one Ready. `before` runs while it is not durable yet. */
   sync(before: (ready: Ready) => void = () => undefined): Message[] {
     const ready = this.node.ready();
     before(ready);
@@ -61,7 +61,7 @@ export class CoreCluster {
   readonly nodes = new Map<string, CoreNode>();
   readonly #cut = new Set<string>();
   readonly #make: (founders: readonly string[]) => MakeNode;
-  /** Messages for which this answers false are lost. */
+  /** Messages for which this returns false are dropped. */
   filter: (message: Message) => boolean = () => true;
 
   constructor(
@@ -99,7 +99,7 @@ export class CoreCluster {
     this.nodes.set(id, node);
   }
 
-  /** Begins a change and lets it come to its end, if it can. */
+  /** Begins a membership change, and runs it to completion if possible. */
   change(leader: string, voters: readonly string[], learners: readonly string[] = []): void {
     const outcome = this.node(leader).changeMembership({ voters, learners });
     if (typeof outcome === 'string') throw new Error(outcome);
@@ -133,7 +133,7 @@ export class CoreCluster {
     this.#cut.delete(id);
   }
 
-  /** Delivers until nothing is on its way. */
+  /** Delivers messages until none is in flight. */
   settle(): void {
     for (let round = 0; round < 1000; round += 1) {
       const sent = [...this.nodes.values()].flatMap((node) => node.persist());
@@ -204,7 +204,7 @@ export class CoreCluster {
   }
 }
 
-/** A lone node with a given past, for scripted messages. */
+/** Creates an isolated node with a given log, for scripted messages. */
 export function loneNode(
   entries: readonly Entry[],
   hardState: Partial<HardState> = {},

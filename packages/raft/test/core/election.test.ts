@@ -62,7 +62,7 @@ describe('elections', () => {
     expect(node.persist()).toMatchObject([{ voteGranted: true }]);
   });
 
-  it('answers a vote only with what is durable (pitfall 5)', () => {
+  it('responds to a vote only with what is durable (pitfall 5)', () => {
     const { node } = loneNode([]);
     node.step({ ...voteRequest, lastLogIndex: 0, lastLogTerm: 0 });
     const ready = node.ready();
@@ -115,18 +115,21 @@ describe('elections', () => {
     const { electionTimeoutTicksMin } = DEFAULT_RAFT_CONFIG;
 
     it.each([
-      ['whole', loneNode([])],
+      ['intact', loneNode([])],
       ['damaged', loneNode([], { repairIndex: 5 })],
       ['not a voter', loneNode([], {}, ['n2', 'n3'])],
-    ])('is not named once it is silent for an election time-out, by who is %s', (_, { node }) => {
-      node.step(heartbeat);
-      for (let n = 1; n < electionTimeoutTicksMin; n += 1) node.tick();
-      expect([node.leader, node.status().leader]).toEqual(['n2', 'n2']);
-      node.tick();
-      expect([node.leader, node.status().leader]).toEqual([null, null]);
-      node.step(heartbeat);
-      expect(node.leader).toBe('n2');
-    });
+    ])(
+      'is not named once it is unresponsive for an election time-out, by who is %s',
+      (_, { node }) => {
+        node.step(heartbeat);
+        for (let n = 1; n < electionTimeoutTicksMin; n += 1) node.tick();
+        expect([node.leader, node.status().leader]).toEqual(['n2', 'n2']);
+        node.tick();
+        expect([node.leader, node.status().leader]).toEqual([null, null]);
+        node.step(heartbeat);
+        expect(node.leader).toBe('n2');
+      },
+    );
 
     it('is named by nobody where the rest is damaged and cannot elect another', () => {
       const cluster = new CoreCluster();

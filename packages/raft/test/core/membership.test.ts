@@ -47,7 +47,7 @@ describe('configuration entries', () => {
         expect(isConfigurationEntry(encoded)).toBe(true);
       }),
     );
-    // The first byte of the array that every command is, and of a no-op.
+    // Neither a command, which is a MessagePack array, nor a no-op is a configuration entry.
     expect(isConfigurationEntry(Buffer.from([0x92, 0xc1]))).toBe(false);
     expect(isConfigurationEntry(new Uint8Array(0))).toBe(false);
   });
@@ -111,7 +111,7 @@ describe('changes of membership', () => {
         .takeReadStates()
         .map((read) => read.context),
     ).not.toContain(context);
-    // CheckQuorum too: the answers of a learner do not keep a leader in office.
+    // CheckQuorum too: the responses of a learner do not keep a leader in office.
     cluster.tick(30, ['n1']);
     expect(cluster.node('n1').role).not.toBe('leader');
     cluster.tick(60, ['n4']);
@@ -128,7 +128,7 @@ describe('changes of membership', () => {
     );
   });
 
-  it('refuse sets of which no majority answers', () => {
+  it('refuse sets of which no majority responds', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     cluster.isolate('n3');
@@ -235,7 +235,7 @@ describe('pitfalls of membership', () => {
       cluster.settle();
       return cluster.node('n3').role;
     };
-    // One half is won, and of the other only its own vote is there: the rest may still arrive.
+    // One voter set is won. The other has only the candidate's own vote, so it is still pending.
     expect(voteAsked()).toBe('preCandidate');
     cluster.heal(silent[0]);
     expect(voteAsked()).toBe('leader');
@@ -262,7 +262,7 @@ describe('pitfalls of membership', () => {
       outgoing: null,
       learners: ['n4'],
     });
-    // And it is so after a restart (etcd #7625).
+    // The same configuration holds after a restart (etcd #7625).
     cluster.get('n1').restart();
     expect(cluster.node('n1').membership().configuration.outgoing).toBeNull();
   });
@@ -278,7 +278,7 @@ describe('pitfalls of membership', () => {
     const [leader] = leaders(cluster);
     expect(['n2', 'n3', 'n4']).toContain(leader);
     expect(cluster.node(leader!).term).toBe(before + 1);
-    // It knows that it is out, and asks for no votes.
+    // n1 knows that it was removed, and requests no votes.
     expect(cluster.node('n1').membership().configuration.voters).toEqual(['n2', 'n3', 'n4']);
     cluster.isolate('n1');
     cluster.tick(60, ['n1']);
@@ -322,7 +322,7 @@ describe('pitfalls of membership', () => {
     cluster.join('n4');
     const target = { voters: ['n1', 'n2', 'n4'], learners: [] };
     expect(cluster.node('n1').changeMembership(target)).toBe('not-caught-up');
-    // Nor does a learner that is silent.
+    // An unresponsive learner does not become a voter either.
     cluster.isolate('n4');
     cluster.change('n1', ['n1', 'n2', 'n3'], ['n4']);
     expect(cluster.node('n1').changeMembership(target)).toBe('not-caught-up');

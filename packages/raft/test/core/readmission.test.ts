@@ -7,7 +7,7 @@ import { systemRandom } from '@azimuth/common';
 import { DEFAULT_RAFT_CONFIG } from '../../src/core/config';
 import { CoreCluster, data, loneNode } from './core-cluster';
 
-/** Messages between the two are lost. */
+/** Drops all messages between each given pair of nodes. */
 function cut(cluster: CoreCluster, ...links: readonly (readonly [string, string])[]): void {
   cluster.filter = ({ from, to }) =>
     !links.some(([a, b]) => (from === a && to === b) || (from === b && to === a));
@@ -69,7 +69,7 @@ describe('a voter whose disk was lost', () => {
     cluster.tick(6, ['n2']);
     expect(cluster.node('n1').status().isDamaged).toBe(false);
     expect(cluster.appliedBy('n1')).toEqual(['a', 'b']);
-    // From here on it is a voter like the others.
+    // From here on, the readmitted node is an ordinary voter.
     cluster.isolate('n3');
     cluster.propose('n2', 'c');
     cluster.tick(4, ['n2']);
@@ -152,7 +152,7 @@ describe('a voter whose disk was lost', () => {
     expect(names).not.toContain(0);
   });
 
-  it('is not readmitted by word of an earlier start', () => {
+  it('is not readmitted by word of an earlier startup', () => {
     const rejoining = { currentTerm: 0, repairIndex: 1, isRejoining: true };
     const { node } = loneNode([], rejoining);
     const leader = { from: 'n2', to: 'n1', term: 1 };
@@ -176,7 +176,7 @@ describe('a voter whose disk was lost', () => {
     expect(node.status().isDamaged).toBe(false);
   });
 
-  it('is not taken back by a delayed answer of its old self', () => {
+  it('is not taken back by a delayed response of its old self', () => {
     const cluster = new CoreCluster();
     cluster.elect('n2');
     cluster.wipe('n1');

@@ -48,7 +48,8 @@ describe('replication', () => {
     cluster.filter = (message) => message.to === 'n2' || message.from === 'n2';
     cluster.propose('n1', 'old');
     expect(cluster.appliedBy('n1')).toEqual([]);
-    // Then n1 leads again. All have the old entry and say so, and nobody acknowledges the new no-op.
+    // Then n1 leads again. All have the old entry and say so, and nobody acknowledges the new
+    // no-op.
     cluster.depose('n1');
     cluster.filter = (message) =>
       message.type !== 'AppendEntriesResponse' || message.matchIndex <= 2;
@@ -240,7 +241,7 @@ describe('replication', () => {
     cluster.elect('n1');
     for (const text of ['a', 'b', 'c']) cluster.propose('n1', text);
     cluster.tick(3);
-    // The last entry rotted before a checkpoint said that it had been synced: it looks torn.
+    // The last entry was corrupted before a checkpoint recorded its sync, so it looks torn.
     const lost = cluster.get('n3');
     const kept = lost.log.entries(1, 4, 1e9);
     lost.log.apply({ group: 'g', hardState: null, snapshot: null, entries: kept });
@@ -257,7 +258,7 @@ describe('replication', () => {
     expect(cluster.appliedBy('n3')).toEqual(['a', 'b', 'c']);
   });
 
-  it('does not answer a refusal of what was acknowledged with the same request for ever', () => {
+  it('does not respond to a refusal of what was acknowledged with the same request for ever', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     for (const text of ['a', 'b', 'c']) cluster.propose('n1', text);
@@ -276,7 +277,7 @@ describe('replication', () => {
       logDamaged: false,
       rejoinNonce: 0,
     };
-    // The first one, of an entry beyond the match, makes the leader probe.
+    // The first rejection of an entry beyond the match index makes the leader probe.
     leader.node.step({ ...refusal, prevLogIndex: 5 });
     leader.persist();
     for (let copy = 0; copy < 3; copy += 1) {
@@ -350,12 +351,12 @@ describe('ReadIndex', () => {
     expect(node.takeReadStates()).toMatchObject([{ context: second }]);
   });
 
-  it('asks no more followers than a quorum takes, those that were first to answer (R9)', () => {
+  it('asks no more followers than a quorum takes, those that were first to respond (R9)', () => {
     const cluster = new CoreCluster(['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.elect('n1');
     const node = cluster.node('n1');
     const asked = (): string[] => node.takeMessages().map(({ to }) => to);
-    const answer = (from: string, readContext: number): void => {
+    const response = (from: string, readContext: number): void => {
       node.step({
         type: 'HeartbeatResponse',
         from,
@@ -369,16 +370,16 @@ describe('ReadIndex', () => {
     };
     const first = node.readIndex() as number;
     expect(asked()).toEqual(['n2', 'n3', 'n4', 'n5']);
-    for (const id of ['n4', 'n3', 'n2', 'n5']) answer(id, first);
+    for (const id of ['n4', 'n3', 'n2', 'n5']) response(id, first);
     const second = node.readIndex() as number;
     expect(asked().sort()).toEqual(['n3', 'n4']);
-    answer('n4', second);
+    response('n4', second);
     expect(node.takeReadStates()).toMatchObject([{ context: first }]);
-    answer('n3', second);
+    response('n3', second);
     expect(node.takeReadStates()).toMatchObject([{ context: second }]);
   });
 
-  it('is confirmed by others at the next heartbeat when those who are asked fall silent (R9)', () => {
+  it('is confirmed by others at the next heartbeat when those who are asked stop responding (R9)', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     const node = cluster.node('n1');
@@ -408,7 +409,7 @@ describe('ReadIndex', () => {
     expect(cluster.node('n1').status()).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  it('is not answered by a leader that a quorum has left', () => {
+  it('is not served by a leader that a quorum has left', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     cluster.isolate('n1');

@@ -1,6 +1,6 @@
 import { CoreCluster } from './core-cluster';
 
-describe('room for the log, as its leader sees it', () => {
+describe('space for the log, as its leader sees it', () => {
   const shortageWith = (
     shortages: Readonly<Record<string, number>>,
     dead: string[] = [],
@@ -26,7 +26,7 @@ describe('room for the log, as its leader sees it', () => {
     expect(shortageWith(shortages, dead)).toBe(expected);
   });
 
-  it('follows a follower that has room again', () => {
+  it('follows a follower that has space again', () => {
     const cluster = new CoreCluster();
     cluster.elect('n1');
     for (const id of ['n2', 'n3']) cluster.node(id).noteShortage(1);

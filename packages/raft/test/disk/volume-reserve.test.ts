@@ -51,44 +51,44 @@ describe('the reserve of a metadata volume', () => {
     snapshotBytes = 0;
   });
 
-  it('is whole while there is room, and a quarter of a small volume at most', async () => {
+  it('is complete while there is space, and a quarter of a small volume at most', async () => {
     const large = new ModelVolume(1024 * MIB);
-    expect((await open(large)).room).toBe('ample');
+    expect((await open(large)).spaceLevel).toBe('ample');
     expect(large.heldBytes).toBe(RESERVE_BYTES);
     const small = new ModelVolume(64 * MIB);
-    expect((await open(small)).room).toBe('ample');
+    expect((await open(small)).spaceLevel).toBe('ample');
     expect(small.heldBytes).toBe(16 * MIB);
   });
 
   it('V2: what grows is refused before the reserve is touched', async () => {
     const volume = new ModelVolume(1024 * MIB);
     const reserve = await open(volume);
-    while (reserve.room === 'ample') {
+    while (reserve.spaceLevel === 'ample') {
       volume.usedBytes += 4 * MIB;
-      await reserve.look();
+      await reserve.poll();
     }
-    expect(reserve.room).toBe('short');
+    expect(reserve.spaceLevel).toBe('short');
     expect(volume.heldBytes).toBe(RESERVE_BYTES);
   });
 
-  it('keeps room for the snapshots that make room', async () => {
+  it('keeps space for the snapshots that free space', async () => {
     const volume = new ModelVolume(1024 * MIB);
     const reserve = await open(volume);
     snapshotBytes = volume.freeBytes;
-    await reserve.look();
-    expect(reserve.room).toBe('short');
+    await reserve.poll();
+    expect(reserve.spaceLevel).toBe('short');
   });
 
   it('V1: whoever fills the volume does not get all of it at once', async () => {
     const volume = new ModelVolume(1024 * MIB);
     const reserve = await open(volume);
-    const rooms: string[] = [];
+    const levels: string[] = [];
     for (let times = 0; times < 3; times += 1) {
       volume.usedBytes += volume.freeBytes;
-      await reserve.look();
-      rooms.push(reserve.room);
+      await reserve.poll();
+      levels.push(reserve.spaceLevel);
     }
-    expect(rooms).toEqual(['short', 'scarce', 'exhausted']);
+    expect(levels).toEqual(['short', 'scarce', 'exhausted']);
   });
 
   it('V3: a copy that fills the volume ends before it has the reserve', async () => {
@@ -97,24 +97,24 @@ describe('the reserve of a metadata volume', () => {
     for (let hasFitted = true; hasFitted;) {
       hasFitted = volume.freeBytes >= 10 * MIB;
       volume.usedBytes += Math.min(10 * MIB, volume.freeBytes);
-      await reserve.look();
+      await reserve.poll();
     }
-    expect(reserve.room).toBe('short');
+    expect(reserve.spaceLevel).toBe('short');
     expect(volume.heldBytes + volume.freeBytes).toBe(RESERVE_BYTES);
   });
 
-  it('takes its room again, and a little more than it needed lets writes go on', async () => {
+  it('takes its space again, and a little more than it needed lets writes go on', async () => {
     const volume = new ModelVolume(1024 * MIB);
     const reserve = await open(volume);
     const usedBytes = volume.freeBytes;
     volume.usedBytes = usedBytes;
-    await reserve.look();
+    await reserve.poll();
     volume.usedBytes = usedBytes - RESERVE_BYTES;
-    for (let looks = 0; looks < 40; looks += 1) await reserve.look();
+    for (let looks = 0; looks < 40; looks += 1) await reserve.poll();
     expect(volume.heldBytes).toBe(RESERVE_BYTES);
-    expect(reserve.room).toBe('short');
+    expect(reserve.spaceLevel).toBe('short');
     volume.usedBytes -= RESERVE_BYTES / 2;
-    await reserve.look();
-    expect(reserve.room).toBe('ample');
+    await reserve.poll();
+    expect(reserve.spaceLevel).toBe('ample');
   });
 });

@@ -38,7 +38,7 @@ class Cluster {
       disk: this.logs[id]!,
       openSnapshotDisk: () => Promise.resolve(this.snapshots[id]!),
       whenEmpty: 'bootstrap',
-      isStateWhole: true,
+      wasCleanShutdown: true,
       transport: this.hub.transport(id),
       clock,
       random: seededRandom(id.charCodeAt(1)),
@@ -84,7 +84,7 @@ describe('metadata driver', () => {
     expect(cluster.fatal).toEqual([]);
   });
 
-  it('answers a proposal with the result of apply, and replicates it', async () => {
+  it('responds to a proposal with the result of apply, and replicates it', async () => {
     for (const id of VOTERS) await cluster.start(id);
     const leader = await cluster.leader();
     const index = await leader.group.propose(write('a', '1'));
@@ -286,7 +286,7 @@ describe('metadata driver', () => {
       ['the log is over its budget', { keptLogBytes: 8192 }],
       [
         'the volume has no space to spare',
-        { volume: { room: 'ample', unneededBytes: 0, hasRoomFor: () => true } },
+        { volume: { spaceLevel: 'ample', unneededBytes: 0, hasSpaceFor: () => true } },
       ],
     ] as const)('gets a snapshot when %s (pitfall 25)', async (_, more) => {
       await leaveBehind(more);
@@ -322,7 +322,7 @@ describe('metadata driver', () => {
       expect(pieces).toEqual([...new Set(pieces)]);
     });
 
-    it('asks again for a file that was damaged on its way', async () => {
+    it('asks again for a file that was corrupt on its way', async () => {
       await leaveBehind({ keptLogBytes: 0 });
       onStep = ({ piece }) => {
         if (piece !== null && pieces.length === 3) piece.data[0]! ^= 1;
@@ -332,33 +332,33 @@ describe('metadata driver', () => {
       expect(pieces[4]).toBe(pieces[3]);
     });
 
-    it('takes nothing of a snapshot for which it has no room', async () => {
+    it('takes nothing of a snapshot for which it has no space', async () => {
       await leaveBehind({ keptLogBytes: 0 });
       let offers = 0;
       onStep = () => void (offers += 1);
-      const hasRoomFor = (sizeBytes: number): boolean => sizeBytes < 1_000 || offers > 3;
-      await start(late, { volume: { room: 'ample', unneededBytes: 0, hasRoomFor } });
+      const hasSpaceFor = (sizeBytes: number): boolean => sizeBytes < 1_000 || offers > 3;
+      await start(late, { volume: { spaceLevel: 'ample', unneededBytes: 0, hasSpaceFor } });
       await eventually(() => offers > 1);
       if (offers <= 3) expect(pieces).toEqual([]);
       await expectCaughtUp();
     });
   });
 
-  it('lends a snapshot of all that is applied, whose files stay while the state moves on', async () => {
+  it('pins a snapshot of all that is applied, whose files stay while the state moves on', async () => {
     const { group } = await cluster.start('n1', { voters: ['n1'] });
     await cluster.leader();
     const index = await group.propose(write('a', 'first'));
-    const loan = await group.lendSnapshot();
-    expect(loan.manifest.index).toBe(index);
-    const { id } = loan.manifest.files[1]!;
+    const pin = await group.pinSnapshot();
+    expect(pin.manifest.index).toBe(index);
+    const { id } = pin.manifest.files[1]!;
     const renew = async (): Promise<void> => {
       await group.propose(write('a', 'later'));
-      (await group.lendSnapshot()).release();
+      (await group.pinSnapshot()).release();
     };
     for (let round = 0; round < 2; round += 1) await renew();
-    expect((await loan.read(id, 0)).toString()).toContain('first');
-    await expect(loan.read('../log', 0)).rejects.toMatchObject({ code: 'NOT_FOUND' });
-    loan.release();
+    expect((await pin.read(id, 0)).toString()).toContain('first');
+    await expect(pin.read('../log', 0)).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    pin.release();
     for (let round = 0; round < 2; round += 1) await renew();
     expect(await cluster.snapshots['n1']!.list()).not.toContain(id);
   });
@@ -372,7 +372,7 @@ describe('metadata driver', () => {
       // The power loss has kept the applied index, but not the record.
       const torn = new RegisterMachine();
       torn.restoreApplied(index);
-      await cluster.start(id, { isStateWhole: false }, torn);
+      await cluster.start(id, { wasCleanShutdown: false }, torn);
     }
     const next = await cluster.leader();
     await next.group.readIndex();

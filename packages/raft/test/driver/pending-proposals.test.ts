@@ -18,7 +18,7 @@ function proposed(): Proposed {
   alone.node.campaign();
   alone.persist();
   const proposals = new PendingProposals();
-  const answer = proposals.enqueue(Buffer.from('mine'));
+  const response = proposals.enqueue(Buffer.from('mine'));
   proposals.submit(alone.node, notLeader);
   alone.persist();
   const entry = alone.applied.at(-1) as Entry;
@@ -26,19 +26,19 @@ function proposed(): Proposed {
     entry,
     settle: (applied) => {
       proposals.settle(applied, 'result');
-      return answer;
+      return response;
     },
   };
 }
 
 describe('pending proposals', () => {
-  it('are answered by their entry', async () => {
+  it('are served by their entry', async () => {
     const { entry, settle } = proposed();
     expect(Buffer.from(entry.data).toString()).toBe('mine');
     expect(await settle(entry)).toBe('result');
   });
 
-  it('have an unknown outcome when another leader put its entry there, and no other answer', async () => {
+  it('have an unknown outcome when another leader put its entry there, and no other response', async () => {
     const { entry, settle } = proposed();
     const other = { ...entry, term: entry.term + 1, data: data('theirs') };
     await expect(settle(other)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });

@@ -15,7 +15,7 @@ export interface RegisterCommand {
 
 export interface Register {
   readonly value: string;
-  /** Log index of the write: its place in the order of all writes. */
+  /** Log index of the write: its position in the order of all writes. */
   readonly version: LogIndex;
 }
 
@@ -32,7 +32,7 @@ export function decodeCommand(data: Uint8Array): RegisterCommand {
   return JSON.parse(Buffer.from(data).toString('utf8')) as RegisterCommand;
 }
 
-/** The simplest state machine whose answers can be checked: named registers. */
+/** The simplest state machine whose responses can be checked: named registers. */
 export class RegisterMachine implements StateMachine {
   readonly registers = new Map<string, Register>();
   readonly #onApply: (entry: CommittedEntry) => void;

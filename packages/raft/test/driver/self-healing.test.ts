@@ -10,7 +10,7 @@ import { clock, eventually, passTime } from './passing-time';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
-/** A turn of proposals alone is more than six times as long, which is another story. */
+/** Settings for frequent compaction. One proposal batch would exceed the default log limit. */
 const COMPACTING = {
   compactionBytesMin: 2048,
   trailingEntries: 4,
@@ -38,8 +38,8 @@ const write = (key: string, value: string): Buffer =>
 
 passTime();
 
-/** What one metadata node finds damaged on its own disk it gets back without an operator. */
-describe('damage of what a metadata node stores', () => {
+/** A metadata node repairs corruption on its own disk without an operator. */
+describe('corruption of what a metadata node stores', () => {
   let logs: Record<string, RamDisk>;
   let snapshots: Record<string, RamDisk>;
   const hub = new MemoryTransportHub();
@@ -63,7 +63,7 @@ describe('damage of what a metadata node stores', () => {
       disk: logs[id]!,
       openSnapshotDisk: () => Promise.resolve(snapshots[id]!),
       whenEmpty: 'bootstrap',
-      isStateWhole: true,
+      wasCleanShutdown: true,
       transport: hub.transport(id),
       clock,
       random: seededRandom(id.charCodeAt(1)),
@@ -109,7 +109,7 @@ describe('damage of what a metadata node stores', () => {
     return first;
   }
 
-  /** Damages the snapshots, once none is being written. */
+  /** Corrupts the snapshots, once none is being written. */
   async function flip(id: string, pattern = FILE): Promise<void> {
     let names: readonly string[] = [];
     for (let calm = 0; calm < 10; calm += 1) {
@@ -134,7 +134,7 @@ describe('damage of what a metadata node stores', () => {
   }
 
   it.each(DAMAGES)(
-    'rebuilds a replica from its peers when %s of its snapshot is damaged',
+    'rebuilds a replica from its peers when %s of its snapshot is corrupt',
     async (_, pattern) => {
       for (const id of VOTERS) await start(id);
       const first = await leader();
@@ -143,7 +143,7 @@ describe('damage of what a metadata node stores', () => {
       await eventually(() => nodes.get(victim)!.machine.lastApplied() > 300);
       await stop(victim);
       await flip(victim, pattern);
-      const { findings, group } = await start(victim, { isStateWhole: false });
+      const { findings, group } = await start(victim, { wasCleanShutdown: false });
       expect(findings).toEqual([{ group: 'root', problem: 'state', remedy: 'peers' }]);
       expect(group.status().isDamaged).toBe(true);
       await eventually(() => !group.status().isDamaged);
@@ -158,7 +158,7 @@ describe('damage of what a metadata node stores', () => {
     await fill(single, 20);
     await stop('n1');
     await flip('n1');
-    const reopened = start('n1', { voters, isStateWhole: false });
+    const reopened = start('n1', { voters, wasCleanShutdown: false });
     await expect(reopened).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
 
@@ -168,7 +168,7 @@ describe('damage of what a metadata node stores', () => {
     await group.changeMembership({ voters: [id], learners: [] }, configurationIndexOf(group));
     for (const each of VOTERS) await stop(each);
     await flip(id);
-    const reopened = start(id, { isStateWhole: false });
+    const reopened = start(id, { wasCleanShutdown: false });
     await expect(reopened).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
 
@@ -200,7 +200,7 @@ describe('damage of what a metadata node stores', () => {
   });
 
   it.each(DAMAGES)(
-    'replaces a snapshot when %s is damaged, and remembers a rotten file',
+    'replaces a snapshot when %s is corrupt, and remembers a corrupt file',
     async (_, pattern) => {
       for (const id of VOTERS) await start(id);
       const first = await leader();
@@ -211,30 +211,33 @@ describe('damage of what a metadata node stores', () => {
       await eventually(() => (first.group.status().role === 'leader') === (pattern !== FILE));
       await expectEqualReplicas();
       await stop(first.id);
-      const again = await start(first.id, { isStateWhole: false });
+      const again = await start(first.id, { wasCleanShutdown: false });
       await again.driver.verifySnapshots(() => Promise.resolve());
       expect(again.findings).toEqual([]);
-      const isLent = await again.group.lendSnapshot().then(Boolean, () => false);
-      expect([again.group.hasRottenFile(), isLent]).toEqual([pattern === FILE, pattern !== FILE]);
+      const isPinned = await again.group.pinSnapshot().then(Boolean, () => false);
+      expect([again.group.hasCorruptFile(), isPinned]).toEqual([
+        pattern === FILE,
+        pattern !== FILE,
+      ]);
     },
   );
 
-  it('lets the only voter go on with a rotten file when its records are intact', async () => {
+  it('lets the only voter go on with a corrupt file when its records are intact', async () => {
     const single = await start('n1', { voters: ['n1'] });
     await fill(await leader(), 20);
-    const loan = await single.group.lendSnapshot();
+    const pin = await single.group.pinSnapshot();
     await flip('n1');
     // A backup comes before the scrub.
-    for (const { id } of loan.manifest.files) await loan.read(id, 0);
+    for (const { id } of pin.manifest.files) await pin.read(id, 0);
     const count = single.findings.length;
     expect(count).toBeGreaterThan(0);
-    await eventually(() => !single.group.hasRottenFile());
-    (await single.group.lendSnapshot()).release();
+    await eventually(() => !single.group.hasCorruptFile());
+    (await single.group.pinSnapshot()).release();
     await single.driver.verifySnapshots(() => Promise.resolve());
     expect(single.findings).toHaveLength(count);
   });
 
-  it('a leader with a rotten file lets another voter bring a late node up to date', async () => {
+  it('a leader with a corrupt file lets another voter bring a late node up to date', async () => {
     for (const id of VOTERS) await start(id);
     const first = await leader();
     const late = VOTERS.find((id) => id !== first.id)!;

@@ -3,15 +3,15 @@ import { VirtualClock } from '@azimuth/testkit';
 
 import { MetadataDriver } from '../../src/driver/metadata-driver';
 import type { RaftGroup } from '../../src/driver/state-machine';
-import { ALERT_MS } from '../../src/driver/ticker';
+import { QUIESCE_AFTER_MS } from '../../src/driver/ticker';
 import { RamDisk } from '../log/ram-disk';
 import { encodeCommand, RegisterMachine } from './register-machine';
 
 const VOTERS = ['n1', 'n2', 'n3'];
 const GROUPS = ['root', 'index-0', 'index-1'];
 
-/** Three nodes that have fallen quiet. One of them leads all groups. */
-async function quietCluster() {
+/** Starts three quiesced nodes, one of which leads all groups. */
+async function quiescedCluster() {
   const clock = new VirtualClock();
   const drivers = new Map<string, MetadataDriver>();
   const roots = new Map<string, RaftGroup>();
@@ -29,7 +29,7 @@ async function quietCluster() {
       disk: new RamDisk(),
       openSnapshotDisk: () => Promise.resolve(new RamDisk()),
       whenEmpty: 'bootstrap',
-      isStateWhole: true,
+      wasCleanShutdown: true,
       transport: {
         start: () => undefined,
         send: (to, messages) => deliver(nodeId, to, (peer) => peer.receive(messages)),
@@ -51,8 +51,8 @@ async function quietCluster() {
       defer: (callback) => void clock.schedule(0, callback),
       random: seededRandom(1),
       logger: silentLogger,
-      alertMs: ALERT_MS,
-      onSilence: (_, isSilent) => (seen.suspicions += Number(isSilent)),
+      quiesceAfterMs: QUIESCE_AFTER_MS,
+      onSuspicion: (_, isSuspected) => (seen.suspicions += Number(isSuspected)),
       onFatal: (error) => {
         throw error;
       },
@@ -66,56 +66,53 @@ async function quietCluster() {
   drivers.get('n1')!.seekLeaders();
   await run(10_010);
   Object.assign(seen, { timers: 0, batches: 0 });
-  const quiet = (): string[] => VOTERS.filter((id) => drivers.get(id)!.isQuiet);
-  return { drivers, roots, seen, faults, run, quiet };
+  const quiesced = (): string[] => VOTERS.filter((id) => drivers.get(id)!.isQuiesced);
+  return { drivers, roots, seen, faults, run, quiesced };
 }
 
-describe('a quiet cluster', () => {
+describe('a quiesced cluster', () => {
   it('needs one timer on each node and one heartbeat for each follower in a second', async () => {
-    const { seen, run, roots } = await quietCluster();
+    const { seen, run, roots } = await quiescedCluster();
     await run(60_000);
     expect(seen).toEqual({ timers: 3 * 60, batches: 2 * 2 * 60, suspicions: 0 });
     expect(roots.get('n2')!.status()).toMatchObject({ leader: 'n1', term: 1 });
   });
 
   it('commits and reads without waiting for a tick', async () => {
-    const { roots, run, quiet } = await quietCluster();
+    const { roots, run, quiesced } = await quiescedCluster();
     const root = roots.get('n1')!;
     const done = jest.fn();
     void root.propose(encodeCommand({ id: '1', key: 'a', value: '1' })).then(done);
     void root.readIndex().then(done);
     await run(10);
     expect(done).toHaveBeenCalledTimes(2);
-    expect(quiet()).toEqual(VOTERS);
+    expect(quiesced()).toEqual(VOTERS);
   });
 
-  it.each(VOTERS)(
-    'Q1: is woken as a whole by %s, and falls quiet without suspicion',
-    async (id) => {
-      const { drivers, seen, run, quiet } = await quietCluster();
-      for (let request = 0; request < 10; request += 1) {
-        drivers.get(id)!.alert();
-        await run(470);
-        expect(quiet()).toEqual([]);
-      }
-      await run(ALERT_MS);
-      expect([quiet(), seen.suspicions]).toEqual([VOTERS, 0]);
-    },
-  );
+  it.each(VOTERS)('Q1: is woken as a whole by %s, and quiesces without suspicion', async (id) => {
+    const { drivers, seen, run, quiesced } = await quiescedCluster();
+    for (let request = 0; request < 10; request += 1) {
+      drivers.get(id)!.unquiesce();
+      await run(470);
+      expect(quiesced()).toEqual([]);
+    }
+    await run(QUIESCE_AFTER_MS);
+    expect([quiesced(), seen.suspicions]).toEqual([VOTERS, 0]);
+  });
 
   it('Q1: repeats a lost call to wake, and keeps its leader', async () => {
-    const { drivers, roots, faults, run, quiet } = await quietCluster();
+    const { drivers, roots, faults, run, quiesced } = await quiescedCluster();
     faults.losesWakes = true;
-    drivers.get('n2')!.alert();
+    drivers.get('n2')!.unquiesce();
     await run(10);
     faults.losesWakes = false;
     await run(10_000);
-    expect(quiet()).toEqual(VOTERS);
+    expect(quiesced()).toEqual(VOTERS);
     expect(roots.get('n2')!.status()).toMatchObject({ leader: 'n1', term: 1 });
   });
 
   it.each([30, 60, 120])('needs one election after a kill, with a latency of %d ms', async (ms) => {
-    const { drivers, roots, faults, run } = await quietCluster();
+    const { drivers, roots, faults, run } = await quiescedCluster();
     Object.assign(faults, { cutOff: 'n1', latencyMs: ms });
     for (const id of ['n2', 'n3']) drivers.get(id)!.disconnected('n1');
     await run(20 + 5 * ms);
@@ -124,18 +121,18 @@ describe('a quiet cluster', () => {
 
   it.each([
     ['is killed', 100, (driver: MetadataDriver) => driver.disconnected('n1')],
-    ['freezes before a request', 600, (driver: MetadataDriver) => driver.alert()],
+    ['freezes before a request', 600, (driver: MetadataDriver) => driver.unquiesce()],
     ['freezes unnoticed (Q2)', 1_800, () => undefined],
   ])('replaces a leader that %s within %d ms', async (_, limitMs, notice) => {
-    const { drivers, roots, faults, run, quiet } = await quietCluster();
+    const { drivers, roots, faults, run, quiesced } = await quiescedCluster();
     faults.cutOff = 'n1';
     for (const id of ['n2', 'n3']) notice(drivers.get(id)!);
     await run(limitMs);
     expect(roots.get('n3')!.leader()).toBe('n2');
     await run(10_000);
-    expect(quiet()).toEqual([]);
+    expect(quiesced()).toEqual([]);
     faults.cutOff = '';
     await run(10_000);
-    expect(quiet()).toEqual(VOTERS);
+    expect(quiesced()).toEqual(VOTERS);
   });
 });

@@ -46,7 +46,7 @@ export function contents(storage: {
   });
 }
 
-/** The contract of the log; `open` answers an empty one, `reopen` the same again. */
+/** Conformance suite for log storage. `open` returns an empty log, `reopen` the same one again. */
 export function logStorageSuite(
   name: string,
   make: () => {
@@ -80,7 +80,7 @@ export function logStorageSuite(
       expect(log.term(2)).toBe(2);
     });
 
-    it('answers at least one entry, then as many as fit', async () => {
+    it('returns at least one entry, then as many as fit', async () => {
       const storage = await make().open();
       await storage.write([write([entry(1, 1), entry(2, 1), entry(3, 1)])]);
       expect(storage.group('root').entries(1, 4, 1)).toHaveLength(1);

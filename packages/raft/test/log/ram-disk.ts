@@ -15,9 +15,9 @@ let diskCount = 0;
 export class RamDisk extends LogDisk {
   readonly calls: string[] = [];
   isSyncFailing = false;
-  /** Of all files together. */
+  /** Size limit for all files together. */
   capacityBytes = Infinity;
-  /** That have not been closed. */
+  /** Number of files that are still open. */
   openFiles = 0;
   bytesRead = 0;
 
@@ -45,7 +45,7 @@ export class RamDisk extends LogDisk {
     return copy;
   }
 
-  /** Empty for a missing file. Also takes the address of a file on another disk. */
+  /** Reads a file by name, or by its address on another disk. Empty if it is missing. */
   contents(name: string): Buffer {
     const path = resolve(this.addressOf(''), name);
     return machine.locate(path).inode === undefined ? Buffer.alloc(0) : machine.read(path);

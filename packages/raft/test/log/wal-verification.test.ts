@@ -5,7 +5,7 @@ import { RamDisk } from './ram-disk';
 
 const SEGMENT = 'wal-000001-0000000001';
 const hardState = { currentTerm: 1, votedFor: 'n1', repairIndex: 0, isRejoining: false };
-const noPace = (): Promise<void> => Promise.resolve();
+const noThrottle = (): Promise<void> => Promise.resolve();
 
 async function openWritten(disk: RamDisk): Promise<Wal> {
   const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap' });
@@ -18,37 +18,37 @@ describe('a log that is verified while it is in use', () => {
   it('notices every flipped byte, also of the segment that is written to', async () => {
     const disk = new RamDisk();
     const wal = await openWritten(disk);
-    expect(await wal.verify(noPace)).toBe(true);
+    expect(await wal.verify(noThrottle)).toBe(true);
     const { length } = disk.contents(SEGMENT);
     const missed: number[] = [];
     for (let offset = 0; offset < length; offset += 1) {
       disk.flipLive(SEGMENT, offset);
-      if (await wal.verify(noPace)) missed.push(offset);
+      if (await wal.verify(noThrottle)) missed.push(offset);
       disk.flipLive(SEGMENT, offset);
     }
     expect(missed).toEqual([]);
-    expect(await wal.verify(noPace)).toBe(true);
+    expect(await wal.verify(noThrottle)).toBe(true);
   });
 
-  it('gets rid of a damaged segment once every group is compacted, without a new entry', async () => {
+  it('gets rid of a corrupt segment once every group is compacted, without a new entry', async () => {
     const disk = new RamDisk();
     const wal = await openWritten(disk);
     disk.flipLive(SEGMENT, 100);
-    expect(await wal.verify(noPace)).toBe(false);
+    expect(await wal.verify(noThrottle)).toBe(false);
     const snapshot = (index: number) => ({ index, term: 1, configuration: MEMBERS });
     await wal.write([
       write([], { snapshot: snapshot(3) }),
       write([], { group: 'index-0', snapshot: snapshot(1) }),
     ]);
-    expect(await wal.verify(noPace)).toBe(true);
+    expect(await wal.verify(noThrottle)).toBe(true);
     await wal.write([write([entry(4, 1)])]);
     await wal.close();
     const reopened = await Wal.open({ disk, whenEmpty: 'bootstrap' });
-    expect(reopened.condition).toBe('whole');
+    expect(reopened.condition).toBe('intact');
     expect(contents(reopened.wal)).toEqual(contents(wal));
   });
 
-  it('makes a damaged copy of the votes whole again', async () => {
+  it('makes a corrupt copy of the votes intact again', async () => {
     const disk = new RamDisk();
     const wal = await openWritten(disk);
     const bytes = disk.contents(STATE_FILE_NAME);

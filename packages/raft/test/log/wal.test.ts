@@ -44,10 +44,10 @@ it('caches an entry without the larger buffer that it arrived in', async () => {
 
 const SEGMENT = 'wal-000001-0000000001';
 
-describe('a WAL without room', () => {
+describe('a WAL without space', () => {
   const vote = { currentTerm: 2, votedFor: 'n2', repairIndex: 0, isRejoining: false };
 
-  it('refuses what does not fit, wherever it ends, and takes it when there is room', async () => {
+  it('refuses what does not fit, wherever it ends, and takes it when there is space', async () => {
     const disk = new RamDisk();
     await writeBatches(disk);
     for (let free = 0; free < 300; free += 7) {
@@ -61,7 +61,7 @@ describe('a WAL without room', () => {
       await wal.write([write([entry(5, 2)], { hardState: vote })]);
 
       const again = await Wal.open({ disk: full.copy(), whenEmpty: 'bootstrap' });
-      expect(again.condition).toBe('whole');
+      expect(again.condition).toBe('intact');
       expect(contents(again.wal)).toEqual(contents(wal));
       expect(again.wal.group('root').hardState()).toEqual(vote);
     }
@@ -89,7 +89,7 @@ describe('recovery of the WAL', () => {
       const torn = disk.copy();
       torn.put(SEGMENT, whole.subarray(0, whole.length - cut));
       const { wal, condition } = await Wal.open({ disk: torn, whenEmpty: 'bootstrap' });
-      expect(condition).toBe(cut === lastRecordBytes ? 'whole' : 'torn');
+      expect(condition).toBe(cut === lastRecordBytes ? 'intact' : 'torn');
       expect(wal.group('root').lastIndex()).toBe(3);
       expect(wal.group('root').hardState().repairIndex).toBe(0);
       const hardState = { currentTerm: 2, votedFor: 'n1', repairIndex: 0, isRejoining: false };
@@ -128,21 +128,21 @@ describe('recovery of the WAL', () => {
     }
   });
 
-  it('knows damage to a log that was just rewritten after damage (pitfall 9)', async () => {
+  it('knows corruption of a log that was just rewritten after corruption (pitfall 9)', async () => {
     const disk = new RamDisk();
     await (await writeBatches(disk)).checkpoint();
     disk.flipLive(SEGMENT, disk.contents(SEGMENT).length - 1);
     await open(disk);
     const rewritten = 'wal-000002-0000000001';
     for (let offset = 0; offset < disk.contents(rewritten).length; offset += 1) {
-      const rotten = disk.copy();
-      rotten.flipLive(rewritten, offset);
-      const { condition } = await Wal.open({ disk: rotten, whenEmpty: 'bootstrap' });
+      const corrupt = disk.copy();
+      corrupt.flipLive(rewritten, offset);
+      const { condition } = await Wal.open({ disk: corrupt, whenEmpty: 'bootstrap' });
       expect({ offset, condition }).toEqual({ offset, condition: 'damaged' });
     }
   });
 
-  it('records the batches that a start has adopted, so that their rot is known (pitfall 9)', async () => {
+  it('records the batches that startup has adopted, so that their corruption is known (pitfall 9)', async () => {
     const disk = new RamDisk();
     await (await writeBatches(disk)).abandon();
     await (await open(disk)).close();
@@ -158,7 +158,7 @@ describe('recovery of the WAL', () => {
     await wal.verify(() => Promise.resolve());
     await wal.write([write([], { snapshot: { index: 1, term: 1, configuration: MEMBERS } })]);
     await wal.close();
-    expect((await Wal.open({ disk, whenEmpty: 'bootstrap' })).condition).toBe('whole');
+    expect((await Wal.open({ disk, whenEmpty: 'bootstrap' })).condition).toBe('intact');
   });
 
   it('makes durable what a killed process has left unsynced, before it counts (pitfall 6)', async () => {
@@ -181,32 +181,32 @@ describe('recovery of the WAL', () => {
     }
   });
 
-  it('never drops acknowledged entries in silence, whichever byte flips (pitfall 9)', async () => {
+  it('never drops acknowledged entries silently, whichever byte flips (pitfall 9)', async () => {
     const disk = new RamDisk();
     const wal = await writeBatches(disk);
     await wal.checkpoint();
     const whole = disk.contents(SEGMENT);
     for (let offset = 0; offset < whole.length; offset += 1) {
-      const rotten = disk.copy();
+      const corrupt = disk.copy();
       const bytes = Buffer.from(whole);
       bytes.writeUInt8(bytes.readUInt8(offset) ^ 0x10, offset);
-      rotten.put(SEGMENT, bytes);
+      corrupt.put(SEGMENT, bytes);
       const { wal: recovered, condition } = await Wal.open({
-        disk: rotten,
+        disk: corrupt,
         whenEmpty: 'bootstrap',
       });
       expect({ offset, condition }).toEqual({ offset, condition: 'damaged' });
-      // At least as far as it was acknowledged, whatever is left of it.
+      // The repair must reach at least the acknowledged index, whatever is left of the log.
       expect(recovered.group('root').hardState().repairIndex).toBeGreaterThanOrEqual(4);
       expect(recovered.group('index-0').hardState().repairIndex).toBeGreaterThanOrEqual(1);
-      // Found once, it is remembered although the damaged file is gone.
-      const again = await Wal.open({ disk: rotten, whenEmpty: 'bootstrap' });
-      expect(again.condition).toBe('whole');
+      // The need for repair is persisted, although the corrupt file is gone.
+      const again = await Wal.open({ disk: corrupt, whenEmpty: 'bootstrap' });
+      expect(again.condition).toBe('intact');
       expect(contents(again.wal)).toEqual(contents(recovered));
     }
   });
 
-  it('knows a damaged middle by what follows it, without a checkpoint (pitfall 9)', async () => {
+  it('knows a corrupt middle by what follows it, without a checkpoint (pitfall 9)', async () => {
     const disk = new RamDisk();
     await writeBatches(disk);
     const bytes = disk.contents(SEGMENT);
@@ -216,7 +216,7 @@ describe('recovery of the WAL', () => {
     expect(condition).toBe('damaged');
   });
 
-  it('knows a rotten header by what follows it, without a checkpoint (pitfall 9)', async () => {
+  it('knows a corrupt header by what follows it, without a checkpoint (pitfall 9)', async () => {
     const disk = new RamDisk();
     const { wal } = await Wal.open({ disk, whenEmpty: 'bootstrap', segmentBytesMax: 1 });
     const hardState = { currentTerm: 1, votedFor: 'n1', repairIndex: 0, isRejoining: false };
@@ -231,7 +231,7 @@ describe('recovery of the WAL', () => {
     expect(recovered.group('root').hardState().repairIndex).toBe(2);
   });
 
-  it('knows a rotten end of a segment by the next, still empty, segment (pitfall 9)', async () => {
+  it('knows a corrupt end of a segment by the next, still empty, segment (pitfall 9)', async () => {
     const disk = new RamDisk();
     await writeBatches(disk);
     const bytes = disk.contents(SEGMENT);
@@ -242,18 +242,18 @@ describe('recovery of the WAL', () => {
     expect(condition).toBe('damaged');
   });
 
-  it('keeps a vote when either copy or the older version rots', async () => {
+  it('keeps a vote when either copy or the older version is corrupted', async () => {
     const disk = new RamDisk();
     const wal = await writeBatches(disk);
     const hardState = { currentTerm: 9, votedFor: 'n3', repairIndex: 0, isRejoining: false };
     await wal.write([write([], { hardState })]);
     const whole = disk.contents('raft-state');
     for (let copy = 0; copy < 4; copy += 1) {
-      const rotten = disk.copy();
+      const corrupt = disk.copy();
       const bytes = Buffer.from(whole);
       bytes.writeUInt8(bytes.readUInt8(copy * 65536 + 30) ^ 1, copy * 65536 + 30);
-      rotten.put('raft-state', bytes);
-      expect((await open(rotten)).group('root').hardState()).toEqual(hardState);
+      corrupt.put('raft-state', bytes);
+      expect((await open(corrupt)).group('root').hardState()).toEqual(hardState);
     }
     disk.put('raft-state', Buffer.alloc(whole.length));
     await expect(open(disk)).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
@@ -267,7 +267,7 @@ describe('recovery of the WAL', () => {
   });
 
   it.each(['process', 'power'] as const)(
-    'opens after a first start that was cut short anywhere (%s)',
+    'opens after a first startup that was cut short anywhere (%s)',
     async (kind) => {
       for (let crashMs = 0; crashMs < 16; crashMs += 0.5) {
         const clock = new VirtualClock();
@@ -278,7 +278,7 @@ describe('recovery of the WAL', () => {
         const opening = Wal.open({ disk: disk.open(), whenEmpty: 'bootstrap' });
         await clock.runUntil(crashMs + 100);
         const { wal, condition } = await opening;
-        expect(['created', 'whole']).toContain(condition);
+        expect(['created', 'intact']).toContain(condition);
         const written = wal.write([write([entry(1, 1)])]);
         await clock.runUntil(crashMs + 200);
         await written;
@@ -364,7 +364,7 @@ describe('recovery of the WAL', () => {
     ]);
     expect((await disk.list()).length).toBeLessThan(5);
     const again = await Wal.open({ disk, whenEmpty: 'bootstrap' });
-    expect(again.condition).toBe('whole');
+    expect(again.condition).toBe('intact');
     expect(contents(again.wal)).toEqual(contents(wal));
   });
 
@@ -396,7 +396,7 @@ describe('recovery of the WAL', () => {
     }
   });
 
-  it('refuses to read an entry that has rotted since', async () => {
+  it('refuses to read an entry that was corrupted since', async () => {
     const disk = new RamDisk();
     const wal = await open(disk);
     for (let index = 1; index <= 20; index += 1) await wal.write([write([entry(index, 1)])]);

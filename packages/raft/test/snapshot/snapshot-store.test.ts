@@ -56,7 +56,7 @@ it.each([false, true])('D3: reads only what is new (after a restart: %s)', async
   expect(await soundness(manifest)).toEqual([true, true, true]);
 });
 
-it('D3: a later snapshot does not hide rot, until the file is distrusted', async () => {
+it('D3: a later snapshot does not hide corruption, until the file is distrusted', async () => {
   const { files } = await save(1);
   state.flipLive('table', 500);
   expect(await soundness(await save(2))).toEqual([false, true]);
@@ -66,13 +66,13 @@ it('D3: a later snapshot does not hide rot, until the file is distrusted', async
   expect(await disk.list()).not.toContain(files[0]!.id);
 });
 
-it('D4: rot that a compaction may have copied stops the snapshot, and the older one stays', async () => {
+it('D4: corruption that a compaction may have copied stops the snapshot, and the older one stays', async () => {
   const older = await save(1);
   state.flipLive('table', 500);
   state.put('compacted', state.contents('table'));
   await state.remove('table');
-  const onRot = ({ name }: SnapshotFile): Promise<void> => Promise.reject(new Error(name));
-  const complete = await store.freeze({ index: 2, term: 1, configuration }, listFiles, onRot);
+  const onCorrupt = ({ name }: SnapshotFile): Promise<void> => Promise.reject(new Error(name));
+  const complete = await store.freeze({ index: 2, term: 1, configuration }, listFiles, onCorrupt);
   await expect(complete()).rejects.toThrow('table');
   expect((await SnapshotStore.open(disk, random)).newest).toEqual(older);
 });
@@ -104,7 +104,7 @@ it('lists again when a compaction deletes a file before it is linked', async () 
   expect(files.map(({ name }) => name)).toEqual(['log']);
 });
 
-it('D1: a manifest that a start has found outlasts a power cut, wherever its writer was killed', async () => {
+it('D1: a manifest that startup has found outlasts a power cut, wherever its writer was killed', async () => {
   for (let seed = 0; seed < 100; seed += 1) {
     const clock = new VirtualClock();
     const real = new LogMachine(clock, seededRandom(seed));
@@ -122,7 +122,7 @@ it('D1: a manifest that a start has found outlasts a power cut, wherever its wri
   }
 });
 
-it('D1: a snapshot that a start has found or completed outlasts a power cut, whichever sync had failed', async () => {
+it('D1: a snapshot that startup has found or completed outlasts a power cut, whichever sync had failed', async () => {
   const manifest = await save(1);
   for (let failMs = 0; failMs < 12; failMs += 0.5) {
     const clock = new VirtualClock();
@@ -174,11 +174,11 @@ it('D2: keeps the files of a held snapshot, and what is not its own', async () =
 });
 
 it.each(['', '.copy'])(
-  'survives rot in one copy of the manifest (%s), and notices it',
+  'survives corruption in one copy of the manifest (%s), and notices it',
   async (end) => {
     const manifest = await save(1);
     disk.flipLive(`manifest-0000000000000001${end}`, 20);
-    expect(await store.isManifestSound(manifest)).toBe(false);
+    expect(await store.isManifestIntact(manifest)).toBe(false);
     expect((await SnapshotStore.open(disk, random)).newest).toEqual(manifest);
   },
 );

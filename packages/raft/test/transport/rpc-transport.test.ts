@@ -60,7 +60,7 @@ describe('raft over mutual TLS', () => {
     const tls = await tlsOf(nodeId, 'metadata');
     const transport = createRpcTransport({
       rpc: systemRpc,
-      gate: { greeting: () => Buffer.alloc(0), hear: () => undefined, trusts: () => true },
+      gate: { handshake: () => Buffer.alloc(0), hear: () => undefined, trusts: () => true },
       onUnreachable: (peer) => unreachable.add(peer.nodeId),
       nodeId,
       clusterId: CLUSTER,
@@ -86,7 +86,7 @@ describe('raft over mutual TLS', () => {
       voters: VOTERS,
       transport,
       whenEmpty: 'bootstrap',
-      isStateWhole: true,
+      wasCleanShutdown: true,
       disk: await LogDisk.create(systemFiles, join(directory, nodeId)),
       clock: systemClock,
       random: seededRandom(nodeId.charCodeAt(1)),

@@ -1,8 +1,6 @@
 import type { VersioningState } from '../objects/object-records';
 
-/**
- * A bucket. Like a lease, it is a record of the `root` group that is not part of the cluster map.
- */
+/** A bucket's record in the `root` group. Like leases, it is not part of the cluster map. */
 export interface BucketRecord {
   readonly name: string;
   /** 32 hexadecimal digits. A bucket that is created again under the same name gets a new id. */
@@ -12,22 +10,16 @@ export interface BucketRecord {
   readonly versioning: VersioningState;
   /**
    * Configuration documents by name (`policy`, `cors`, `analytics/ID`, …). They are JSON texts that
-   * the gateway creates from the client's request. `bucket-rules` reads them.
+   * the gateway creates from the client's request. `s3-protocol` reads them.
    */
   readonly configurations: Readonly<Record<string, string>>;
-  /**
-   * Set while DeleteBucket fences the index groups. The curator finishes the deletion or cancels
-   * it.
-   */
+  /** When DeleteBucket began to fence the bucket, or null. The curator finishes or cancels it. */
   readonly deletingSinceMs: number | null;
-  /**
-   * Root log index of the last mark; 0 before the first. Each attempt to delete the bucket has its
-   * own mark.
-   */
+  /** Fencing token of the latest deletion attempt: its root log index; 0 before the first. */
   readonly deletionMark: number;
-  /** The days of its recovery window; 0 for none. Absent when it has the default of the cluster. */
+  /** Length of the bucket's recovery window; 0 for none. Absent for the cluster default. */
   readonly windowDays?: number | undefined;
-  /** Set when it came back under another name. Its KMS encryption context keeps this one. */
+  /** The original name of a bucket undeleted under another. Its KMS encryption context uses it. */
   readonly firstName?: string | undefined;
   /** The names between `firstName` and the current one, oldest first. */
   readonly laterNames?: readonly string[] | undefined;

@@ -3,9 +3,9 @@ import * as z from 'zod';
 import { count } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
-/** The passes of the curator over the blobs of a placement group. Each goes from old to new. */
+/** The curator's kinds of consistency check of a placement group. Each scans oldest blob first. */
 export const CHECK_KINDS = [
-  /** Compares the slots with each other: after a disk has returned, and once in a period. */
+  /** Compares the listings of the shard slots: periodically, and after a disk has returned. */
   'reconcile',
   /** Reads shards back: those since a disk went out, or all at the request of an operator. */
   'verify',
@@ -17,17 +17,17 @@ export const CHECK_KINDS = [
 
 export type CheckKind = (typeof CHECK_KINDS)[number];
 
-/** How far one kind of check of one placement group is. */
+/** The progress of one kind of consistency check of one placement group. */
 export type GroupCheck = Infer<typeof groupCheck>;
 export const groupCheck = z.strictObject({
   pgId: count,
   kind: z.enum(CHECK_KINDS),
-  /** The check goes on with the blobs that were created at this time. */
+  /** The check's cursor: it resumes at the blobs that were created at this time. */
   fromMs: count,
-  /** When its last pass ended, on the leader's clock. Null when an event calls for a new one. */
+  /** When the last pass ended, by the leader's clock. Null when an event requires a new pass. */
   doneMs: count.nullable(),
-  /** Counts these events, so that a pass that began before one cannot answer it. */
+  /** Counts the events that required a new pass, so that an older pass cannot satisfy them. */
   revision: count,
-  /** The version of the map with the last event. An older map does not do for the check. */
+  /** The cluster map version of the last event that required a pass. Older maps are too stale. */
   mapVersion: count,
 });

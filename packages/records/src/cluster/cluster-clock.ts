@@ -5,7 +5,7 @@ export const CLOCK_TOLERANCE_MS = 60_000;
 export interface ClockStatus {
   /** The wall clock of this node minus that of the majority. */
   readonly skewMs: number;
-  /** Null while the monotonic clock confirms the wall clock of the majority. */
+  /** The unaccepted wall clock jump; null while the monotonic clock confirms the majority's. */
   readonly jump: ClockJump | null;
 }
 
@@ -15,7 +15,7 @@ export interface ClockJump {
   readonly offsetMs: number;
   /** True when the node found the clock ahead at startup, as it does after any long shutdown. */
   readonly isDowntime: boolean;
-  /** Time until it is accepted automatically; null for an implausible date or a large step back. */
+  /** Time until the jump is auto-accepted; null for an implausible date or a large step back. */
   readonly acceptedInMs: number | null;
 }
 

@@ -4,10 +4,10 @@ import * as z from 'zod';
 import { count, name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
-/** As many as a cluster can have groups. */
+/** Most entries per list in a usage report; enough for all placement groups. */
 const ENTRIES_MAX = 65_536;
 
-/** The encoded form of `Usage`. */
+/** The bytes used per shard slot (by placement group) and per disk, in wire form. */
 export type UsageReport = Infer<typeof usageReport>;
 export const usageReport = z.strictObject({
   slotBytes: z.array(z.tuple([count, count])).max(ENTRIES_MAX),

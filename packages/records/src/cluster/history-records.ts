@@ -4,23 +4,23 @@ import { count } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 import { metadataNode } from './metadata-records';
 
-/** Two histories cannot be compared once this many elections lie between them. */
+/** Most epochs in a history. Histories that are more elections apart cannot be compared. */
 export const EPOCHS_MAX = 256;
 
 const text = z.string().max(256);
 
-/** One entry of a Raft log. */
+/** The term and index of a Raft log entry. */
 export type LogPosition = Infer<typeof position>;
 const position = z.object({ term: count, index: count });
 
 /**
- * One term of the group `root`, with the log index of its first entry. An old copy of a node can
- * reuse terms and indexes for other entries, so an epoch also has a random id, like a timeline of
- * PostgreSQL.
+ * One term of the `root` group, with the log index of its first entry. A rolled-back replica can
+ * reuse terms and indexes for other entries, so an epoch also has a random id, like a PostgreSQL
+ * timeline.
  */
 export type Epoch = Infer<typeof epoch>;
 const epoch = position.extend({
-  /** From its first command. Empty, like `startedMs` 0, until that command is applied. */
+  /** Random id from the epoch's first command. Empty, and `startedMs` 0, until that is applied. */
   id: text,
   startedMs: z.number(),
 });
@@ -31,7 +31,7 @@ export interface History {
   readonly index: number;
   /** The time of the entry at `index`, where it is known. */
   readonly timeMs?: number | undefined;
-  /** From a metadata node: how far the others had come when it last heard them. */
+  /** Set by a metadata node: the root log index that it last heard from each peer. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
   /** Only in the file of a metadata node: the last committed entry of each index group. */
   readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
@@ -39,7 +39,7 @@ export interface History {
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
-/** The part of a history that one process tells another. */
+/** The fields of a `History` that are sent between processes. */
 export const historySchema: z.ZodType<History> = z.object({
   epochs: z.array(epoch).max(EPOCHS_MAX),
   index: count,
@@ -47,23 +47,23 @@ export const historySchema: z.ZodType<History> = z.object({
   peers: z.array(z.tuple([text, count])).optional(),
 });
 
-/** What a metadata node tells another one before it is trusted. */
-export type Greeting = Infer<typeof greetingSchema>;
-export const greetingSchema = z.object({
+/** The state that metadata nodes exchange before they trust each other's logs. */
+export type Handshake = Infer<typeof handshakeSchema>;
+export const handshakeSchema = z.object({
   nodeId: text,
   host: text,
   port: count,
   history: historySchema,
-  /** Of its term in `root`. The history of a node that catches up is still in an older one. */
+  /** The recovery epoch of the node's `root` term. `history` may lag while the node catches up. */
   recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),
   /** The metadata nodes as of the root log index `mapVersion`. */
   members: z.array(z.object(metadataNode.shape)),
   mapVersion: count,
-  /** Where its log ended, for each group that has once moved away from the node. */
+  /** The last log position of each Raft group that has moved away from the node. */
   dropped: z.array(z.tuple([text, position])).optional(),
-  /** `canLead` is false for a learner or a damaged log. */
+  /** The state of each Raft log on the node. `canLead` is false for a learner or a corrupt log. */
   logs: z.array(
     z.object({
       group: text,

@@ -7,14 +7,12 @@ import type { Infer } from '../field-schemas';
 import { lineageSchema } from './revocation-records';
 
 const NAME_LENGTH_MAX = 512;
-/**
- * IAM's limits for a holder are 6,144 to 10,240 characters, so a single document is never larger.
- */
+/** Length limit of a stored policy. IAM's own limits per principal are 6,144 to 10,240. */
 const DOCUMENT_LENGTH_MAX = 131_072;
 const LIST_LENGTH_MAX = 1_000;
 const POLICY_VERSIONS_MAX = 5;
 
-const sealed = z.string().min(1).max(4_096);
+const ciphertext = z.string().min(1).max(4_096);
 const name = z.custom<string>((value) => value !== '' && isTextUpTo(value, NAME_LENGTH_MAX));
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 const names = z.array(name).max(LIST_LENGTH_MAX);
@@ -25,7 +23,7 @@ const imported = z.strictObject({ source: name, name }).optional();
 /** The common fields of users, groups and roles. */
 const holder = {
   accountId: name,
-  /** `/` or `/division/team/`. */
+  /** The IAM path, such as `/` or `/division/team/`. */
   path: text,
   createdMs: count,
   isDeclared: z.boolean(),
@@ -41,7 +39,7 @@ const holder = {
  */
 export type AccountRecord = Infer<typeof account>;
 const account = z.strictObject({
-  /** 12 digits. */
+  /** The AWS-style account id: 12 digits. */
   accountId: name,
   /** 64 hexadecimal digits: the owner of buckets and objects. */
   canonicalId: name,
@@ -59,9 +57,9 @@ const user = z.strictObject({
   ...holder,
   imported,
   userName: name,
-  /** `AIDA…` */
+  /** The user's unique id, which starts with `AIDA`. */
   userId: name,
-  /** Names of groups. */
+  /** Names of the user's IAM groups. */
   groups: names,
   permissionsBoundaryArn: text.nullable(),
   tags,
@@ -72,7 +70,7 @@ const group = z.strictObject({
   ...holder,
   imported,
   groupName: name,
-  /** `AGPA…` */
+  /** The IAM group's unique id, which starts with `AGPA`. */
   groupId: name,
 });
 
@@ -80,14 +78,11 @@ export type RoleRecord = Infer<typeof role>;
 const role = z.strictObject({
   ...holder,
   roleName: name,
-  /** `AROA…` */
+  /** The role's unique id, which starts with `AROA`. */
   roleId: name,
   description: text,
   assumeRolePolicy: document,
-  /**
-   * The trust policy as a file of identities declares it: with names, where `assumeRolePolicy` has
-   * unique ids.
-   */
+  /** The trust policy as an identities file declares it, with names instead of unique ids. */
   declaredTrustPolicy: document.optional(),
   /** Who wrote the trust policy. Absent for a declared role, and for one from release 1.0. */
   lineage: lineageSchema.optional(),
@@ -102,16 +97,16 @@ const policy = z.strictObject({
   accountId: name,
   imported,
   policyName: name,
-  /** `ANPA…` */
+  /** The policy's unique id, which starts with `ANPA`. */
   policyId: name,
   path: text,
   description: text,
   createdMs: count,
   updatedMs: count,
   isDeclared: z.boolean(),
-  /** `v1` … */
+  /** The id of the policy version in effect, such as `v1`. */
   defaultVersionId: name,
-  /** At most five, oldest first. */
+  /** The policy's versions: at most five, oldest first. */
   versions: z
     .array(z.strictObject({ versionId: name, document, createdMs: count }))
     .max(POLICY_VERSIONS_MAX),
@@ -121,12 +116,12 @@ const policy = z.strictObject({
 export type AccessKeyRecord = Infer<typeof accessKey>;
 const accessKey = z.strictObject({
   accessKeyId: name,
-  /** Sealed by the root key for {@link accessKeyPurpose}. A hash could not verify signatures. */
-  sealedSecretKey: sealed,
+  /** The secret key, encrypted with the root key. A hash could not verify signatures. */
+  sealedSecretKey: ciphertext,
   accountId: name,
   /** Null for a key of the account's root. With `webIdentity`, a name that no user can have. */
   userName: name.nullable(),
-  /** Set for the key of somebody who has signed in through OpenID Connect. It acts as that role. */
+  /** Set for a key issued after an OpenID Connect sign-in. The key acts as the role named here. */
   webIdentity: z
     .strictObject({
       roleName: name,
@@ -137,7 +132,7 @@ const accessKey = z.strictObject({
       expiresMs: count,
     })
     .optional(),
-  /** Set for a user's key that may do less than its user, as a session does. */
+  /** A session policy and an expiry that restrict the key to less than its user may do. */
   limits: z
     .strictObject({ policies: z.array(document).max(1), expiresMs: count.nullable() })
     .optional(),
@@ -167,12 +162,12 @@ const oidcProvider = z.strictObject({
 export type TokenKeyRecord = Infer<typeof tokenKey>;
 const tokenKey = z.strictObject({
   keyId: name,
-  /** 32 bytes in base64, sealed by the root key. */
-  sealedSecret: sealed,
+  /** The key (32 bytes in base64), encrypted with the root key. */
+  sealedSecret: ciphertext,
   createdMs: count,
 });
 
-/** What a secret key is sealed for. Nobody can move it to another account, or to the root. */
+/** The associated data of an encrypted secret key. Binds it to its account, and to root or user. */
 export function accessKeyPurpose({
   accessKeyId,
   accountId,

@@ -5,7 +5,7 @@ import { name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
 export const METADATA_NODES_MAX = 32;
-/** One in each of three zones. */
+/** The target number of metadata voters: one in each of three zones. */
 export const VOTERS_WANTED = 3;
 /** Servers become index hosts by themselves until the cluster has this many metadata nodes. */
 const WANTED_NODES_MAX = 24;
@@ -30,7 +30,7 @@ export const metadataNode = metadataAddress.extend({
    * learner of `root`. A `draining` host gives its groups away, and is then forgotten.
    */
   state: z.enum(['voter', 'joining', 'leaving', 'host', 'draining']),
-  /** The index groups that the node is to hold. Absent means all. */
+  /** The index groups assigned to the node. Absent means all. */
   groups: z.array(name).max(INDEX_GROUPS_MAX).optional(),
   /** False keeps leaders away from the node, for example before maintenance. */
   mayLead: z.boolean(),
@@ -61,7 +61,7 @@ export function isChanging({ state }: NodeState): boolean {
   return state !== 'voter' && state !== 'host';
 }
 
-/** True when the record makes the node a voter of the group. A move may not have come that far. */
+/** True when the node is assigned as a voter of the Raft group. The move may still be pending. */
 export function holdsGroup(
   node: Pick<MetadataNodeEntry, 'state' | 'groups'>,
   group: string,
@@ -69,7 +69,7 @@ export function holdsGroup(
   return group === 'root' ? !isIndexHost(node) : (node.groups?.includes(group) ?? true);
 }
 
-/** True while a node of the zone would have to hold several index groups. */
+/** True when the zone should get another index host, because a node has several index groups. */
 export function wantsIndexHost(
   nodes: readonly Pick<MetadataNodeEntry, 'state' | 'zone'>[],
   zone: string,
@@ -83,26 +83,23 @@ export function wantsIndexHost(
   return isSettled && countIn(nodes) < perVoter * countIn(voters);
 }
 
-/** The answer to an intent: its effects as text. */
+/** The effects of a requested change to the metadata nodes, as text for the operator. */
 export interface MetadataIntentResult {
   readonly lines: readonly string[];
 }
 
-/** The members of a group, as one of its nodes sees them. */
+/** The members of a Raft group, as one of its nodes sees them. */
 export interface GroupMembership {
   readonly configurationIndex: number;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** True when the configuration is committed and not in the joint phase of a change. */
   readonly isSettled: boolean;
-  /**
-   * The log position of each member, and whether it answers the leader. Only the leader fills this
-   * list.
-   */
+  /** Each member's replication progress and liveness. Only the leader fills this list. */
   readonly members: readonly {
     readonly nodeId: string;
     readonly matchIndex: number;
-    /** The committed entries that it has not applied yet. */
+    /** Number of committed entries that the member has not applied yet. */
     readonly applyLag: number;
     readonly isAlive: boolean;
   }[];

@@ -1,19 +1,18 @@
 /**
- * A recovery or a restore begins a new recovery epoch. See docs/decisions/0029-recovery.md.
- *
- * Each epoch has its own range of Raft terms. So every log, vote and history names its epoch.
+ * Size of the Raft term range of each recovery epoch, so that every log, vote and history reveals
+ * its epoch. A recovery or a restore begins a new epoch. See docs/decisions/0029-recovery.md.
  */
 import type { DocumentKind } from './document-kind';
 import type { History, LogPosition } from './history-records';
 import type { MetadataNodeEntry } from './metadata-records';
 
 export const TERMS_PER_RECOVERY = 1e9;
-/** More than a lost history can have: 10,000 entries a second for 115 days. */
+/** Serials (see `serialOf`) per recovery epoch: enough for 10,000 entries/s for 115 days. */
 export const SERIALS_PER_RECOVERY = 1e11;
-/** A version id holds a serial of at most 45 bits. */
+/** Most recoveries of a cluster, because a version id holds a serial of at most 45 bits. */
 export const RECOVERY_EPOCH_MAX = 200;
 
-/** No client can propose this command. It is written into the log of a stopped node. */
+/** The command that begins a recovery epoch. Written offline into a log, never proposed. */
 export const RECOVER = 'Recover';
 /** The root document `last` describes the latest recovery. */
 export const RECOVERY = 'recovery' as DocumentKind<Recovery>;
@@ -21,15 +20,15 @@ export const RECOVERY = 'recovery' as DocumentKind<Recovery>;
 export const DELETION_HOLD = `${RECOVERY}/hold`;
 export const LAST_RECOVERY = `${RECOVERY}/last`;
 
-/** The end of what a group has kept. Its later changes are lost. */
+/** The last log entry of a Raft group that survived a recovery. Later changes are lost. */
 export interface KeptPoint {
   readonly group: string;
   readonly index: number;
-  /** 0 when unknown. */
+  /** Wall-clock time of the last surviving entry; 0 when unknown. */
   readonly timeMs: number;
 }
 
-/** The last entry of `root` that a server has seen in the history that was given up. */
+/** The last `root` entry that a server has seen in the history that a recovery discarded. */
 export interface LostHistory {
   readonly server: string;
   readonly index: number;
@@ -39,13 +38,13 @@ export interface LostHistory {
 export interface Recovery {
   readonly epoch: number;
   readonly recoveredMs: number;
-  /** The server whose replica went on. */
+  /** The server from whose replica the cluster was recovered. */
   readonly server: string;
   /** The name of the restored backup; null for a recovery from a replica. */
   readonly backup: string | null;
-  /** `root` comes first. */
+  /** The recovery point of each Raft group, `root` first. */
   readonly points: readonly KeptPoint[];
-  /** Null while no server is known to have seen more than `root` has kept. */
+  /** Evidence of lost entries; null while no server is known to have seen more than survived. */
   readonly lost: LostHistory | null;
 }
 
@@ -53,7 +52,7 @@ export interface Recovery {
 export interface RecoverArgs {
   readonly group: string;
   readonly recovery: Recovery;
-  /** The only voter from now on. */
+  /** The Raft group's only voter after the recovery. */
   readonly node: MetadataNodeEntry;
 }
 
@@ -73,12 +72,12 @@ export function serialOf({ term, index }: LogPosition): number {
   return recoveryEpochOfTerm(term) * SERIALS_PER_RECOVERY + index;
 }
 
-/** The inverse of {@link serialOf} for `root`, whose log stays far below one jump. */
+/** Returns the root log index of a serial. That log stays far below `SERIALS_PER_RECOVERY`. */
 export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }
 
-/** Notes `seen` if it is later than all that the recovery has kept or knows to be lost. Pure. */
+/** Records `seen` as lost if it is later than all known surviving and lost entries. Pure. */
 export function withLostHistory(recovery: Recovery, seen: LostHistory | null): Recovery {
   const knownMs = Math.max(recovery.points[0]?.timeMs ?? 0, recovery.lost?.timeMs ?? 0);
   return seen !== null && seen.timeMs > knownMs ? { ...recovery, lost: seen } : recovery;

@@ -3,12 +3,10 @@ import * as z from 'zod';
 import { count, name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
-/** As many as there can be placement groups. */
+/** Most stuck moves in a repair report: one per placement group. */
 export const STUCK_MOVES_MAX = 4_096;
 
-/**
- * The result of a verification, which reads the shards in question from their disks.
- */
+/** The progress and result of a verification, which reads shards back from their disks. */
 export type Verification = Infer<typeof verification>;
 const verification = z.strictObject({
   /** Time on the leader's clock, in ms. */
@@ -18,11 +16,11 @@ const verification = z.strictObject({
   groupsDone: count,
   blobs: count,
   shards: count,
-  /** Shards that are absent, corrupt, or on a disk that did not answer. */
+  /** Shards that are absent, corrupt, or on an unresponsive disk. */
   shardsMissing: count,
 });
 
-/** The move of a slot that keeps failing. */
+/** A backfill (move of a shard slot to another disk) that keeps failing. */
 export type StuckMove = Infer<typeof stuckMove>;
 const stuckMove = z.strictObject({
   pgId: count,
@@ -36,19 +34,19 @@ export const repairReport = z.strictObject({
   holder: name,
   shardsToDo: count,
   bytesToDo: count,
-  /** Average over the last minute; 0 when nothing was rebuilt. */
+  /** Rebuild throughput, averaged over the last minute. */
   bytesPerSecond: count,
   /** Blobs with missing shards, by the number of further losses that they survive, from 0. */
   blobsAtRisk: z.array(count).max(32),
   /** Placement groups that wait for repair, or for their checks after an outage. */
   groupsUnverified: count,
-  /** Absent when there is none. */
+  /** The shard slot moves that keep failing; absent when there are none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),
   /** The running verification, or the last one. */
   verification: verification.nullable(),
 });
 
-/** The only repair record of the root group. */
+/** The cluster's repair status, a singleton record in the root group. */
 export interface RepairRecord {
   readonly reportedMs: number;
   readonly report: RepairReport | null;

@@ -21,7 +21,7 @@ export const lineageSchema = z
       generation: count,
       /** When the principal created the key or policy. Null for a session: any revocation ends it. */
       timeMs: count.nullable(),
-      /** The ARNs and access key ids that it used, which identify it after their deletion. */
+      /** The principal's ARNs and access key ids, which identify it even after their deletion. */
       aliases: z.array(z.string()).readonly().optional(),
     }),
   )
@@ -29,18 +29,18 @@ export const lineageSchema = z
 
 /** The revocations of one principal. */
 export interface RevocationRecord {
-  /** Its ARN at the time of the last revocation, for display. */
+  /** The principal's ARN at the time of the last revocation, for display. */
   readonly name: string;
   /** True from a revocation until the reinstatement. */
   readonly isSuspended: boolean;
-  /** The revocation at index N has ended generation N. */
+  /** The principal's revocations in order. Entry N invalidates credential generation N. */
   readonly revocations: readonly {
     readonly revokedMs: number;
     /** Keys and trust policies that the principal created for others before this stay valid. */
     readonly sinceMs: number;
-    /** The principal's own access keys at that time. */
+    /** The principal's own access keys at the time of the revocation. */
     readonly keyIds: readonly string[];
-    /** An undone revocation ends nothing. It keeps its index, because generations count it. */
+    /** True when the revocation was undone. It stays in the list, as its index is a generation. */
     readonly isUndone: boolean;
   }[];
 }

@@ -13,9 +13,9 @@ const usage = z.strictObject({
   olderBytes: count,
   deleteMarkers: count,
 });
-/** The versions for which a scan has asked for copies. */
+/** The versions that a scan has queued for replication. */
 const copyRequests = z.strictObject({ versions: count, bytes: count });
-/** In versions. `reason` is the error code of the last failure. */
+/** An encryption scan's progress, in versions. `reason` is the last failure's error code. */
 const encryption = z.strictObject({
   seen: count,
   changed: count,
@@ -29,19 +29,19 @@ const lifecycle = z.strictObject({
   bytes: count,
   /** The size of the versions that were due to be deleted or hidden. */
   expiringBytes: count,
-  /** A rule that expires some of these bytes. A rule that expires most of them is always named. */
+  /** A rule behind `expiringBytes`. A rule that expires the majority of them is always named. */
   leadingRule: z.strictObject({ id: text, leadBytes: count }),
   /**
-   * By outcome: a kind of effect, `abort-upload`, `overtaken`, `failed`, or `awaits-copy` (L-20).
-   * Empty in a preview.
+   * Action counts by outcome: a kind of effect, `abort-upload`, `overtaken`, `failed`, or
+   * `awaits-copy` (L-20). Empty in a preview.
    */
   actions: dictionaryOf(name, count, 32),
 });
 
-/** A report names at most so many keys, with so many bytes together. It counts all. */
+/** Limits on the keys that a rewind report lists, in number and total bytes. It counts all. */
 export const NAMED_KEYS_MAX = 1_000;
 export const NAMED_BYTES_MAX = 64 * 1024;
-/** The order of a rewind, and its keys by outcome. See `RewindStep`. */
+/** A bucket rewind's parameters, and its key counts by outcome. See `RewindStep`. */
 const rewind = z.strictObject({
   toMs: count,
   prefix: text,
@@ -54,23 +54,20 @@ const rewind = z.strictObject({
   named: z
     .array(z.strictObject({ key: text, action: z.enum(['gone', 'written']) }))
     .max(NAMED_KEYS_MAX),
-  /** Why it ended before the last key. */
+  /** Why the rewind ended before the last key. */
   stopped: z.enum(['cancelled', 'window-removed']).optional(),
 });
 
-/**
- * What all versions of a bucket can be scanned for, with the schema of the result. Scans for
- * replication ask for the oldest version of a key first.
- */
+/** The result schema of each kind of bucket scan. Replication scans queue oldest versions first. */
 export const SCAN_RESULTS = {
   usage,
-  /** Copies that are PENDING: after a consumer of events was registered, or has missed events. */
+  /** Requeues PENDING copies, after an event consumer was registered or has missed events. */
   'replication-pending': copyRequests,
-  /** Copies that are FAILED, for destinations that still have a rule. */
+  /** Requeues FAILED copies, for destinations that still have a rule. */
   'replication-retry': copyRequests,
-  /** Versions that match a rule and have no state for its destination. */
+  /** Queues the versions that match a rule but have no replication state for its destination. */
   'replication-backfill': copyRequests,
-  /** `verify --repair` runs it, and not the curator. It lists the destinations that are open. */
+  /** Run by `verify --repair`, not by the curator. The result lists the unfinished destinations. */
   'replication-repair': z.array(name).max(1_000),
   /** Only counts what new rules will expire. */
   'lifecycle-preview': lifecycle,
@@ -116,6 +113,6 @@ export interface BucketScan<Purpose extends ScanPurpose = ScanPurpose> {
   readonly afterKey: string | null;
   /** The result so far; null at the start. */
   readonly result: ScanResult<Purpose> | null;
-  /** True when the scan begins again after its end, because it was asked for while it ran. */
+  /** True when the scan was requested again while it ran, and so restarts after it ends. */
   readonly isRepeated?: boolean;
 }

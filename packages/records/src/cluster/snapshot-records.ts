@@ -4,21 +4,21 @@ const count = z.number().int().min(0);
 const nodeIds = z.array(z.string()).readonly();
 
 const fileSchema = z.object({
-  /** Random. Two files with one id are equal, as far as the shorter one goes. */
+  /** A random file id. Of two files with the same id, one is a prefix of the other. */
   id: z.string().regex(/^[0-9a-f]{24}$/),
-  /** Its name in the store. It is no path. */
+  /** The file's name in the key-value store, without a directory. */
   name: z.string().regex(/^\w[\w.-]{0,63}$/),
   /** The file may have grown since. Only this many bytes belong to the snapshot. */
   sizeBytes: count,
-  /** CRC-32C of these bytes. */
+  /** CRC-32C of the file's first `sizeBytes` bytes. */
   checksum: count,
 });
 
 export const snapshotManifestSchema = z.object({
-  /** The last log entry whose effect the files have. */
+  /** Index of the last log entry that the snapshot includes. */
   index: count,
   term: count,
-  /** The members of the group at that entry. */
+  /** The Raft group's membership as of the snapshot. */
   configuration: z.object({ voters: nodeIds, outgoing: nodeIds.nullable(), learners: nodeIds }),
   files: z.array(fileSchema).readonly(),
 });

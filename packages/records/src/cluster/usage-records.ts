@@ -1,9 +1,9 @@
-/** Records of usage and quotas. See docs/decisions/0024-scans-quotas-and-reports.md. */
+/** A quantity that quotas limit. See docs/decisions/0024-scans-quotas-and-reports.md. */
 
 export interface Amount {
-  /** Of all versions, and of the parts of open uploads. */
+  /** Total size of all versions and of the parts of open uploads. */
   readonly bytes: number;
-  /** With delete markers and open uploads. */
+  /** Number of versions, including delete markers and open uploads. */
   readonly versions: number;
 }
 
@@ -15,13 +15,13 @@ export interface MeteredUsage extends Amount {
   readonly isCounting: boolean;
   /** The change of `bytes` in the last seven days. */
   readonly weekBytes: number;
-  /** The room that writes in progress have reserved. */
+  /** The quota that writes in progress have reserved. */
   readonly reserved: Amount;
-  /** What the recovery window holds besides. It counts against quotas too. */
+  /** Removed versions that the recovery window retains. They also count against quotas. */
   readonly kept: Amount;
   /**
-   * The metadata that was stored under a size quota: versions, delete markers, uploads, parts,
-   * pending events and import seals. Absent in responses of release 1.0.
+   * Size of the metadata stored under a size quota: versions, delete markers, uploads, parts,
+   * pending events and import markers. Absent in responses of release 1.0.
    */
   readonly metadataBytes?: number;
 }
@@ -31,14 +31,14 @@ export const METADATA_CHARGES_SINCE = 28;
 
 /** The part of a size quota that one index group enforces. See decision 47. */
 export interface MetadataBudget {
-  /** The canonical id of the owner of the bucket. */
+  /** The bucket owner's canonical id. */
   readonly account: string;
-  /** What has the quota: the id of the bucket, or else the account. */
+  /** What the quota applies to: the bucket id, or else the account. */
   readonly scope: string;
   readonly bytes: number;
 }
 
-/** After `OpenScan` with `isHeld`, the leader delays its answers to the bucket's writes so long. */
+/** How long the leader delays responses to a bucket's writes after `OpenScan` with `isHeld`. */
 export const SCAN_HOLD_MS = 250;
 
 export function sumAmounts(amounts: readonly Amount[]): Amount {
@@ -60,5 +60,5 @@ export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
   };
 }
 
-/** How long reserved room counts. Far longer than a gateway waits for a commit. */
+/** Lifetime of a quota reservation. Far longer than a gateway waits for a commit. */
 export const RESERVATION_MS = 60_000;

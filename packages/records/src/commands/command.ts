@@ -9,17 +9,15 @@ import { isHexId, isPlainCommit } from './plain-commit';
 import { ROOT_ARGS } from './root-commands';
 
 /**
- * Commands are deterministic and idempotent by `commandId`: the state machine keeps results for
- * `COMMAND_RETRY_WINDOW_MS` and refuses an older command with COMMAND_EXPIRED. The time comes from
- * the leader's hybrid clock and is stored in the log entry.
+ * Version of the command envelope. Commands are deterministic and idempotent by `commandId`: the
+ * state machine keeps results for `COMMAND_RETRY_WINDOW_MS` and rejects an older command with
+ * COMMAND_EXPIRED. The time comes from the leader's hybrid clock and is stored in the log entry.
  */
 export const COMMAND_VERSION = 1;
 export const COMMAND_RETRY_WINDOW_MS = 5 * 60_000;
-/**
- * A commit with an older blob is refused, so that orphan collection can safely delete old blobs.
- */
+/** Oldest blob that a commit accepts, so that orphan collection can safely delete older ones. */
 export const BLOB_COMMIT_AGE_MAX_MS = 12 * 3_600_000;
-/** A younger blob without a reference may still be committed, so it is never collected. */
+/** Minimum age for collecting an unreferenced blob. A younger one may still be committed. */
 export const ORPHAN_AGE_MIN_MS = 24 * 3_600_000;
 
 /** A command as it is proposed. The log entry adds the leader's time. */
@@ -35,7 +33,7 @@ export interface Command<Name extends string = string, Args = unknown> {
   readonly split?: number;
 }
 
-/** The gateway adds this to every command of a request whose events may need it. */
+/** The S3 request behind a command. The gateway adds it when notifications may need it. */
 const request = z
   .strictObject({ operation: name, requestId: name, principalId: text, sourceIp: text })
   .optional();

@@ -35,8 +35,8 @@ import type {
   VersionBody,
   VersionDraft,
 } from '../objects/object-records';
-import { isTracking, KEYS_PER_COMMAND_MAX } from '../objects/past-records';
-import type { Tracking } from '../objects/past-records';
+import { isTracking, KEYS_PER_COMMAND_MAX } from '../objects/rewind-records';
+import type { Tracking } from '../objects/rewind-records';
 import { ATTRIBUTE_CHECKS, isAttributeChange } from '../objects/version-attributes';
 import type { AttributeChange, VersionAttributes } from '../objects/version-attributes';
 import { isInlineBytes, isObjectKey, isStream } from './plain-commit';
@@ -129,21 +129,21 @@ const actor = z.strictObject({
 const tracking = z.custom<Tracking>(isTracking);
 /** The `null` version may exist only at the source of an import. Since apply version 28. */
 const mayReplaceUncopied = z.literal(true).optional();
-/** A `MetadataBudget`. Commands of clients carry it when their bucket is under a size quota. */
+/** The schema of `MetadataBudget`. Client commands carry it when a size quota applies. */
 const budget = z.strictObject({ account: text, scope: text, bytes: count }).optional();
 const removal = { sequence: count, serial: count };
-/** For a write whose permission depends on the version that it replaces or changes. */
+/** Common fields of a write whose permission depends on the version that it replaces or changes. */
 const decided = {
   /**
-   * For the lock trail. Error: OBJECT_LOCKED when the command would remove a locked version or
-   * shorten its retention, with or without this field.
+   * The caller, for the Object Lock audit trail. With or without it, a command that would remove a
+   * locked version or shorten its retention fails with OBJECT_LOCKED.
    */
   actor: actor.optional(),
   /**
-   * The traits of that version when the permission was checked; null when there was no version.
-   * Absent when the permission does not depend on the version. Error: VERSION_CHANGED when the
-   * traits are different now. The data of the command is then not garbage, because a client that
-   * still has the permission commits it again.
+   * The target version's traits when the request was authorized; null when there was no version.
+   * Absent when the permission does not depend on them. Error: VERSION_CHANGED when they differ
+   * now. The command's data is then not garbage: a client that is still authorized commits it
+   * again.
    */
   decidedOn: z
     .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
@@ -154,24 +154,24 @@ const decided = {
 /** New states for the copies of a version in other regions. */
 export type ReplicationUpdate = Infer<typeof replicationUpdate>;
 const replicationUpdate = z.strictObject({
-  /** By destination. PENDING asks for a copy, unless it only marks the copy as overdue. */
+  /** New states by destination. PENDING queues a copy, unless it only marks one as overdue. */
   states: replication.nonoptional(),
   /**
    * `changed.timeMs` of the version that was copied; 0 when it had none. COMPLETED and FAILED have
    * no effect when tags or ACL have changed since, or when the copy is COMPLETED already (R-12).
    */
   changedMs: count,
-  /** `changed.region` of that version: two regions can change it in the same millisecond. */
+  /** `changed.region` of the copied version. Breaks ties between changes in one millisecond. */
   changedRegion: name.optional(),
 });
 
-/** The place among the versions of its key that a version must have for an action (L-16, L-17). */
+/** The position among its key's versions that a lifecycle action requires (L-16, L-17). */
 export type LifecycleCondition = Infer<typeof condition>;
 const condition = z.discriminatedUnion('place', [
   z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
   z.strictObject({
     place: z.literal('noncurrent'),
-    /** Its successor was created at this time or earlier (L-7). */
+    /** The version must have become noncurrent at this time or earlier (L-7). */
     sinceMsMax: z.number(),
     /** At least this many noncurrent versions are newer (L-8). */
     newerMin: count.max(NEWER_VERSIONS_MAX),
@@ -186,10 +186,10 @@ const recordKey = z.custom<Uint8Array>(
 /** The arguments of each command of an index group. */
 export const INDEX_ARGS = {
   /**
-   * Makes a version current. A replica instead gets its own place in the order of the versions, by
-   * the time in its id. When the key has this version already, the command changes nothing. Errors:
-   * BUCKET_FENCED, PRECONDITION_FAILED (also for a replica that has no place), KEY_NOT_FOUND,
-   * INVALID_ARGUMENT (a blob too old to commit), QUORUM_NOT_REACHED (its group is fenced).
+   * Makes a version current. A replica is instead ordered among the versions by the time in its id.
+   * No effect when the key has this version already. Errors: BUCKET_FENCED, PRECONDITION_FAILED
+   * (also for a replica that cannot be ordered), KEY_NOT_FOUND, INVALID_ARGUMENT (a blob too old to
+   * commit), QUORUM_NOT_REACHED (its placement group is fenced).
    */
   CommitVersion: z.strictObject({
     budget,
@@ -217,7 +217,7 @@ export const INDEX_ARGS = {
     versionId: text.nullable(),
     owner: text,
     precondition,
-    /** Attributes of the marker. Only with `versionId` null. */
+    /** Attributes of the new delete marker. Only with `versionId` null. */
     marker: marker.optional(),
   }),
   /**
@@ -235,8 +235,8 @@ export const INDEX_ARGS = {
     /** Changes only the version with this sequence: another may have the id `null` by now. */
     sequence: count.optional(),
     /**
-     * Who changes tags and ACL: the name of this region; or a change that another region made,
-     * with all that it changed. An older change than the last one has no effect.
+     * Origin of a tag or ACL change: this region's name, or the stamp of a change replicated from
+     * another region with all its attributes. A change older than the last one has no effect.
      */
     change: z.union([name, z.custom<AttributeChange>(isAttributeChange)]).optional(),
     /** Where the change is copied to when the version is itself a replica (R-9). */
@@ -244,9 +244,9 @@ export const INDEX_ARGS = {
     replication: replicationUpdate.optional(),
     tags: tags.optional(),
     acl: acl.optional(),
-    /** Null removes the retention. */
+    /** The new Object Lock retention; null removes it. */
     retention: retention.nullable().optional(),
-    /** With it, `retention` may be absent, or have the date 0. */
+    /** True to release the retention's event hold. `retention` may then be absent or dated 0. */
     releasesEventHold: z.literal(true).optional(),
     /** Places or releases the legal hold. */
     isHeld: z.boolean().optional(),
@@ -262,12 +262,12 @@ export const INDEX_ARGS = {
     ...address,
     versionId: text,
     versioning,
-    /** The owner of the bucket. A deleted replica is remembered in its share. */
+    /** The bucket owner, whose quota is charged for the tombstone of a deleted replica. */
     owner: text.optional(),
     tracking: tracking.optional(),
     /** The `lifecycleStamp` of the version that the rules were evaluated for. */
     stamp: text,
-    /** Destinations whose copies no rule wants any more, so that nothing waits (L-20). */
+    /** Destinations that no longer have a replication rule, and so are not awaited (L-20). */
     abandoned: z.array(text).max(1_000).optional(),
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
@@ -298,8 +298,8 @@ export const INDEX_ARGS = {
     dayMs: count.min(1).max(DAY_MS),
   }),
   /**
-   * Compare-and-set: wraps the data key of a version anew, or replaces its plain bytes by encrypted
-   * `data`. Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
+   * Compare-and-set: rewraps a version's data key, or replaces its plaintext by encrypted `data`.
+   * Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
    */
   SetEncryption: z.strictObject({
     ...address,
@@ -351,16 +351,16 @@ export const INDEX_ARGS = {
     versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Releases kept versions of a key at once, with an entry in the lock trail for each. It may stop
-   * early after large ones. Returns what the window no longer holds.
+   * Purges a key's versions from the recovery window at once, each with a lock trail entry. May
+   * stop early after large ones. Returns the amount that was released.
    */
   PurgeVersions: z.strictObject({
     ...address,
     versions: z.array(z.strictObject(removal)).max(KEYS_PER_COMMAND_MAX),
   }),
-  /** Lets a new bucket take imported versions. It must come before the bucket exists. */
+  /** Lets a new bucket accept imported versions. Must be applied before the bucket is created. */
   OpenImport: z.strictObject({ bucketId: hexId }),
-  /** Ends the import of a bucket, and deletes what the group knows of these keys for it. */
+  /** Ends a bucket's import, and deletes the import state of `keys`. */
   CloseImport: z.strictObject({ bucketId: hexId, keys: z.array(key).max(KEYS_PER_COMMAND_MAX) }),
   /**
    * Gives an imported version the attributes that it has at the source now, or removes it with
@@ -439,7 +439,7 @@ export const INDEX_ARGS = {
   /**
    * Creates a version from the named parts, in order. The other parts become garbage. The gateway
    * has computed `draft` (etag, checksum, size) from ListParts. Apply checks that each named part
-   * still has the given etag. A repeated completion gets the first answer for 24 h. Errors:
+   * still has the given etag. A repeated completion gets the first result for 24 h. Errors:
    * UPLOAD_NOT_FOUND, PART_NOT_FOUND (`detail.partNumber`), PRECONDITION_FAILED, KEY_NOT_FOUND,
    * KEY_CHANGED, BUCKET_FENCED.
    */
@@ -458,28 +458,26 @@ export const INDEX_ARGS = {
       .max(PART_NUMBER_MAX),
     precondition,
   }),
-  /** Errors: UPLOAD_NOT_FOUND. */
+  /** Aborts a multipart upload. Errors: UPLOAD_NOT_FOUND. */
   AbortUpload: z.strictObject({ ...address, uploadId }),
   /**
-   * Fences a bucket, so that no command can add to it, or removes the fence, unless it was set for
-   * a later mark. A fence is removed only after its mark was taken back. Otherwise a process that
-   * still has the mark could remove data that was added later. Returns whether versions or uploads
-   * are left in this group at that moment. Uploads do not count as content: the owner of the fence
-   * aborts them before RemoveBucket.
+   * Fences a bucket against additions for the deletion attempt `mark`, or lifts the fence unless a
+   * later attempt set it. Lift a fence only after its mark was withdrawn, or a process that still
+   * has the mark could remove newer data. Returns whether versions or uploads remain in this index
+   * group. Uploads do not count as content: the fence's owner aborts them before RemoveBucket.
    */
   FenceBucket: z.strictObject({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
   /**
-   * Fences a placement group because one of its slots begins to move. From now on, a commit is
-   * refused when its writer used an older cluster map than `mapVersion`. Such a writer counted a
-   * shard at the old place of the slot, and the move may have missed that shard. A scan of the
-   * group that begins after this command therefore finds all its blobs. The fence is never removed.
-   * A later move sets a later version.
+   * Fences a placement group because one of its shard slots begins to move. From now on, a commit
+   * is rejected when its writer used a cluster map older than `mapVersion`. Such a writer counted a
+   * shard on the slot's old disk, which the move may have missed. So a scan that begins after this
+   * command finds all the group's blobs. The fence is never removed; a later move raises it.
    */
   FenceGroup: z.strictObject({ pgId: count, mapVersion: count }),
   /**
-   * Makes the group refuse the writes of clients, or take them again, because the region has the
-   * given state. When this command has been applied, no gateway can add a write that it began
-   * before. An earlier epoch than that of the last fence has no effect.
+   * Fences the region: makes this index group reject client writes, or accept them again, according
+   * to `mode`. Once applied, no gateway can commit a write that it began before. An epoch older
+   * than that of the last fence has no effect.
    */
   FenceRegion: z.strictObject({ mode: regionMode, epoch: count }),
   /**
@@ -496,12 +494,12 @@ export const INDEX_ARGS = {
   }),
   /**
    * Records that the consumer has handled every event before `position`. The position never goes
-   * back. Returns the position of the next event. When the answer comes, lists show all changes
+   * back. Returns the position of the next event. After the response, lists show all changes
    * before that position. Errors: NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a
    * position past the end.
    */
   AdvanceEventConsumer: z.strictObject({ bucketId: hexId, consumer: name, position: count }),
-  /** Begins to count the bytes of a bucket, unless the group does so already. */
+  /** Starts metering a bucket's bytes in this index group. Idempotent. */
   StartMeter: z.strictObject({ bucketId: hexId }),
   /**
    * Adds the difference that a recount has found. Errors: PRECONDITION_FAILED when another
@@ -509,8 +507,8 @@ export const INDEX_ARGS = {
    */
   CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
   /**
-   * Reserves room under a quota for a minute, or releases it with null (Q-5). Returns the time of
-   * the log. Errors: INVALID_ARGUMENT with `detail.limit`.
+   * Reserves quota for a minute, or releases it with null (Q-5). Returns the log's time. Errors:
+   * INVALID_ARGUMENT with `detail.limit`.
    */
   ReserveRoom: z.strictObject({
     bucketId: hexId,
@@ -518,12 +516,12 @@ export const INDEX_ARGS = {
     amount: z.strictObject({ bytes: count, versions: count }).nullable(),
   }),
   /**
-   * Gives every other slot to a new group, which starts with the state after this entry. `split` is
-   * the number of index groups afterwards. `incarnations` are the logs of the voters. Errors:
-   * PRECONDITION_FAILED when it is not this group's turn, or its last sweep is not over.
+   * Gives every other index slot to a new index group, which starts with the state after this
+   * entry. `split` is the number of groups afterwards. `incarnations` identify the voters' logs.
+   * Errors: PRECONDITION_FAILED unless this group is next to split and has finished its last sweep.
    */
   SplitGroup: z.strictObject({ split, incarnations: z.array(name).max(METADATA_NODES_MAX) }),
-  /** Deletes records that the split has given away. `next` is where to go on; null at the end. */
+  /** Deletes records that a split moved to another group. `next` is the cursor; null at the end. */
   SweepGroup: z.strictObject({
     split,
     keys: z.array(recordKey).max(1_000),
@@ -540,10 +538,10 @@ export const INDEX_ARGS = {
    * Unreferenced blobs are ignored.
    */
   MarkBlobsLost: z.strictObject({ blobIds: z.array(blobId).max(10_000) }),
-  /** Removes that mark from blobs that are decodable again, and queues their missing shards. */
+  /** Clears the lost mark of blobs that are decodable again, and queues their missing shards. */
   MarkBlobsFound: z.strictObject({
     missing: z.array(missing).max(10_000),
-    /** Also queues their re-striping, because their placement group was emptied without them. */
+    /** True to also re-stripe the blobs, because their placement group was emptied without them. */
     mustMove: z.boolean(),
   }),
   /**
@@ -555,7 +553,7 @@ export const INDEX_ARGS = {
     oldBlobId: blobId,
     blob,
     missing: z.array(missing).max(32),
-    /** See `CommittedData`. */
+    /** The cluster map version with which the writer checked the new blob's shard locations. */
     mapVersion: count,
   }),
 };

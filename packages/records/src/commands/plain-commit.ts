@@ -1,7 +1,7 @@
 import { isDictionary, lookUp } from '@azimuth/common';
 
 import { hasOnly, isCount, isText, isTextUpTo } from '../field-checks';
-import { isTracking } from '../objects/past-records';
+import { isTracking } from '../objects/rewind-records';
 import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
 
 /**
@@ -22,7 +22,7 @@ const COMMIT_FIELDS = [
 const DATA_FIELDS = ['inline', 'blobs', 'missing', 'streams'];
 const STREAM_FIELDS = ['number', 'sizeBytes', 'nonce', 'plainBytes'];
 const KEY_BYTES_MAX = 1_024;
-/** Twice the largest `inlineBytesMax`, which leaves room for the tags of the encryption. */
+/** Limit of inline data: twice the largest `inlineBytesMax`, to allow for encryption tags. */
 const INLINE_BYTES_MAX = 128 * 1024;
 const HEX_ID = /^[0-9a-f]{32}$/;
 const PLAIN_DRAFT: Readonly<Record<string, (value: unknown) => boolean>> = {

@@ -25,20 +25,20 @@ import {
 } from '../field-schemas';
 import type { Commands } from '../field-schemas';
 import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-records';
-import { DEFAULT_WINDOW, WINDOW_DAYS_MAX } from '../objects/past-records';
+import { DEFAULT_WINDOW, WINDOW_DAYS_MAX } from '../objects/rewind-records';
 import { isObjectKey } from './plain-commit';
 
-/** S3 allows 20 KiB for the largest kind of document, and a thousand rules for another kind. */
+/** Length limit of a document. S3 allows 20 KiB for one kind, and 1,000 rules for another. */
 const DOCUMENT_LENGTH_MAX = 256 * 1024;
 const IDENTITY_CHANGES_MAX = 1_000;
-/** Far more than anyone changes at a time. Every answer to a first watch contains all of them. */
+/** Most operator intents (such as drains) at a time. Each full watch response has them all. */
 const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 /** A bucket id, or the default recovery window. */
 const windowScope = z.union([hexId, z.literal(DEFAULT_WINDOW)]);
-/** As `sealText` returns it. It needs no escapes in JSON. */
-const sealed = z.string().regex(/^[\w-]{16,4096}$/);
+/** An encrypted secret in base64url, as `encryptText` returns it. Needs no escapes in JSON. */
+const ciphertext = z.string().regex(/^[\w-]{16,4096}$/);
 const purpose = z.enum(Object.keys(SCAN_RESULTS) as ScanPurpose[]);
 const disk = z.strictObject({
   diskId: name,
@@ -86,8 +86,8 @@ export const ROOT_ARGS = {
   /** Runs once, when the cluster is created. Another run with equal settings changes nothing. */
   InitializeCluster: z.strictObject({ settings }),
   /**
-   * Errors: BUCKET_EXISTS with `detail.owner`; INVALID_ARGUMENT with `detail.limit` when the
-   * cluster has the maximum number of buckets or the maximum size of all configurations.
+   * Creates a bucket. Errors: BUCKET_EXISTS with `detail.owner`; INVALID_ARGUMENT with
+   * `detail.limit` at the cluster's limit on buckets or on total configuration size.
    */
   CreateBucket: z.strictObject({
     name,
@@ -121,9 +121,9 @@ export const ROOT_ARGS = {
     changes: z.array(identityChange).max(IDENTITY_CHANGES_MAX),
   }),
   /**
-   * With `without`, only if the bucket has none of these configurations.
-   * Errors: BUCKET_NOT_FOUND, also when the bucket of that name has another id; INVALID_ARGUMENT
-   * for a change back to `unversioned` (V-1); PRECONDITION_FAILED when there is a configuration.
+   * Sets a bucket's versioning state. Errors: BUCKET_NOT_FOUND, also when the bucket of that name
+   * has another id; INVALID_ARGUMENT for a change back to `unversioned` (V-1); PRECONDITION_FAILED
+   * when the bucket has one of the configurations in `without`.
    */
   SetBucketVersioning: z.strictObject({
     name,
@@ -148,7 +148,7 @@ export const ROOT_ARGS = {
     name,
     bucketId: hexId,
     mark: count,
-    /** Its recovery window keeps no version, as read behind the fences. */
+    /** True when the bucket's recovery window held no version after the bucket was fenced. */
     isEmpty: z.literal(true).optional(),
   }),
   /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
@@ -187,33 +187,28 @@ export const ROOT_ARGS = {
   RegisterNode: z.strictObject({
     node,
     disks: z.array(disk).max(1_000),
-    /**
-     * With it, the disks that the node had and does not name are `down`. Otherwise they are lost.
-     */
+    /** True to mark the node's unlisted disks `down` instead of `lost`. */
     hasUnopenedDisks: z.boolean().optional(),
   }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
   SetDiskState: z.strictObject({ diskId: name, state: diskState }),
-  /** Adds groups. Apply assigns each `pgId`. Refuses a group that violates the zone condition. */
+  /** Adds placement groups, assigning each `pgId`. Rejects one that violates the zone condition. */
   OpenGroups: z.strictObject({ groups: z.array(group).max(1_000) }),
   SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
-  /** Seals the group and sets the disk to which the slot moves. */
+  /** Seals a placement group, and sets the disk to which one of its shard slots moves. */
   BeginBackfill: slotMove,
-  /**
-   * Completes the move of the slot to the target. A normal group becomes active again, a reduced
-   * one does not.
-   */
+  /** Completes a shard slot's move. A normal placement group reopens; a reduced one does not. */
   FinishBackfill: slotMove,
   /**
-   * Lets the slots of a group leave these disks although too few are left to rebuild them. Errors:
-   * NOT_FOUND; PRECONDITION_FAILED when one of the disks has returned.
+   * Accepts data loss: lets a placement group's shard slots leave these disks although too few
+   * remain to rebuild them. Errors: NOT_FOUND; PRECONDITION_FAILED when a disk has returned.
    */
   AcceptGroupLoss: z.strictObject({ pgId: count, diskIds: z.array(name).max(SHARDS_PER_BLOB_MAX) }),
-  /** A pass has moved all blobs out of a superseded group. Errors: NOT_FOUND; INVALID_ARGUMENT. */
+  /** Records that a superseded placement group is empty. Errors: NOT_FOUND, INVALID_ARGUMENT. */
   ConfirmConverted: z.strictObject({ pgId: count }),
-  /** Replaces what the map says about the bytes of slots and disks. */
+  /** Replaces the cluster map's usage figures for shard slots and disks. */
   ReportUsage: usageReport,
-  /** Removes an empty sealed group that is reduced, superseded or in one zone. */
+  /** Removes an empty, sealed placement group that is reduced, superseded or in one zone. */
   RemoveGroup: z.strictObject({ pgId: count }),
   /**
    * Sets what an operator wants for a disk, a node or a zone; null puts it back into service.
@@ -232,7 +227,7 @@ export const ROOT_ARGS = {
    * INVALID_ARGUMENT when a slot is still or again on the disk, or when the disk is not leaving.
    */
   ConfirmDrained: z.strictObject({ diskId: name }),
-  /** The curator has verified that no object refers to a sealed interim group any more. */
+  /** Records the curator's finding that no object references a sealed interim placement group. */
   ConfirmEmptied: z.strictObject({ pgId: count }),
   /**
    * Removes a disk, or a node with all its disks, from the map. It must be gone, and either
@@ -243,11 +238,11 @@ export const ROOT_ARGS = {
   RemoveDisk: z.strictObject({ diskId: name }),
   RemoveNode: z.strictObject({ nodeId: name }),
   /**
-   * Errors: INVALID_ARGUMENT for a second zone, because a cluster with one zone only promises to
-   * survive the loss of nodes.
+   * Adds an availability zone. Errors: INVALID_ARGUMENT for a second zone, because a cluster with
+   * one zone only promises to survive the loss of nodes.
    */
   AddZone: z.strictObject({ zone: name }),
-  /** Errors: INVALID_ARGUMENT unless the zone is drained or retired and has no nodes left. */
+  /** Removes a zone. Errors: INVALID_ARGUMENT unless it is drained or retired and has no nodes. */
   RemoveZone: z.strictObject({ zone: name }),
   /**
    * Changes the set of metadata nodes. `expected` is the whole set as the author saw it. Errors:
@@ -305,9 +300,9 @@ export const ROOT_ARGS = {
     account: name.optional(),
   }),
   /**
-   * Replaces sealed secrets where they still are: in an identity, named `KIND/NAME`, or in a
-   * document. It is no compare-and-set, so an account that keeps changing its records cannot hold
-   * up the rotation of the root key.
+   * Swaps in re-encrypted secrets wherever the old ciphertext still is: in an identity, named
+   * `KIND/NAME`, or in a document. It is no compare-and-set, so an account that keeps changing its
+   * records cannot delay the root key rotation.
    */
   Reseal: z.strictObject({
     secrets: z
@@ -316,8 +311,8 @@ export const ROOT_ARGS = {
           .strictObject({
             kind: z.enum(['identity', 'document']),
             name: text,
-            from: sealed,
-            to: sealed,
+            from: ciphertext,
+            to: ciphertext,
           })
           .refine(({ from, to }) => from.length === to.length),
       )
@@ -332,15 +327,15 @@ export const ROOT_ARGS = {
   /** Stores the repair progress for `azimuth status`. Sent by the curator that holds the lease. */
   ReportRepair: z.strictObject({ report: repairReport }),
   /**
-   * Stores how far a check is. Errors: PRECONDITION_FAILED when an event has called for a new pass
-   * meanwhile, or the group is gone.
+   * Checkpoints a placement group's consistency check. Errors: PRECONDITION_FAILED when an event
+   * has required a new pass meanwhile, or the group is gone.
    */
   SaveGroupCheck: groupCheck,
-  /** Changes nothing. Its place in the log shows that objects have changed before it. */
+  /** A no-op that advances the root log after objects have changed, for rollback detection. */
   MarkHistory: z.strictObject({}),
   /** Accepts a jump of the wall clock, which must show about `wallMs` now. */
   AcceptClock: z.strictObject({ wallMs: count }),
-  /** Asks the curator for a verification of every group. Returns the leader's time. */
+  /** Asks the curator to verify every placement group. Returns the leader's time. */
   RequestVerification: z.strictObject({}),
   /**
    * Asks the curator for a scan of all versions of a bucket. Returns the running scan if there is
@@ -353,7 +348,7 @@ export const ROOT_ARGS = {
     purpose: purpose.refine((each): boolean => each !== 'rewind'),
   }),
   /**
-   * Stores how far a scan is. `revision` is that of the record from which the author went on.
+   * Checkpoints a bucket scan. `revision` is that of the record from which the author resumed.
    * Errors: NOT_FOUND when the bucket was removed; PRECONDITION_FAILED when another curator has
    * stored its progress meanwhile.
    */

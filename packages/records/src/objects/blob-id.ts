@@ -51,7 +51,7 @@ export function isBlobId(text: string): boolean {
  * SHA-256(bucketId ‖ 0 ‖ key).
  */
 export function indexSlotOfKey(bucketId: string, key: string): number {
-  // In hex, because a buffer for one byte would cost more than the hash.
+  // Take the digest in hex, because a buffer for one byte would cost more than the hash.
   return Number.parseInt(hash('sha256', `${bucketId}\0${key}`, 'hex').slice(0, 2), 16);
 }
 

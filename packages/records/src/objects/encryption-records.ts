@@ -8,7 +8,7 @@ export interface VersionEncryption {
   readonly mode: EncryptionMode;
   /** The data key in base64, wrapped by the bucket key, else by the KMS key or the client's key. */
   readonly wrappedKey: string;
-  /** The position of the bucket key in the list of the bucket. */
+  /** The index of the wrapping bucket key in the bucket's key list. */
   readonly bucketKey?: number;
   /** ARN of the KMS key of SSE-KMS and DSSE-KMS. */
   readonly keyArn?: string;
@@ -25,7 +25,7 @@ export interface VersionEncryption {
 export interface EncryptedStream {
   /** The part number, or a count from 0. It ascends within a body. */
   readonly number: number;
-  /** The number of bytes before the encryption. */
+  /** Length of the stream's plaintext. */
   readonly sizeBytes: number;
   /** 8 random bytes in hex. A part that is uploaded again has the same key, but other nonces. */
   readonly nonce: string;
@@ -33,7 +33,7 @@ export interface EncryptedStream {
   readonly plainBytes?: number;
 }
 
-/** A form writes two streams, and every other request one. */
+/** Most encrypted streams per request: a POST form upload writes two, all others one. */
 export const REQUEST_STREAMS_MAX = 2;
 
 export const CHUNK_TAG_BYTES = 16;
@@ -52,7 +52,7 @@ export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes
   );
 }
 
-/** The streams of bodies that are joined, as a field of the joined body. */
+/** Concatenates the encrypted streams of several bodies, to spread into the joined body. */
 export function joinedStreams(
   bodies: readonly { readonly streams?: readonly EncryptedStream[] }[],
 ): { readonly streams?: readonly EncryptedStream[] } {

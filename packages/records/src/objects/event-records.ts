@@ -4,7 +4,7 @@ import type { Retention } from './lock-records';
 /** Events that change no version. Only notifications tell of them. Their `versionId` is empty. */
 export type NoticeKind = 'part-stored' | 'upload-aborted' | 'absent-key-deleted';
 
-/** Records of the event log: what happened to the versions of a bucket. */
+/** The kinds of entries in a bucket's event log. */
 export type VersionEventKind =
   | NoticeKind
   | 'created'
@@ -27,9 +27,7 @@ export type VersionEventKind =
  * also replace the earlier version with that id (V-5).
  */
 export interface VersionEvent {
-  /**
-   * Ascending without gaps within a bucket and index group. All events of a key are in one group.
-   */
+  /** Position in the bucket's event log in one index group, without gaps. A key has one log. */
   readonly position: number;
   readonly event: VersionEventKind;
   readonly key: string;
@@ -44,23 +42,23 @@ export interface VersionEvent {
   readonly isMoved?: true;
 }
 
-/** While a bucket has a consumer whose name begins like this, its events have details. */
+/** Name prefix of notification consumers. While a bucket has one, its events carry details. */
 export const DETAILED_CONSUMER = 'notify:';
 
-/** Begins the names of the consumers that the listeners of a bucket share. No target has a colon. */
+/** Name prefix of the consumers shared by a bucket's listeners. No target name has a colon. */
 export const LISTENER_CONSUMER = `${DETAILED_CONSUMER}:listeners:`;
 
 export function isListenerConsumer(name: string): boolean {
   return name.startsWith(LISTENER_CONSUMER);
 }
 
-/** The name of an event consumer of replication is this, followed by the destination. */
+/** Name prefix of replication's event consumers; the destination follows. */
 export const REPLICATION_CONSUMER = 'replication:';
-/** The gateway with this lease runs those consumers, and writes inventories and audits. */
+/** The lease of the gateway that delivers notifications, and writes inventories and audits. */
 export const REPORTS_LEASE = 'reports';
 /** The kind of the root documents that pause background jobs. */
 export const PAUSED_JOB = 'paused-job';
-/** The kind of the root documents that tell until when the holder of a lease wants help. */
+/** The kind of the root documents that say until when a lease holder wants its job shared. */
 export const CALL_FOR_HELP = 'call-for-help';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
@@ -88,10 +86,7 @@ export interface EventRequest {
   readonly sourceIp: string;
 }
 
-/**
- * The first and next position of a bucket's event log in an index group, and the positions of its
- * consumers.
- */
+/** The bounds of a bucket's event log in one index group, and its consumers' positions. */
 export interface EventLogSummary {
   readonly bucketId: string;
   /** Position of the oldest event in the log. A consumer before it has missed events. */

@@ -5,50 +5,50 @@ import { hasApplyVersion } from '../cluster/apply-version';
 /** The lease of the gateway that runs the import. */
 export const IMPORT_LEASE = 'import';
 
-/** A sequence has the time of its version, and then a place among those of that millisecond. */
+/** Sequence numbers per millisecond: a sequence is a version's time, then its rank within it. */
 export const SEQUENCES_PER_MS = 2 ** 11;
-export const SEQUENCES_PER_PLACE = 2 ** 3;
+export const SEQUENCES_PER_POSITION = 2 ** 3;
 
 export const PROBLEMS_PER_KEY_MAX = 16;
 export const PROBLEM_LENGTH_MAX = 400;
 
-/** What an import keeps of a version of its source. */
+/** The identity and timestamps that an imported version had at its source. */
 export interface ImportedOrigin {
   readonly versionId: string;
   readonly lastModifiedMs: number;
-  /** The importer chooses it, because only a listing of the source tells the order. */
+  /** The version's sort key. The importer sets it, as only a source listing shows the order. */
   readonly sequence: number;
   /** For the id `null`: the sequence of the imported version that has this id now. */
   readonly replaces?: number | undefined;
-  /** See `VersionHead.existsSinceMs`. Since apply version 28. */
+  /** Replaces a future-dated `lastModifiedMs` in point-in-time reads. Since apply version 28. */
   readonly existsSinceMs?: number;
 }
 
-/** Asks the import to look at a key again. Without problems, no listing may show the key. */
+/** Schedules another import attempt for a key: it had problems, or listings may not show it. */
 export interface KeyReport {
-  /** One sentence for each thing that did not come along. */
+  /** One sentence for each thing that could not be imported. */
   readonly problems: readonly string[];
-  /** A digest of the versions that the source had then. */
+  /** A digest of the key's versions at the source when the report was made. */
   readonly stamp: string;
   readonly attempts: number;
   readonly retryMs: number;
 }
 
-/** What an index group knows of a key beside its versions, while the bucket is imported. */
+/** The per-key import state that an index group keeps while a bucket is imported. */
 export interface ImportedKey {
   readonly key: string;
-  /** Since then, the import leaves the key alone: a client has deleted or changed a version. */
+  /** When the key was closed to the import, because a client deleted or changed a version. */
   readonly sealedMs?: number | undefined;
   readonly report?: KeyReport | undefined;
 }
 
 /**
- * `following`: the source decides what the key is. `written`: a client has put a version on top,
- * and older ones may still arrive. `sealed`: nothing arrives any more.
+ * A key's state during an import. `following`: it mirrors the source. `written`: a client has added
+ * a version, and older ones may still arrive. `ciphertext`: closed to the import.
  */
 export type KeyState = 'following' | 'written' | 'sealed';
 
-/** As ours, those of AWS and of Ceph; the UUIDs of MinIO; the long ones of some other stores. */
+/** Accepted version ids: ours, AWS's and Ceph's; MinIO's UUIDs; some other stores' long ids. */
 const VERSION_ID = /^(?:null|[\w.-]{31,32}|[0-9a-f]{8}-[0-9a-f-]{27}|[\w.+/=-]{40,128})$/;
 /** Timestamps, such as `1798588051.07791` of OpenStack Swift. */
 const NUMERIC_VERSION_ID = /^\d{10,20}(?:\.\d{1,9})?$/;

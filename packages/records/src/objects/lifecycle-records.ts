@@ -1,4 +1,4 @@
-/** The storage classes of S3. `bucket-rules` says what they mean. */
+/** The storage classes of S3. `s3-protocol` defines their meaning. */
 export const STORAGE_CLASS_NAMES = [
   'STANDARD',
   'REDUCED_REDUNDANCY',
@@ -13,11 +13,11 @@ export type StorageClassName = (typeof STORAGE_CLASS_NAMES)[number];
 
 /** The limit of `NewerNoncurrentVersions` (L-8). */
 export const NEWER_VERSIONS_MAX = 100;
-/** The limit of AWS. */
+/** The longest period that RestoreObject accepts, as in AWS. */
 export const RESTORE_DAYS_MAX = 30_000;
 export const RESTORE_DELAY_MS_MAX = 7 * 24 * 3_600_000;
 
-/** Fastest first (S-7). */
+/** The retrieval tiers of RestoreObject, fastest first (S-7). */
 export const RESTORE_TIERS = ['Expedited', 'Standard', 'Bulk'] as const;
 
 /** The tiers of INTELLIGENT_TIERING, warmest first. */
@@ -33,7 +33,7 @@ export type AccessTier = (typeof ACCESS_TIERS)[number];
 /** The request to make an archived version readable for a time (S-6). */
 export interface Restore {
   readonly tier: (typeof RESTORE_TIERS)[number];
-  /** When the version becomes readable; null when it is. */
+  /** When the version becomes readable; null once the restore has completed. */
   readonly readyMs: number | null;
   readonly expiresMs: number;
 }
@@ -42,7 +42,7 @@ export interface Restore {
 export interface VersionTiering {
   /** When the version last moved to a storage class or an access tier. */
   readonly transitionedMs?: number | undefined;
-  /** Only for INTELLIGENT_TIERING. Absent: FREQUENT_ACCESS. */
+  /** The version's INTELLIGENT_TIERING tier. Absent means FREQUENT_ACCESS. */
   readonly accessTier?: AccessTier | undefined;
   /** Only for INTELLIGENT_TIERING: the first read on the last day that had one. */
   readonly accessedMs?: number | undefined;

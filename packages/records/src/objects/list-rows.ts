@@ -16,7 +16,7 @@ export type ListFields = [
   checksumType: ListEntry['checksumType'],
 ];
 
-/** The other fields of a stored version. */
+/** The fields of a stored version that follow its {@link ListFields}. */
 export type OtherFields = [
   versionId: string,
   sequence: number,
@@ -36,10 +36,7 @@ type ListRow = readonly [key: string, fields: ListFields];
 type VersionRow = readonly [...ListRow, others: OtherFields];
 
 const START_BYTES = 64 * 1024;
-/**
- * MessagePack markers: array with a 32-bit count, short array, texts with an 8-bit or 16-bit
- * length.
- */
+/** MessagePack type markers: array 32, fixarray, str 8 and str 16. */
 const ARRAY_32 = 0xdd;
 const SHORT_ARRAY = 0x90;
 const TEXT_8 = 0xd9;
@@ -57,8 +54,8 @@ export class ListRowWriter {
   #count = 0;
 
   /**
-   * `key` is UTF-8, less than 64 KiB. `fields` is the MessagePack of {@link ListFields}. When
-   * `arrays` is 2, the {@link OtherFields} follow them.
+   * Appends a row. `key` is UTF-8, less than 64 KiB. `fields` is the MessagePack of {@link
+   * ListFields}, followed by {@link OtherFields} when `arrays` is 2.
    */
   add(key: Uint8Array, fields: Uint8Array, arrays: 1 | 2 = 1): void {
     this.#reserve(key.length + fields.length + ROW_OVERHEAD_BYTES);

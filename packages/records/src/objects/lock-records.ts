@@ -5,7 +5,7 @@ export const RETENTION_MODES = ['GOVERNANCE', 'COMPLIANCE'] as const;
 /** Protects a version until a time. Only GOVERNANCE can be bypassed (O-12, O-13). */
 export interface Retention {
   readonly mode: (typeof RETENTION_MODES)[number];
-  /** 0 while an event hold is on and no client has named a date. */
+  /** The retain-until date; 0 while an event hold is on and no client has set a date. */
   readonly untilMs: number;
   readonly eventHold?: EventHold;
 }
@@ -22,7 +22,7 @@ export interface LockPeriod {
 /** Keeps a retention running while it is on, and for its period after the release (O-28). */
 export interface EventHold extends LockPeriod {
   readonly isOn: boolean;
-  /** Of two regions, the later change stays. */
+  /** When the event hold last changed. Between regions, the last writer wins. */
   readonly changedMs: number;
 }
 
@@ -46,18 +46,18 @@ export interface VersionLock {
 /** The retention of a new version that has none. It counts from the version's creation (O-10). */
 export interface DefaultRetention {
   readonly mode: Retention['mode'];
-  /** 0 for none. */
+  /** The default retention period; 0 for none. */
   readonly periodMs: number;
   readonly eventHold?: LockPeriod | undefined;
 }
 
-/** The author of a command that a lock can refuse. */
+/** The caller of a command that Object Lock can reject. */
 export interface Actor {
   /** The ARN of a client or a replication user, or `lifecycle`. */
   readonly name: string;
   /** True when the gateway has seen both the bypass header and the permission (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Set when the owner of the bucket has a quota on versions. */
+  /** The daily limit on lock trail entries. Set when the bucket owner has a version quota. */
   readonly allowance?: TrailAllowance;
 }
 
@@ -67,7 +67,7 @@ export interface TrailAllowance {
   readonly entriesPerDay: number;
 }
 
-/** One decision about a version that has, or gets, a lock, or a purge from a recovery window. */
+/** An audit record: an Object Lock decision about a version, or a recovery window purge. */
 export interface LockDecision {
   readonly timeMs: number;
   readonly bucketId: string;
@@ -76,26 +76,26 @@ export interface LockDecision {
   readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
-  /** Of the counters of a legal hold, the trail has one: one that is on, if there is any. */
+  /** The lock before the command. Has only one legal hold counter: an active one, if any. */
   readonly before: VersionLock;
   /** The lock that the command asked for. Empty for `delete`. */
   readonly after: VersionLock;
-  /** Set when the trail has left out refusals for the version: how many there were until now. */
+  /** Total refusals for the version so far. Set when the audit trail has omitted some. */
   readonly refusals?: number;
 }
 
-/** The mark of a recovery or a restore. The decisions after `keptUntilMs` may have been undone. */
+/** Marks a recovery or restore in the lock trail. Decisions after `keptUntilMs` may be undone. */
 export interface LockTrailRecovery {
   readonly timeMs: number;
   readonly action: 'recover';
   readonly recoveryEpoch: number;
   readonly server: string;
-  /** Null for a recovery from a replica. */
+  /** The restored backup; null for a recovery from a replica. */
   readonly backup: string | null;
   readonly keptUntilMs: number;
 }
 
-/** An entry of the lock trail of an index group. */
+/** An entry of an index group's lock trail, the hash-chained Object Lock audit log. */
 export interface LockTrailEntry {
   /**
    * A {@link LockDecision} or a {@link LockTrailRecovery} as JSON. It stays text, so that every

@@ -30,26 +30,20 @@ export interface StoredChecksum {
   readonly value: string;
 }
 
-/**
- * The position of the data of one PUT body or one part. Immutable; exactly one record references
- * it.
- */
+/** Locates the data of one PUT body or part. Immutable; exactly one record references it. */
 export interface BlobRef {
   readonly blobId: BlobId;
   readonly pgId: number;
   readonly sizeBytes: number;
   readonly profile: Profile;
   readonly blockBytes: number;
-  /** True when the blob is in a reduced group and must be re-striped. */
+  /** True when the blob was written with reduced redundancy, and must be re-striped. */
   readonly isReduced: boolean;
   /** Set for a compressed blob: the number of bytes of the object that it holds. */
   readonly plainBytes?: number;
 }
 
-/**
- * Shards of a new blob that were not durable at commit. The same apply creates repair work for
- * them.
- */
+/** Shards of a new blob that were not durable at commit. The commit queues their repair. */
 export interface MissingShards {
   readonly blobId: BlobId;
   readonly shardIndexes: readonly number[];
@@ -96,24 +90,21 @@ export interface VersionHead extends VersionAttributes {
   readonly etag: string;
   readonly lastModifiedMs: number;
   readonly checksum: StoredChecksum | null;
-  /** 0 except for multipart uploads. */
+  /** Number of parts of a multipart version; otherwise 0. */
   readonly partsCount: number;
   /** The multipart upload that became this version. A replica has none. */
   readonly uploadId?: string;
-  /**
-   * Set when other versions of the key may have the same body, or when its body is not stored under
-   * its sequence: the number under which it is.
-   */
+  /** The body's storage number. Set when it differs from `sequence`, or the body may be shared. */
   readonly bodyId?: number;
   /** Set for a version that a rewind made: the time at which that rewind began. */
   readonly rewindMs?: number;
-  /** True for a version that an import has brought. */
+  /** True for a version that was imported from another store. */
   readonly isImported?: true;
-  /** Replaces `lastModifiedMs` in reads at a time, when the source of an import future-dated it. */
+  /** Replaces `lastModifiedMs` in point-in-time reads, when an import's source future-dated it. */
   readonly existsSinceMs?: number;
   /** True for a delete marker under a size quota whose key had no object version at its creation. */
   readonly hidesNothing?: true;
-  /** Set with `foreignEtag`: the ETag that follows from the bytes. */
+  /** The ETag computed from the bytes. Set when `foreignEtag` is shown instead. */
   readonly computedEtag?: string;
 }
 
@@ -133,7 +124,7 @@ export interface WritePrecondition {
   readonly ifNoneMatch: readonly string[] | null;
 }
 
-/** An upload has the attributes of the version that it becomes. */
+/** An open multipart upload, with the attributes of the version that it will become. */
 export interface UploadRecord extends VersionAttributes {
   readonly bucketId: string;
   readonly key: string;
@@ -143,11 +134,11 @@ export interface UploadRecord extends VersionAttributes {
    * Canonical id of an account, or ARN of a user or role. Absent when the owner is the initiator.
    */
   readonly initiator?: string;
-  /** Unique id of that account, user or session. A later one with the same name has another id. */
+  /** The initiator's unique id, which tells it from a later principal of the same name. */
   readonly initiatorId?: string;
   readonly checksumAlgorithm: ChecksumAlgorithm | null;
   readonly checksumType: ChecksumType | null;
-  /** Set for a replica whose source was uploaded in one request. It shows no parts. */
+  /** Set when a replica of a single-request upload is sent in parts. The version shows no parts. */
   readonly whole?: WholeBody;
 }
 
@@ -160,7 +151,7 @@ export type WholeBody = Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> &
 
 type OtherField = Exclude<keyof VersionHead | keyof UploadRecord, keyof VersionAttributes>;
 
-/** The fields of heads, drafts and uploads that are not attributes. The type asks for new ones. */
+/** The non-attribute fields of heads, drafts and uploads. The type keeps the list complete. */
 const OTHER_FIELDS = {
   bucketId: true,
   key: true,
@@ -210,7 +201,7 @@ export interface PartRecord extends Pick<VersionBody, 'streams'> {
 export interface BlobOwner {
   readonly bucketId: string;
   readonly key: string;
-  /** The number of a body, as `VersionHead.bodyId`; null for a part of an upload. */
+  /** The storage number of the version's body (see `VersionHead.bodyId`); null for a part. */
   readonly sequence: number | null;
   readonly uploadId: string | null;
   readonly partNumber: number | null;

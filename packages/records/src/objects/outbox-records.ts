@@ -26,10 +26,7 @@ export const OUTBOX_KINDS = {
    * of its group.
    */
   repair: { letter: 'r', isOncePerBlob: true, todo: 'to repair' },
-  /**
-   * Copy the blob into a normal group. A lost entry would leave the blob in its reduced group
-   * forever.
-   */
+  /** Copy the blob into a normal placement group. A lost entry would leave it reduced forever. */
   restripe: { letter: 's', isOncePerBlob: true, todo: 'to re-stripe' },
   /**
    * Delete the blob after the curator's grace period, if nothing references it. A lost entry leaves

@@ -17,21 +17,21 @@ import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
  */
 export const REPLICA_HEADER = 'x-amz-azimuth-replica';
 /**
- * Each answer of an Azimuth gateway has this header. Any other store would ignore the one above,
- * and report success for a copy without its id, its place and its lock.
+ * The response header that identifies an Azimuth gateway. Any other store would ignore {@link
+ * REPLICA_HEADER}, and report success for a copy without its id, order and lock.
  */
 export const TAKES_REPLICAS_HEADER = 'x-azimuth-takes-replicas';
-/** The key of an ETag that is not an MD5, in base64. With it, a replica gets the same ETag. */
+/** The header with an opaque ETag's key, in base64, so that a replica gets the same ETag. */
 export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /**
  * A replica with SSE-C arrives as ciphertext (R-25). This header has its `wrappedKey` and its
  * `sourceBucketId`, as JSON.
  */
 export const WRAPPED_KEY_HEADER = 'x-amz-azimuth-sse-c-key';
-/** Has the {@link CiphertextFacts} of a version or of a part, as JSON. */
+/** The header with the {@link CiphertextFacts} of an SSE-C version or part, as JSON. */
 export const CIPHERTEXT_HEADER = 'x-amz-azimuth-sse-c-content';
 
-/** What a region without the key cannot compute from a ciphertext. */
+/** The metadata of an SSE-C body that a destination cannot compute without the key. */
 export interface CiphertextFacts {
   readonly etag: string;
   readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
@@ -41,7 +41,7 @@ export interface CiphertextFacts {
 /** The `owner` of a replica that belongs to the owner of the destination bucket (R-15). */
 export const BUCKET_OWNER = 'bucket-owner';
 const DECODED_BYTES_MAX = 64 * 1024;
-/** These mean nothing in another region. */
+/** Version attributes that are local to a region, and so are not replicated. */
 const LOCAL_FIELDS: ReadonlySet<string> = new Set([
   'replication',
   'restore',
@@ -91,7 +91,7 @@ export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   return attributesOf(fields as unknown as VersionAttributes) as ReplicaAttributes;
 }
 
-/** Returns what the header of an upload tells about all bytes; null when it tells nothing valid. */
+/** Returns the source's size, ETag and checksum from a replica header; null if absent or bad. */
 export function decodeWholeBody(text: string): WholeBody | null {
   const fields = parseFields(text);
   const whole = isDictionary(fields) ? fields['whole'] : null;

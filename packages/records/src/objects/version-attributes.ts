@@ -26,11 +26,11 @@ import type { VersionLock } from './lock-records';
  */
 export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly storageClass: string;
-  /** Canonical id. */
+  /** The canonical id of the version's owner. */
   readonly owner: string;
   /** Stored system headers by lower-case name: content-type, cache-control, … */
   readonly headers: Readonly<Record<string, string>>;
-  /** Without the `x-amz-meta-` prefix, lower-case names. */
+  /** User metadata by lower-case name, without the `x-amz-meta-` prefix. */
   readonly userMetadata: Readonly<Record<string, string>>;
   /** Object tags in the given order. */
   readonly tags: Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
    * Access control list as JSON text that the gateway created. Null grants everything to the owner.
    */
   readonly acl: string | null;
-  /** Absent when the bytes are stored in clear. */
+  /** How the body is encrypted; absent when it is stored in plaintext. */
   readonly encryption?: VersionEncryption;
   /** Set when the version is a copy of a version in another region. */
   readonly replica?: ReplicaOrigin;
@@ -48,8 +48,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
    */
   readonly replication?: Readonly<Record<string, ReplicationState>>;
   /**
-   * The last change of tags, ACL or lock (V-23); absent before the first one. Of two regions
-   * that changed tags or ACL, the later change stays in both.
+   * The last change of tags, ACL or lock (V-23), if any. Across regions, the last tags or ACL win.
    */
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
@@ -66,12 +65,12 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
  */
 export const REPLICA_AHEAD_MS_MAX = 24 * 3_600_000;
 
-/** What a replica keeps of the version that it is a copy of. */
+/** The identity of a replica's source version, and data that travels with the copy. */
 export interface ReplicaOrigin {
   /** Name of the region where the version was written. */
   readonly region: string;
   readonly versionId: string;
-  /** The place among the versions with other ids. Only the id `null` needs it (R-17). */
+  /** The source version's sort key. Needed only for the id `null`, which has no time (R-17). */
   readonly sequence: number;
   readonly lastModifiedMs: number;
   /** When this region stored the replica. The metadata sets it. */
@@ -82,8 +81,8 @@ export interface ReplicaOrigin {
    */
   readonly completeMs?: number;
   /**
-   * When the region last found that copies were lost. It takes back the recovery points up to this
-   * time, and travels like them.
+   * When the source region last found that copies were lost. Invalidates the recovery points up to
+   * this time. Like `completeMs`, it is stored with the bucket.
    */
   readonly revokedMs?: number;
   /**
@@ -122,7 +121,7 @@ export const COPY_IDS_MAX = 8;
 
 export interface AttributeChange {
   readonly timeMs: number;
-  /** Name of the region where it was made. It decides when two changes have the same time. */
+  /** The region that made the change. Breaks ties between changes with the same time. */
   readonly region: string;
 }
 
@@ -144,7 +143,7 @@ export const ATTRIBUTE_CHECKS: {
   legalHold: (value) => value === undefined || isLegalHold(value),
   imported: (value) => value === undefined || isImportedOrigin(value),
   foreignEtag: (value) => value === undefined || (isText(value) && /^[\w-]{1,128}$/.test(value)),
-  // Only the state machine sets these.
+  // Only the state machine sets the following attributes.
   transitionedMs: (value) => value === undefined || isTime(value),
   accessTier: (value) => value === undefined || isName(value),
   accessedMs: (value) => value === undefined || isTime(value),
@@ -185,7 +184,7 @@ function isImportedOrigin(value: unknown): boolean {
   );
 }
 
-/** More destinations than rules are impossible (R-3). */
+/** Most replication destinations of a version: the limit on replication rules (R-3). */
 const DESTINATIONS_MAX = 1_000;
 
 function isReplication(value: unknown): boolean {

@@ -10,7 +10,7 @@ export function traitsOf({ isDeleteMarker, owner, tags, acl }: VersionTraits): V
   return { isDeleteMarker, owner, tags, acl };
 }
 
-/** True when every permission is the same for both. Null stands for a missing version. */
+/** True when two versions agree in all fields that authorization uses. Null means no version. */
 export function haveSameTraits(one: VersionTraits | null, other: VersionTraits | null): boolean {
   if (one === null || other === null) return one === other;
   return (

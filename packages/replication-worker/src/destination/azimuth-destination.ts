@@ -19,37 +19,36 @@ import { digestHeaders } from './digest-headers';
 import { copyInParts } from './multipart-copy';
 import type { SentVersion } from './multipart-copy';
 import { RemoteBucket, requireDone } from './remote-bucket';
-import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
+import type { DestinationAddress, RemoteResponse } from './remote-bucket';
 
 const DEFAULT_SIZES = {
-  /** From this size on, a copy that was cut off should not begin again. */
+  /** Versions from this size on use a multipart upload, so that an interrupted copy can resume. */
   inPartsBytesMin: 64 * 1024 ** 2,
-  /** Five gigabytes are 320 parts. Parts of another size, from another release, are sent again. */
+  /** Part size (320 parts for 5 GiB). Parts that another release sized differently are resent. */
   partBytes: 16 * 1024 ** 2,
 };
-/** Nothing is ever stored under this key. */
+/** The object key of probe requests. Nothing is ever stored under it. */
 const CHECKED_KEY = '.azimuth-replication-check';
 const MD5_OF_OTHER_BYTES = Buffer.alloc(16).toString('base64');
 
 /**
- * A bucket of another Azimuth region. A copy has the id, times, place, attributes, ETag and part
- * boundaries of its source. The worker does not hash the bytes: the digests that are stored with a
- * version go along, and the other region checks them (R-20). A version with SSE-C travels as
- * ciphertext (R-25).
+ * A destination bucket in another Azimuth region. A copy keeps its source's id, timestamps, version
+ * order, attributes, ETag and part boundaries. The version's stored digests are sent along, and the
+ * other region verifies them (R-20). SSE-C versions are sent as ciphertext (R-25).
  */
 export class AzimuthDestination implements Destination {
   readonly #bucket: RemoteBucket;
   readonly #clock: Clock;
   readonly #region: string;
   readonly #sizes: typeof DEFAULT_SIZES;
-  /** True after a version with a lock was sent. `check` then asks for Object Lock too. */
+  /** True once a locked version was sent. `check` then also requires Object Lock. */
   #needsLock = false;
 
-  constructor(place: DestinationPlace, context: NetworkContext, sizes = DEFAULT_SIZES) {
+  constructor(address: DestinationAddress, context: NetworkContext, sizes = DEFAULT_SIZES) {
     this.#sizes = sizes;
     this.#clock = context.clock;
-    this.#bucket = new RemoteBucket(place, context);
-    this.#region = place.region;
+    this.#bucket = new RemoteBucket(address, context);
+    this.#region = address.region;
   }
 
   async putVersion(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<null> {
@@ -87,7 +86,7 @@ export class AzimuthDestination implements Destination {
     await this.#bucket.request('PutObject', call, signal);
   }
 
-  /** Looks for the version first, because a second copy would cost much. */
+  /** Copies a version by multipart upload, unless the destination already has it. */
   async #putInParts(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<void> {
     if (await this.putAttributes(head, signal)) return;
     const headers = {
@@ -99,7 +98,7 @@ export class AzimuthDestination implements Destination {
     const streams = head.partsCount === 0 ? content.ciphertext?.streams : undefined;
     const sent = streams === undefined ? version : inSlices(version, streams);
     await copyInParts(this.#bucket, sent, signal);
-    // An upload from an earlier attempt has the tags of that time.
+    // A resumed upload has the tags of its first attempt, so send the current ones.
     if (head.changed !== undefined) await this.putAttributes(head, signal);
   }
 
@@ -113,28 +112,28 @@ export class AzimuthDestination implements Destination {
     await this.#requireHorizon(head, signal);
     const headers = this.#replicaHeader(head);
     const call = { method: 'PUT', key: head.key, query: 'tagging=', headers } as const;
-    const answer = await this.#bucket.ask(call, signal);
-    if (answer.code === 'NoSuchVersion') return false;
-    requireDone('PutObjectTagging', answer);
+    const response = await this.#bucket.tryRequest(call, signal);
+    if (response.code === 'NoSuchVersion') return false;
+    requireDone('PutObjectTagging', response);
     return true;
   }
 
   async check(signal: AbortSignal): Promise<void> {
-    const answer = await this.#probe(this.#needsLock ? { legalHold: {} } : {}, signal);
-    if (answer.code !== 'BadDigest') requireDone('PutObject', answer);
+    const response = await this.#probe(this.#needsLock ? { legalHold: {} } : {}, signal);
+    if (response.code !== 'BadDigest') requireDone('PutObject', response);
   }
 
-  /** Probes with a time of change, because every release checks that before the body. */
+  /** Probes the replica horizon with a change time, which every release checks before the body. */
   async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
-    const answer = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
-    if (answer.code === 'InvalidArgument') return false;
+    const response = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
+    if (response.code === 'InvalidArgument') return false;
     // A policy may deny the key of the probe, and still allow the copy.
-    if (answer.code !== 'BadDigest' && answer.code !== 'AccessDenied')
-      requireDone('PutObject', answer);
+    if (response.code !== 'BadDigest' && response.code !== 'AccessDenied')
+      requireDone('PutObject', response);
     return true;
   }
 
-  /** Probes before a future-dated copy, because the refusal of the copy would not name its cause. */
+  /** Throws if `head` is beyond the replica horizon. The copy's own error would not say why. */
   async #requireHorizon(head: SentHead, signal: AbortSignal): Promise<void> {
     const timeMs = Math.max(
       Math.floor(head.sequence / SEQUENCES_PER_MS),
@@ -147,17 +146,17 @@ export class AzimuthDestination implements Destination {
   }
 
   /**
-   * Sends a PUT whose body does not match its MD5, so that everything but the write is tried. A
-   * condition that is never true would need more permissions than copies do.
+   * Sends a PUT with a wrong Content-MD5, which exercises everything but the write. An always-false
+   * precondition would need more permissions than copies do.
    */
   #probe(
     attributes: Pick<VersionHead, 'legalHold' | 'changed'>,
     signal: AbortSignal,
-  ): Promise<RemoteAnswer> {
+  ): Promise<RemoteResponse> {
     const replica = { versionId: 'null', sequence: 0, lastModifiedMs: 0 };
     const head = { ...plainAttributes(''), ...replica, ...attributes } as VersionHead;
     const headers = { ...this.#replicaHeader(head), 'content-md5': MD5_OF_OTHER_BYTES };
-    return this.#bucket.ask({ method: 'PUT', key: CHECKED_KEY, headers }, signal);
+    return this.#bucket.tryRequest({ method: 'PUT', key: CHECKED_KEY, headers }, signal);
   }
 
   close(): void {
@@ -178,7 +177,7 @@ export class AzimuthDestination implements Destination {
   }
 }
 
-/** The upload describes the ciphertext of a version without parts, and its parts are mere bytes. */
+/** Prepares a single-part SSE-C version for multipart upload as plain slices of ciphertext. */
 function inSlices(version: SentVersion, streams: readonly EncryptedStream[]): SentVersion {
   const { head, headers } = version;
   return {

@@ -5,7 +5,7 @@ import type { S3Call } from '@azimuth/s3-protocol';
 
 import { withCrc } from './digest-headers';
 
-/** Policies of the destination tell the kind of encryption by this header. */
+/** Marks a request as SSE-C, so that the destination's policies can match on it. */
 export const SSE_C_HEADERS = { 'x-amz-server-side-encryption-customer-algorithm': 'AES256' };
 
 /** The header that describes the ciphertext of a version or of a part. */
@@ -19,10 +19,10 @@ export function ciphertextHeader({
 }
 
 /**
- * The headers and the body that send a ciphertext. The stored digests are those of the plain bytes,
- * so it gets a checksum of its own (R-20).
+ * Builds the headers and body that send a ciphertext. The stored digests cover the plaintext, so it
+ * gets its own checksum (R-20).
  *
- * @param facts null for a slice of a ciphertext that its upload has described.
+ * @param facts null for a slice of a ciphertext that CreateMultipartUpload has described
  */
 export async function ciphertextRequest(
   facts: CiphertextFacts | null,

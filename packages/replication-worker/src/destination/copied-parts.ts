@@ -11,7 +11,7 @@ export interface CopiedPart {
   readonly partNumber: number;
   readonly from: number;
   readonly to: number;
-  /** What the source knows of these bytes; null when its parts have other boundaries. */
+  /** The source's digests of these bytes; null when its parts have other boundaries. */
   readonly digests: Digests | null;
   /** Set when the bytes are the ciphertext of a part of the source. */
   readonly stream?: EncryptedStream | undefined;
@@ -47,7 +47,7 @@ export function planParts(
     const from = to;
     const stream = ciphertext?.streams[index];
     to += stream === undefined ? part.sizeBytes : encryptedSize([stream]);
-    // Without a checksum of the whole version, nothing tells the algorithm of this value.
+    // A part's checksum is usable only if the version's checksum names the algorithm.
     const known = checksum === null || value === null ? null : { ...checksum, value };
     return { partNumber, from, to, digests: { etag, checksum: known }, stream };
   });
@@ -59,7 +59,7 @@ export function isFinished(part: CopiedPart, stored: StoredPart | undefined): bo
   return part.digests === null || part.digests.etag === stored.etag;
 }
 
-/** Reads an answer to ListParts. */
+/** Parses a ListParts response. */
 export function parseParts(document: string): {
   readonly parts: readonly StoredPart[];
   readonly isTruncated: boolean;

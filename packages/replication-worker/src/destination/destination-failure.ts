@@ -3,7 +3,7 @@ import type { StoreError } from '@azimuth/common';
 import { DestinationError } from './destination';
 import type { ErrorScope } from './destination';
 
-/** Operations that a destination sends, with the reason when it is not allowed to. */
+/** For each operation sent to a destination, the failure reason when it is denied. */
 const NOT_PERMITTED = {
   GetBucketVersioning: 'AssumeRoleNotPermitted',
   ListObjectVersions: 'DstGetObjectNotPermitted',
@@ -21,7 +21,7 @@ const NOT_PERMITTED = {
 
 export type SentOperation = keyof typeof NOT_PERMITTED;
 
-/** Error codes whose meaning does not follow from their status. */
+/** Scope and failure reason of the S3 error codes that their HTTP status does not classify. */
 const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> = new Map([
   ['NoSuchBucket', ['bucket', 'DstBucketNotFound']],
   // The bucket is in another region than the target says.
@@ -41,21 +41,21 @@ const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> =
   ['ExpiredToken', ['bucket', 'AssumeRoleNotPermitted']],
   ['InvalidToken', ['bucket', 'AssumeRoleNotPermitted']],
   ...[
-    // Somebody makes room, or sets a clock.
+    // These pass once someone frees quota or corrects a clock.
     ...['QuotaExceeded', 'RequestTimeTooSkewed'],
-    // The bytes were damaged or cut short on their way.
+    // The body was corrupted or truncated in transit.
     ...['BadDigest', 'IncompleteBody', 'XAmzContentSHA256Mismatch', 'RequestTimeout'],
-    // Another worker has completed the upload, or somebody has aborted it.
+    // Another replication worker has completed the upload, or someone has aborted it.
     ...['NoSuchUpload', 'InvalidPart'],
     ...['OperationAborted', 'ConditionalRequestConflict'],
   ].map((code): [string, [ErrorScope, string]] => [code, ['temporary', code]]),
 ] as const);
 
 /**
- * Returns what a refusal means for the copies. A cause that passes by itself keeps versions
- * PENDING, and every other cause makes them FAILED (R-10).
+ * Classifies an S3 error response. Transient causes keep versions PENDING; all others make them
+ * FAILED (R-10).
  */
-export function failureOfAnswer(
+export function failureOfResponse(
   operation: SentOperation,
   { status, code }: { readonly status: number; readonly code: string },
 ): DestinationError {
@@ -67,7 +67,7 @@ export function failureOfAnswer(
   return new DestinationError('version', 'SrcObjectNotEligible', cause);
 }
 
-/** Returns what it means that the bytes could not be read here, or that no answer came. */
+/** Wraps a local read error or a missing response as a temporary failure. */
 export function failureOfTransfer(error: StoreError): DestinationError {
   return new DestinationError('temporary', error.code, error);
 }

@@ -2,10 +2,7 @@ import type { DataKey } from '@azimuth/cluster-client';
 import type { ByteSource } from '@azimuth/common';
 import type { EncryptedStream, SentHead, VersionHead, VersionPart } from '@azimuth/records';
 
-/**
- * A bucket in another region. Every call may be repeated (R-19). Calls throw a
- * {@link DestinationError}.
- */
+/** A replication destination bucket. Calls may be retried (R-19), and throw `DestinationError`. */
 export interface Destination {
   /**
    * Copies a version. Resolves when the copy is durable: with its id if the destination chooses one
@@ -14,38 +11,34 @@ export interface Destination {
   putVersion(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<string | null>;
   /** Copies a delete marker. */
   putMarker(head: SentHead, signal: AbortSignal): Promise<void>;
-  /**
-   * Copies tags and ACL of a version that was copied before. Returns false when the version is not
-   * there.
-   */
+  /** Updates the tags and ACL of an existing copy. Returns false when there is no copy. */
   putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean>;
   /**
-   * Returns the first of these versions of one key whose copy is the newest version there. Only a
-   * destination that orders versions by their arrival has this method, and there each `put…` adds a
-   * version.
+   * Returns the first of `heads`, all of one key, whose copy is the destination's current version.
+   * Only a destination that orders versions by arrival has this; there each `put…` adds a version.
    */
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
-  /** Asks whether the bucket can take copies now. */
+  /** Throws unless the destination bucket accepts copies now. */
   check(signal: AbortSignal): Promise<void>;
   /** False when the time is beyond the bucket's replica horizon. Only Azimuth regions have one. */
   acceptsTime?(timeMs: number, signal: AbortSignal): Promise<boolean>;
   close(): void;
 }
 
-/** A version whose copy is the newest version of its key there. */
+/** A source version whose copy is its key's current version at the destination. */
 export interface TopCopy {
   readonly head: VersionHead;
-  /** Null for a delete marker. */
+  /** The copy's version id at the destination; null for a delete marker. */
   readonly copyId: string | null;
 }
 
 /** The bytes of a version in this region. */
 export interface VersionContent {
-  /** As in `VersionBody`. */
+  /** The parts of a multipart version; null for a single-part one. */
   readonly parts: readonly VersionPart[] | null;
   /** Set for a version with SSE-KMS or DSSE-KMS. */
   readonly kms?: {
-    /** The headers that ask for the KMS key of the copy. */
+    /** The request headers that select the copy's KMS key. */
     readonly headers: Readonly<Record<string, string>>;
     readonly dataKey: Pick<DataKey, 'etagKey' | 'md5Of'>;
   };
@@ -60,9 +53,8 @@ export interface VersionContent {
 }
 
 /**
- * How much an error concerns. `temporary`: try again, the version stays PENDING (R-10). `bucket`:
- * nothing can be copied until somebody mends the bucket or its target. `version`: only this version
- * cannot be copied.
+ * What a destination error affects. `temporary`: retry, the version stays PENDING (R-10). `bucket`:
+ * all copies, until an operator fixes the bucket or its target. `version`: only this version.
  */
 export type ErrorScope = 'temporary' | 'bucket' | 'version';
 

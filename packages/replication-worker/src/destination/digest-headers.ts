@@ -8,13 +8,13 @@ import type { VersionContent } from './destination';
 /** What the source has stored about the bytes of a version or of a part. */
 export interface Digests {
   readonly etag: string;
-  /** Set when another store has made the ETag. */
+  /** The ETag computed from the data. Set when `etag` was imported from another store. */
   readonly computedEtag?: string;
   readonly checksum: Pick<StoredChecksum, 'algorithm' | 'value'> | null;
 }
 
 /**
- * The digests of a body that was uploaded in one request. Its ETag tells its MD5.
+ * Builds the Content-MD5 (from the ETag) and checksum headers of a single-request body.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/checking-object-integrity.html
  */

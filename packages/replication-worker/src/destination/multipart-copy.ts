@@ -8,9 +8,9 @@ import type { CopiedPart, StoredPart } from './copied-parts';
 import { DestinationError } from './destination';
 import type { VersionContent } from './destination';
 import { digestHeaders, withCrc } from './digest-headers';
-import type { RemoteAnswer, RemoteBucket, RemoteCall } from './remote-bucket';
+import type { RemoteResponse, RemoteBucket, RemoteCall } from './remote-bucket';
 
-/** One connection rarely fills a long link. */
+/** Concurrent part uploads per version. One connection rarely saturates a high-latency link. */
 const PARTS_IN_FLIGHT_MAX = 4;
 
 /** A version that is sent in parts. */
@@ -25,7 +25,7 @@ export interface SentVersion {
   readonly isContinued: boolean;
 }
 
-/** An upload in the other store. */
+/** A multipart upload in progress at the destination. */
 interface Upload extends SentVersion {
   readonly bucket: RemoteBucket;
   /** The query parameter that names the upload. */
@@ -34,8 +34,8 @@ interface Upload extends SentVersion {
 }
 
 /**
- * Sends a version as a multipart upload. A destination that returns the upload of an earlier
- * attempt gets only the parts that it does not have. Returns the answer that completed the upload.
+ * Sends a version as a multipart upload. If the destination resumes an earlier upload, only the
+ * missing parts are sent. Returns the CompleteMultipartUpload response.
  *
  * @throws DestinationError
  */
@@ -43,7 +43,7 @@ export async function copyInParts(
   bucket: RemoteBucket,
   version: SentVersion,
   signal: AbortSignal,
-): Promise<RemoteAnswer> {
+): Promise<RemoteResponse> {
   const { head, content, partBytes, isContinued } = version;
   const { key, sizeBytes } = head;
   const parts = planParts(head, content, partBytes);
@@ -56,11 +56,11 @@ export async function copyInParts(
     const call = { method: 'POST', key, query, headers, body: completionOf(parts, etags) } as const;
     return await bucket.request('CompleteMultipartUpload', call, signal);
   } catch (error) {
-    // When the whole is damaged, nobody knows which part is wrong.
-    const isDamaged = error instanceof DestinationError && error.reason === 'BadDigest';
-    if (isDamaged || !isContinued) {
-      // The first error says more. An upload that stays costs only room.
-      await bucket.ask({ method: 'DELETE', key, query }, signal).catch(() => undefined);
+    // A full-object checksum mismatch does not identify the bad part, so start over.
+    const isCorrupt = error instanceof DestinationError && error.reason === 'BadDigest';
+    if (isCorrupt || !isContinued) {
+      // Ignore a failed abort: the first error says more, and a leftover upload only costs space.
+      await bucket.tryRequest({ method: 'DELETE', key, query }, signal).catch(() => undefined);
     }
     throw error;
   }
@@ -72,7 +72,7 @@ function headersOf({ head, headers }: SentVersion): SentVersion['headers'] {
   return { ...headers, 'x-amz-checksum-algorithm': algorithm, 'x-amz-checksum-type': type };
 }
 
-/** Returns the ETags. After a failure, the parts on their way still arrive, but no others begin. */
+/** Uploads the missing parts, and returns all ETags. After a failure, no new part starts. */
 async function sendParts(upload: Upload, parts: readonly CopiedPart[]): Promise<readonly string[]> {
   const stored = await listParts(upload);
   return mapLimited(parts, PARTS_IN_FLIGHT_MAX, async (part) => {
@@ -88,8 +88,8 @@ async function listParts(upload: Upload): Promise<ReadonlyMap<number, StoredPart
   for (let marker = 0; ;) {
     const query = `part-number-marker=${String(marker)}&${upload.query}`;
     const call = { method: 'GET', key: head.key, query } as const;
-    const answer = await bucket.request('ListParts', call, signal);
-    const { parts, isTruncated } = parseParts(answer.body.toString());
+    const response = await bucket.request('ListParts', call, signal);
+    const { parts, isTruncated } = parseParts(response.body.toString());
     for (const part of parts) stored.set(part.partNumber, part);
     marker = parts.at(-1)?.partNumber ?? 0;
     if (!isTruncated || marker === 0) return stored;
@@ -105,8 +105,8 @@ async function sendPart(upload: Upload, part: CopiedPart): Promise<string> {
 }
 
 /**
- * Where the source has no digest of a part, the destination computes the CRC of the whole version
- * from its parts, and compares it. Without such a CRC, each part needs its own (R-20).
+ * Builds a part's headers and body. Without a stored part digest, the destination verifies the
+ * version's full-object CRC. Without that either, each part gets its own CRC (R-20).
  */
 async function contentOf(
   { head, content, signal }: Upload,

@@ -26,7 +26,7 @@ import type { SentOperation } from './destination-failure';
 import { digestHeaders } from './digest-headers';
 import { copyInParts } from './multipart-copy';
 import { RemoteBucket, requireDone, VERSIONING } from './remote-bucket';
-import type { DestinationPlace, RemoteAnswer } from './remote-bucket';
+import type { DestinationAddress, RemoteResponse } from './remote-bucket';
 
 /** Metadata of a copy that names its source, because the copy gets an id of its own. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
@@ -34,12 +34,12 @@ const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
 const METADATA_BYTES_MAX = 2_048;
 /** With this user metadata, MinIO stores the files of an archive under their names instead. */
 const EXTRACT_METADATA = 'snowball-auto-extract';
-/** MinIO keeps the key `a/` under the name `a__XLDIR__`. */
+/** MinIO's suffix for folder objects: it stores the key `a/` as `a__XLDIR__`. */
 const FOLDER_SUFFIX = '__XLDIR__';
-/** Keys that change when they are cleaned like the path of a file. */
+/** Matches object keys that file path normalisation would change. */
 const UNCLEAN_PATH = /^\/|\/\/|\\|(^|\/)\.\.?(\/|$)/;
 const PAGE_VERSIONS = 1_000;
-/** A change asks this many versions of its key whether they are copies whose id was not noted. */
+/** Most destination versions that an attribute update inspects for unrecorded copies. */
 const UNKNOWN_COPIES_MAX = 8;
 
 /** A version in the other store, and the signal for requests about it. */
@@ -50,20 +50,19 @@ interface Copy {
 }
 
 /**
- * A bucket of any other S3 store. The S3 API does not let a client choose the id, the time, the
- * owner or the place of a version. So copies get their own, in the order in which they arrive, and
- * a version that is sent twice is there twice. The state of a version has the ids of its copies.
- * ACLs are not copied, because the accounts are others. Bytes, ETag, part boundaries, metadata and
- * tags are the same.
+ * A destination bucket in a generic S3 store. The S3 API does not let a client choose a version's
+ * id, time, owner or order. So copies are ordered by arrival, and a version sent twice exists
+ * twice. A version's replication state records its copies' ids. ACLs are not copied, because the
+ * accounts differ. Bytes, ETag, part boundaries, metadata and tags are preserved.
  */
 export class S3Destination implements Destination {
   readonly #bucket: RemoteBucket;
   readonly #name: string;
   readonly #clock: Clock;
 
-  constructor(place: DestinationPlace, context: NetworkContext) {
-    this.#bucket = new RemoteBucket(place, context);
-    this.#name = place.bucket;
+  constructor(address: DestinationAddress, context: NetworkContext) {
+    this.#bucket = new RemoteBucket(address, context);
+    this.#name = address.bucket;
     this.#clock = context.clock;
   }
 
@@ -72,7 +71,7 @@ export class S3Destination implements Destination {
     content: VersionContent,
     signal: AbortSignal,
   ): Promise<string> {
-    // The S3 API takes such a version only with its key (R-25).
+    // The S3 API accepts an SSE-C version only with the customer's key (R-25).
     if (content.ciphertext !== undefined)
       throw new DestinationError('version', 'DstCannotTakeSseC');
     const { key, sizeBytes, partsCount } = head;
@@ -100,15 +99,15 @@ export class S3Destination implements Destination {
   }
 
   async putMarker({ key }: VersionHead, signal: AbortSignal): Promise<void> {
-    // Without versioning there, the DELETE would destroy an object.
+    // If the destination is unversioned, the DELETE would destroy an object.
     await this.check(signal);
     await this.#requireOwnName(key, signal);
     await this.#bucket.request('DeleteObject', { method: 'DELETE', key }, signal);
   }
 
   /**
-   * Copies the tags and the lock to each copy of the version. Returns false when none of the copies
-   * with a known id is there, because `verify` finds no others.
+   * Copies the tags and lock to each copy of the version. Returns false when no copy with a
+   * recorded id exists, because replication verification finds no others.
    */
   async putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean> {
     const { key, retention } = head;
@@ -117,12 +116,12 @@ export class S3Destination implements Destination {
     for (const versionId of versionIds) {
       const copy = { key, versionId, signal };
       for (const [operation, subresource, text] of attributeDocuments(head)) {
-        const answer = await this.#putDocument(copy, subresource, text);
-        if (answer.code === 'NoSuchVersion') versionIds.delete(versionId);
-        else requireDone(operation, answer);
+        const response = await this.#putDocument(copy, subresource, text);
+        if (response.code === 'NoSuchVersion') versionIds.delete(versionId);
+        else requireDone(operation, response);
       }
     }
-    // Last, so that a refused retention does not keep a legal hold from the copies.
+    // Retention goes last, so that its rejection cannot keep a legal hold from the copies.
     if (retention !== undefined) {
       for (const versionId of versionIds) {
         const copy = { key, versionId, signal };
@@ -137,7 +136,7 @@ export class S3Destination implements Destination {
     return known.some((versionId) => versionIds.has(versionId));
   }
 
-  /** Delete markers have no metadata, so any of them counts as the copy of a marker. */
+  /** See `Destination.findOnTop`. Delete markers have no metadata, so any marker matches. */
   async findOnTop(
     heads: readonly VersionHead[],
     signal: AbortSignal,
@@ -162,14 +161,14 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * R-26: some stores take `/a` for `a`, so its copy would replace that of another key. The start
-   * of an upload changes no object, and its answer has the key as the store understands it.
+   * Throws if the store normalises `key`, say `/a` to `a`, which would overwrite another key's copy
+   * (R-26). Probes with CreateMultipartUpload, which changes no object and echoes the stored key.
    */
   async #requireOwnName(key: string, signal: AbortSignal, headers = {}): Promise<void> {
     const refusal = (): Error => new DestinationError('version', 'DstCannotTakeKey');
     if (key.endsWith(FOLDER_SUFFIX)) throw refusal();
     if (!UNCLEAN_PATH.test(key)) return;
-    // The answer must need no escapes, and slashes alone could mean the bucket.
+    // Avoid characters that XML escapes, and an all-slash key, which could address the bucket.
     const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
     const call = { method: 'POST', key: probed, query: 'uploads=', headers } as const;
     const { body } = await this.#bucket
@@ -182,12 +181,12 @@ export class S3Destination implements Destination {
       });
     const text = body.toString();
     const query = `uploadId=${encodeValue(textOf(text, 'UploadId'))}`;
-    await this.#bucket.ask({ method: 'DELETE', key: probed, query }, signal);
+    await this.#bucket.tryRequest({ method: 'DELETE', key: probed, query }, signal);
     if (textOf(text, 'Key') !== probed) throw refusal();
   }
 
   /**
-   * O-25: the copy gets the later date and the stricter mode of its retention and ours.
+   * Sets a copy's retention to the later date and stricter mode of its own and ours (O-25).
    *
    * @throws DestinationError when the copy stays less protected than its source
    */
@@ -195,34 +194,31 @@ export class S3Destination implements Destination {
     const nowMs = this.#clock.wallMs();
     // S3 refuses a retention that has ended.
     if (retainUntilMs(retention, nowMs) <= nowMs) return this.#releaseLate(copy, retention);
-    let answer = await this.#putDocument(copy, 'retention', retentionOf(retention, nowMs));
-    if (retention.eventHold !== undefined && UNKNOWN_ELEMENT.includes(answer.code)) {
+    let response = await this.#putDocument(copy, 'retention', retentionOf(retention, nowMs));
+    if (retention.eventHold !== undefined && UNKNOWN_ELEMENT.includes(response.code)) {
       return this.#putRetention(copy, {
         mode: retention.mode,
         untilMs: retainUntilMs(retention, nowMs),
       });
     }
-    if (isRefusal(answer)) {
+    if (isRefusal(response)) {
       const present = await this.#getRetention(copy);
       const isUnreleased = activeEventHold(present) && retention.eventHold?.isOn === false;
       if (isUnreleased !== true && coversRetention(present, retention)) return;
       const merged =
         mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
-      // S3 changes the mode only with a bypass. What we know of the copy cannot get weaker by it.
+      // S3 changes the mode only with a governance bypass. The merged retention is never weaker.
       const bypass = { 'x-amz-bypass-governance-retention': 'true' };
       if (present !== undefined) {
-        answer = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
+        response = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
       }
     }
-    if (isRefusal(answer)) throw new DestinationError('version', 'DstPutRetentionNotPermitted');
-    if (answer.code === 'NoSuchVersion') throw new DestinationError('temporary', answer.code);
-    requireDone('PutObjectRetention', answer);
+    if (isRefusal(response)) throw new DestinationError('version', 'DstPutRetentionNotPermitted');
+    if (response.code === 'NoSuchVersion') throw new DestinationError('temporary', response.code);
+    requireDone('PutObjectRetention', response);
   }
 
-  /**
-   * The period has ended here before the release reached the copy, which would stay on hold for
-   * good.
-   */
+  /** Releases a copy's event hold after the source's retention has ended, or it would stay on. */
   async #releaseLate(copy: Copy, { eventHold }: Retention): Promise<void> {
     if (eventHold === undefined || activeEventHold(await this.#getRetention(copy)) === undefined)
       return;
@@ -230,12 +226,12 @@ export class S3Destination implements Destination {
     requireDone('PutObjectRetention', await this.#putDocument(copy, 'retention', release));
   }
 
-  /** Undefined when the copy has none, or the store does not tell. */
+  /** Reads a copy's retention. Undefined when it has none, or the store denies the read. */
   async #getRetention({ key, versionId, signal }: Copy): Promise<Retention | undefined> {
     const query = `retention=&versionId=${encodeValue(versionId)}`;
-    const answer = await this.#bucket.ask({ method: 'GET', key, query }, signal);
-    if (isRefusal(answer) || answer.status === 404) return undefined;
-    const text = requireDone('GetObject', answer).body.toString();
+    const response = await this.#bucket.tryRequest({ method: 'GET', key, query }, signal);
+    if (isRefusal(response) || response.status === 404) return undefined;
+    const text = requireDone('GetObject', response).body.toString();
     const mode = RETENTION_MODES.find((each) => each === textOf(text, 'Mode'));
     const untilMs = Date.parse(textOf(text, 'RetainUntilDate'));
     return mode === undefined || Number.isNaN(untilMs)
@@ -248,29 +244,29 @@ export class S3Destination implements Destination {
     subresource: string,
     text: string,
     more: Readonly<Record<string, string>> = {},
-  ): Promise<RemoteAnswer> {
+  ): Promise<RemoteResponse> {
     const body = Buffer.from(text);
     const headers = { ...more, 'content-md5': createHash('md5').update(body).digest('base64') };
     const query = `${subresource}=&versionId=${encodeValue(versionId)}`;
-    return this.#bucket.ask({ method: 'PUT', key, query, headers, body }, signal);
+    return this.#bucket.tryRequest({ method: 'PUT', key, query, headers, body }, signal);
   }
 
-  /** MinIO keeps one version of a key that ends in a slash, also in a bucket with versioning. */
-  async #idIn({ headers }: RemoteAnswer, signal: AbortSignal): Promise<string> {
+  /** Returns a new copy's version id. MinIO gives `null` for `key/`, even with versioning. */
+  async #idIn({ headers }: RemoteResponse, signal: AbortSignal): Promise<string> {
     const versionId = headers['x-amz-version-id'] ?? 'null';
     if (versionId === 'null') await this.check(signal);
     if (!isName(versionId)) throw unversioned();
     return versionId;
   }
 
-  /** The id `null` can pass to the copy of another version. */
+  /** The recorded version ids of a version's copies, except `null`, which another may reuse. */
   #idsOf({ replication }: VersionHead): readonly string[] {
     return (lookUp(replication, this.#name)?.copyIds ?? []).filter((id) => id !== 'null');
   }
 
   /**
-   * Returns the ids of the copies of this version that are there. An id is unknown when the answer
-   * to its copy was lost. The number of requests does not depend on the number of versions.
+   * Returns the ids of a version's existing copies. An id is `unknown` when the response to its PUT
+   * was lost. The number of requests does not depend on the number of versions.
    */
   async #findCopies(
     head: VersionHead,
@@ -293,7 +289,7 @@ export class S3Destination implements Destination {
     return { known, unknown };
   }
 
-  /** The versions of a key come before those of longer keys. */
+  /** Lists up to `limit` newest versions of a key. A prefix listing returns the exact key first. */
   async #newestOf(key: string, limit: number, signal: AbortSignal): Promise<ListedVersion[]> {
     const query = encodeQuery(
       listQuery({ operation: 'ListObjectVersions', prefix: key, limit }, null),
@@ -308,7 +304,7 @@ export class S3Destination implements Destination {
     }
   }
 
-  /** Returns the version that this one names as its source. Several can have the same bytes. */
+  /** Returns which of `heads` a destination version's metadata names as its source, if any. */
   async #sourceAmong(
     heads: readonly VersionHead[],
     { key, versionId, isDeleteMarker, sizeBytes, etag }: ListedVersion,
@@ -318,24 +314,24 @@ export class S3Destination implements Destination {
     if (isDeleteMarker || alike.length === 0) return undefined;
     const headers = await this.#headersOf({ key, versionId, signal });
     const head = alike.find((each) => sourceOf(each) === headers?.[SOURCE_HEADER]);
-    // A client there can write other bytes with the same metadata. But with a KMS key, each store
-    // makes its own ETag (E-5).
+    // Compare ETags too, as a client could write other bytes with the same metadata. But with a KMS
+    // key, each store computes its own ETag (E-5).
     const hasOwnEtag =
       usesKms(head?.encryption?.mode) ||
       String(headers?.['x-amz-server-side-encryption']).startsWith('aws:kms');
     return hasOwnEtag || (head?.computedEtag ?? head?.etag) === etag ? head : undefined;
   }
 
-  async #headersOf({ key, versionId, signal }: Copy): Promise<RemoteAnswer['headers'] | null> {
+  async #headersOf({ key, versionId, signal }: Copy): Promise<RemoteResponse['headers'] | null> {
     const query = `versionId=${encodeValue(versionId)}`;
-    const answer = await this.#bucket.ask({ method: 'HEAD', key, query }, signal);
-    // It is gone, its id is that of another store, or somebody has written it there with SSE-C.
-    if (answer.status === 404 || answer.status === 400) return null;
-    return requireDone('GetObject', answer).headers;
+    const response = await this.#bucket.tryRequest({ method: 'HEAD', key, query }, signal);
+    // The copy is deleted, its id is from another store, or someone wrote it with SSE-C.
+    if (response.status === 404 || response.status === 400) return null;
+    return requireDone('GetObject', response).headers;
   }
 }
 
-function isRefusal({ status, code }: RemoteAnswer): boolean {
+function isRefusal({ status, code }: RemoteResponse): boolean {
   return code === 'ObjectLocked' || (status === 403 && code === 'AccessDenied');
 }
 
@@ -348,22 +344,22 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
   return {
     ...headers,
     ...(Object.fromEntries(metadata) as Record<string, string>),
-    // Not form encoding: Ceph RGW keeps a `+` as it is.
+    // Use percent encoding, because Ceph RGW does not decode `+` as a space.
     ...(Object.keys(tags).length > 0 && { 'x-amz-tagging': encodeQuery(tags) }),
     ...(storageClass === 'STANDARD' ? {} : { 'x-amz-storage-class': storageClass }),
-    ...(hasRoomForSource(head) && { [SOURCE_HEADER]: sourceOf(head) }),
+    ...(fitsSourceHeader(head) && { [SOURCE_HEADER]: sourceOf(head) }),
   };
 }
 
-/** Some stores count the prefix of each name too. */
-function hasRoomForSource(head: VersionHead): boolean {
+/** True if `SOURCE_HEADER` fits the user metadata limit. Some stores count name prefixes too. */
+function fitsSourceHeader(head: VersionHead): boolean {
   const texts = Object.entries(head.userMetadata).map(
     ([name, value]) => `x-amz-meta-${name}${value}`,
   );
   return [...texts, SOURCE_HEADER, sourceOf(head)].join('').length <= METADATA_BYTES_MAX;
 }
 
-/** What a store without event holds may answer. */
+/** Error codes with which a store may reject an EventHold element that it does not support. */
 const UNKNOWN_ELEMENT: readonly unknown[] = ['MalformedXML', 'NotImplemented'];
 
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {
@@ -383,15 +379,15 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
 }
 
 /**
- * The legal hold of a copy. O-34: it also stands in for an event hold, because a store may ignore
- * that without a word, and the date of the copy would then pass while its source is on hold.
+ * The legal hold status for a copy. It also substitutes for an event hold (O-34), which a store may
+ * silently ignore: the copy's retention would then expire while its source is on hold.
  */
 function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   if (isHeld(lock) || activeEventHold(lock.retention) !== undefined) return 'ON';
   return lock.legalHold === undefined ? undefined : 'OFF';
 }
 
-/** After the release of an event hold, the legal hold stays until the copy has its new date. */
+/** True if a released event hold's substitute legal hold must go, once the new date is set. */
 function endsStandIn(lock: VersionLock): boolean {
   return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
 }
@@ -400,10 +396,7 @@ function legalHoldOf(status: 'ON' | 'OFF'): string {
   return `<LegalHold><Status>${status}</Status></LegalHold>`;
 }
 
-/**
- * It always has a date, so that a store without event holds protects the copy for one period at
- * least.
- */
+/** Builds a Retention document. It always has a date, for stores without event holds. */
 function retentionOf(retention: Retention, nowMs: number): string {
   const { mode, eventHold: hold } = retention;
   const date = new Date(retainUntilMs(retention, nowMs)).toISOString();
@@ -423,7 +416,7 @@ function* attributeDocuments(
   yield ['PutObjectTagging', 'tagging', taggingOf(head.tags)];
 }
 
-/** The id `null` can pass to another version. */
+/** A unique name for a source version. The id `null` is reusable, so it gets the sequence. */
 function sourceOf({ versionId, sequence }: VersionHead): string {
   return versionId === 'null' ? `null-${String(sequence)}` : versionId;
 }

@@ -17,7 +17,7 @@ import { systemClock, systemNetwork } from '@azimuth/common';
 import { refusalOf } from '../../../gateway/test/support/cluster-gateway';
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
 import type { Destination } from '../../src/destination/destination';
-import type { DestinationPlace } from '../../src/destination/remote-bucket';
+import type { DestinationAddress } from '../../src/destination/remote-bucket';
 import { S3Destination } from '../../src/destination/s3-destination';
 import { BUCKET, customerKey, Region } from './region';
 
@@ -27,17 +27,17 @@ const AT = { Bucket: BUCKET, Key: 'é/k', ...customerKey(1) };
 const { signal } = new AbortController();
 let one: Region;
 let two: Region;
-let place: DestinationPlace;
+let address: DestinationAddress;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
-  place = await two.target('azimuth');
+  address = await two.target('azimuth');
 });
 afterEach(() => Promise.all([one.close(), two.close()]));
 
 async function copy(
   destination: Destination = new AzimuthDestination(
-    place,
+    address,
     { network: systemNetwork, clock: systemClock },
     SIZES,
   ),
@@ -59,7 +59,7 @@ async function setPolicy({ s3 }: Region, statement: object): Promise<void> {
   await s3.send(new PutBucketPolicyCommand({ Bucket: BUCKET, Policy }));
 }
 
-/** A form has two streams, and the first one ends within a package. */
+/** Uploads by POST form, which yields two encrypted streams, the first ending mid-package. */
 async function post(sizeBytes: number): Promise<void> {
   const prefix = 'x-amz-server-side-encryption-customer-';
   await one.s3.send(new DeletePublicAccessBlockCommand({ Bucket: BUCKET }));
@@ -107,13 +107,13 @@ async function upload(
 
 /** All that a client with the key sees. */
 async function read({ s3 }: Region, more: Partial<GetObjectRequest> = {}): Promise<object> {
-  const { Body, ...answer } = await s3.send(
+  const { Body, ...response } = await s3.send(
     new GetObjectCommand({ ...AT, ChecksumMode: 'ENABLED', ...more }),
   );
   const sha256 = createHash('sha256')
     .update(await Body!.transformToByteArray())
     .digest('hex');
-  return { ...answer, sha256, $metadata: null, ReplicationStatus: null };
+  return { ...response, sha256, $metadata: null, ReplicationStatus: null };
 }
 
 describe('R-25: a version with SSE-C', () => {
@@ -161,14 +161,14 @@ describe('R-25: a version with SSE-C', () => {
   it.each<[string, () => Promise<unknown>]>([
     [
       'DstCannotTakeSseC',
-      () => copy(new S3Destination(place, { network: systemNetwork, clock: systemClock })),
+      () => copy(new S3Destination(address, { network: systemNetwork, clock: systemClock })),
     ],
     [
       'DstNeedsHttps',
       () =>
         copy(
           new AzimuthDestination(
-            { ...place, target: { ...place.target, endpoint: 'http://s3.example' } },
+            { ...address, target: { ...address.target, endpoint: 'http://s3.example' } },
             { network: systemNetwork, clock: systemClock },
           ),
         ),

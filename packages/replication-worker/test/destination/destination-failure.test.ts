@@ -3,9 +3,9 @@ import { StoreError, systemClock, systemNetwork } from '@azimuth/common';
 
 import { allow } from '../../../gateway/test/support/cluster-gateway';
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
-import { failureOfAnswer, failureOfTransfer } from '../../src/destination/destination-failure';
+import { failureOfResponse, failureOfTransfer } from '../../src/destination/destination-failure';
 import type { SentOperation } from '../../src/destination/destination-failure';
-import type { DestinationPlace } from '../../src/destination/remote-bucket';
+import type { DestinationAddress } from '../../src/destination/remote-bucket';
 import { BUCKET, Region } from './region';
 
 const { signal } = new AbortController();
@@ -31,7 +31,7 @@ describe('R-10: a cause that passes by itself keeps a version PENDING', () => {
     ['CreateMultipartUpload', 403, 'AccessDenied', 'bucket', 'DstMultipartInitNotPermitted'],
     ['PutObject', 400, 'MetadataTooLarge', 'version', 'SrcObjectNotEligible'],
   ])('%s refused with %i %s is %s %s', (operation, status, code, scope, reason) => {
-    expect(failureOfAnswer(operation, { status, code })).toMatchObject({ scope, reason });
+    expect(failureOfResponse(operation, { status, code })).toMatchObject({ scope, reason });
   });
 
   it('a lost connection and unreadable bytes are temporary', () => {
@@ -51,8 +51,8 @@ describe('the check of a destination', () => {
 
   afterEach(() => two.close());
 
-  async function check(place: DestinationPlace): Promise<unknown> {
-    const destination = new AzimuthDestination(place, {
+  async function check(address: DestinationAddress): Promise<unknown> {
+    const destination = new AzimuthDestination(address, {
       network: systemNetwork,
       clock: systemClock,
     });
@@ -67,19 +67,19 @@ describe('the check of a destination', () => {
   }
 
   it('finds what is wrong, and writes nothing', async () => {
-    const place = await two.target('azimuth');
-    expect(await check(place)).toBeNull();
-    expect(await check({ ...place, secretKey: 'wrong' })).toMatchObject({
+    const address = await two.target('azimuth');
+    expect(await check(address)).toBeNull();
+    expect(await check({ ...address, secretKey: 'wrong' })).toMatchObject({
       scope: 'bucket',
       reason: 'AssumeRoleNotPermitted',
     });
-    const unreachable = { ...place.target, endpoint: 'http://127.0.0.1:1' };
-    expect(await check({ ...place, target: unreachable })).toMatchObject({ scope: 'temporary' });
+    const unreachable = { ...address.target, endpoint: 'http://127.0.0.1:1' };
+    expect(await check({ ...address, target: unreachable })).toMatchObject({ scope: 'temporary' });
 
     await two.setVersioning('Suspended');
-    expect(await check(place)).toMatchObject({ scope: 'bucket', reason: 'DstBucketUnversioned' });
+    expect(await check(address)).toMatchObject({ scope: 'bucket', reason: 'DstBucketUnversioned' });
     await two.s3.send(new DeleteBucketCommand({ Bucket: BUCKET }));
-    expect(await check(place)).toMatchObject({ scope: 'bucket', reason: 'DstBucketNotFound' });
+    expect(await check(address)).toMatchObject({ scope: 'bucket', reason: 'DstBucketNotFound' });
   });
 
   it.each([

@@ -2,20 +2,20 @@ import { PutBucketEncryptionCommand, PutObjectCommand } from '@aws-sdk/client-s3
 import { systemClock, systemNetwork } from '@azimuth/common';
 
 import { AzimuthDestination } from '../../src/destination/azimuth-destination';
-import type { DestinationPlace } from '../../src/destination/remote-bucket';
+import type { DestinationAddress } from '../../src/destination/remote-bucket';
 import { BUCKET, expectCopy, Region } from './region';
 import type { StoredVersion } from './region';
 
 const { signal } = new AbortController();
 let one: Region;
 let two: Region;
-let place: DestinationPlace;
+let address: DestinationAddress;
 let mayDecrypt: boolean;
 
 beforeEach(async () => {
   [one, two] = [await Region.start(), await Region.start()];
   mayDecrypt = true;
-  place = await two.target('azimuth');
+  address = await two.target('azimuth');
   const Rules = [{ ApplyServerSideEncryptionByDefault: { SSEAlgorithm: 'aws:kms' as const } }];
   await one.s3.send(
     new PutBucketEncryptionCommand({
@@ -30,11 +30,11 @@ afterEach(() => Promise.all([one.close(), two.close()]));
 async function copy(
   { head, body }: StoredVersion,
   kmsKeyId: string | undefined,
-  endpoint = place.target.endpoint,
+  endpoint = address.target.endpoint,
 ): Promise<void> {
   const content = await one.openContent({ head, body }, kmsKeyId, mayDecrypt);
   const destination = new AzimuthDestination(
-    { ...place, target: { ...place.target, endpoint } },
+    { ...address, target: { ...address.target, endpoint } },
     { network: systemNetwork, clock: systemClock },
   );
   await destination.putVersion(head, content, signal).finally(() => destination.close());

@@ -22,15 +22,15 @@ const HELD: Retention = {
 
 /** The lock of the only copy. */
 let copy: { legalHold: string; untilMs: number };
-let answerTo: (retention: string) => readonly [status: number, code: string];
+let responseTo: (retention: string) => readonly [status: number, code: string];
 let destination: Destination;
 
-/** Has Object Lock, but no event holds. */
+/** A fake S3 store that supports Object Lock, but not event holds. */
 const store = createServer((request, response) => {
   void text(request).then((body) => {
     const { method, url = '', headers } = request;
     const isRetention = method === 'PUT' && url.includes('retention');
-    const [status, code] = isRetention ? answerTo(body) : [200, ''];
+    const [status, code] = isRetention ? responseTo(body) : [200, ''];
     if (isRetention && status === 200) copy.untilMs = Date.parse(textOf(body, 'RetainUntilDate'));
     else if (url.includes('legal-hold')) copy.legalHold = textOf(body, 'Status');
     else if (method === 'PUT' && !url.includes('?')) {
@@ -69,8 +69,8 @@ function headOf(lock: VersionLock): VersionHead {
   const version = { key: 'k', versionId: 'v', sizeBytes: 0, partsCount: 0, checksum: null };
   const replication = { photos: { rule: 'r', status: 'PENDING', copyIds: ['1'] } } as const;
   const etag = 'd41d8cd98f00b204e9800998ecf8427e';
-  const place = { sequence: 1, isDeleteMarker: false, lastModifiedMs: 0 };
-  return { ...plainAttributes('me'), ...version, ...place, etag, replication, ...lock };
+  const order = { sequence: 1, isDeleteMarker: false, lastModifiedMs: 0 };
+  return { ...plainAttributes('me'), ...version, ...order, etag, replication, ...lock };
 }
 
 const put = (lock: VersionLock) => destination.putVersion(headOf(lock), EMPTY, signal);
@@ -81,9 +81,9 @@ describe.each([
   [200, ''],
   [400, 'MalformedXML'],
   [501, 'NotImplemented'],
-])('O-34: in a store that answers an event hold with %d %s', (status, code) => {
+])('O-34: in a store that responds to an event hold with %d %s', (status, code) => {
   beforeEach(() => {
-    answerTo = (retention) => (retention.includes('EventHold') ? [status, code] : [200, '']);
+    responseTo = (retention) => (retention.includes('EventHold') ? [status, code] : [200, '']);
   });
 
   it('a copy is on hold as long as its source, and then until the same date', async () => {
@@ -105,10 +105,10 @@ describe.each([
 
 it('O-34: a release ends no legal hold of the source, and none before the copy has its date', async () => {
   await put({ retention: HELD });
-  answerTo = () => [200, ''];
+  responseTo = () => [200, ''];
   await change({ retention: released(), legalHold: { here: 1 } });
   expect(copy.legalHold).toBe('ON');
-  answerTo = () => [403, 'AccessDenied'];
+  responseTo = () => [403, 'AccessDenied'];
   await expect(change({ retention: released(), legalHold: { here: 2 } })).rejects.toThrow(
     'DstPutRetentionNotPermitted',
   );

@@ -99,9 +99,9 @@ describe('copies of large versions', () => {
     await expectCopy([one, two], changed);
   });
 
-  it('damaged parts are refused at the end, and sent again', async () => {
+  it('corrupt parts are refused at the end, and sent again', async () => {
     const version = await putWhole('CRC32');
-    const damaged: VersionContent = {
+    const corrupt: VersionContent = {
       parts: null,
       read: (from, to) => ({
         readInto: async (sink) => {
@@ -109,7 +109,7 @@ describe('copies of large versions', () => {
         },
       }),
     };
-    const copy = destination.putVersion(version.head, damaged, signal);
+    const copy = destination.putVersion(version.head, corrupt, signal);
     await expect(copy).rejects.toMatchObject({ scope: 'temporary', reason: 'BadDigest' });
     expect(await two.find(Key)).toBeNull();
     await destination.putVersion(version.head, one.contentOf(version), signal);

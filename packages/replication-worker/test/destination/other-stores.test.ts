@@ -43,8 +43,8 @@ function open(kind: 'azimuth' | 's3'): void {
   [writes, status, refusesUploads, own] = [[], 200, false, {}];
   const endpoint = `http://127.0.0.1:${(store.address() as AddressInfo).port}`;
   const target = { endpoint, region: 'there', kind, accessKey: 'a', sealedSecretKey: '' };
-  const place = { bucket: 'photos', target, secretKey: 's', region: 'here' };
-  destination = openDestination(place, { network: systemNetwork, clock: systemClock });
+  const address = { bucket: 'photos', target, secretKey: 's', region: 'here' };
+  destination = openDestination(address, { network: systemNetwork, clock: systemClock });
 }
 
 function headOf(key: string, userMetadata = {}): VersionHead {

@@ -24,7 +24,7 @@ import {
   ClusterGateway,
 } from '../../../gateway/test/support/cluster-gateway';
 import type { VersionContent } from '../../src/destination/destination';
-import type { DestinationPlace } from '../../src/destination/remote-bucket';
+import type { DestinationAddress } from '../../src/destination/remote-bucket';
 import { openContent } from '../../src/version-content';
 
 export const BUCKET = 'photos';
@@ -121,7 +121,7 @@ export class Region {
   }
 
   /** Creates the replication user, and returns what another region needs to send copies. */
-  async target(kind: 'azimuth' | 's3', policy = allow(ACTIONS[kind])): Promise<DestinationPlace> {
+  async target(kind: 'azimuth' | 's3', policy = allow(ACTIONS[kind])): Promise<DestinationAddress> {
     const iam = this.gateway.iam();
     const UserName = SENDER;
     await iam.send(new CreateUserCommand({ UserName, Path: '/replication/' }));
@@ -174,7 +174,7 @@ export class Region {
     return required(await this.find(key, versionId), 'version');
   }
 
-  /** The content as a worker opens it. */
+  /** Opens a version's content as a replication worker does. */
   async openContent(
     { head, body }: StoredVersion,
     kmsKeyId?: string,
@@ -239,7 +239,7 @@ export async function expectCopy(
   const encryption = head.encryption && expect.objectContaining({ mode: head.encryption.mode });
   expect(copied.head).toEqual({ ...head, replica, encryption, uploadId: undefined });
   if (body === null) return;
-  // Without a checksum of the whole version, nobody is told those of its parts.
+  // Without a version checksum, the part checksums are not exposed.
   const unseen = head.checksum === null ? { checksum: null } : {};
   const parts = body.parts?.map((part) => ({ ...part, ...unseen })) ?? null;
   expect(copied.body?.parts).toEqual(parts);

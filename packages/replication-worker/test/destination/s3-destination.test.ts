@@ -60,8 +60,8 @@ async function tagsOf(VersionId: string): Promise<readonly (string | undefined)[
 
 /** What a client sees, without the fields that are the other store's own. */
 async function seen(region: Region): Promise<Partial<HeadObjectCommandOutput>> {
-  const answer = await region.s3.send(new HeadObjectCommand({ Bucket: BUCKET, Key }));
-  const { ETag, ContentLength, ContentType, CacheControl, Metadata } = answer;
+  const response = await region.s3.send(new HeadObjectCommand({ Bucket: BUCKET, Key }));
+  const { ETag, ContentLength, ContentType, CacheControl, Metadata } = response;
   return { ETag, ContentLength, ContentType, CacheControl, Metadata };
 }
 

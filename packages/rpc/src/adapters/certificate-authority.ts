@@ -8,14 +8,14 @@ import type { TlsMaterial } from '../identity';
 import { AUTHORITY_LIFETIME_MS, CERTIFICATE_LIFETIME_MS } from '../limits';
 import type { AuthorityMaterial, CertificateRequest } from '../transport';
 
-/** Nodes must connect although the issuer's clock was ahead, or their own is behind. */
+/** `notBefore` of cluster certificates: 1970, so that clock skew cannot prevent connections. */
 const VALID_SINCE = new Date(0);
 /** Certificates for browsers are backdated only this much: Apple limits their validity period. */
 const CLOCK_SKEW_MS = 3_600_000;
 const KEY_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256' };
 const SIGNING_ALGORITHM = { name: 'ECDSA', hash: 'SHA-256' };
 
-/** Loads the library only when it is needed. No running role needs it. */
+/** Loads the X.509 library lazily, because no running role needs it. */
 async function loadX509(): Promise<typeof X509> {
   // The library's container (tsyringe) needs this polyfill first.
   await import('reflect-metadata');
@@ -45,7 +45,7 @@ export async function createAuthority(clusterId: string, clock: Clock): Promise<
 export async function deriveAuthority(seed: Buffer, clock: Clock): Promise<AuthorityMaterial> {
   const curve = createECDH('prime256v1');
   curve.setPrivateKey(seed);
-  // SEC 1, 2.3.3: the byte 4, then both coordinates.
+  // An uncompressed EC point (SEC 1, 2.3.3): the byte 4, then both coordinates.
   const point = curve.getPublicKey();
   const jwk = {
     kty: 'EC',

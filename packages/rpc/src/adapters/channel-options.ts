@@ -26,7 +26,7 @@ export const SERVER_CHANNEL_OPTIONS: ChannelOptions = {
 
 export const CLIENT_CHANNEL_OPTIONS: ChannelOptions = {
   ...SHARED_CHANNEL_OPTIONS,
-  // This option exists only on clients.
+  // grpc-js offers the receive window as an option only on clients.
   'grpc-node.flow_control_window': RECEIVE_WINDOW_BYTES,
   // Even without retries, grpc-js keeps the messages of a call until its first response, which a
   // Raft stream never gets. Each one keeps a slab of Node's buffer pool alive.

@@ -33,7 +33,7 @@ type ConnectorArguments = Parameters<ChannelCredentials['_createSecureConnector'
  * Adds a timeout for the TLS handshake, which grpc-js does not have. A frozen process still accepts
  * TCP connections through its kernel, so the handshake would wait until the process continues.
  */
-class ImpatientCredentials extends ChannelCredentials {
+class HandshakeTimeoutCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
   readonly #timer: HandshakeTimer;
 
@@ -77,7 +77,7 @@ export function clientCredentials(
   const inner = ChannelCredentials.createFromSecureContext(secureContextOf(tls), {
     checkServerIdentity: (_host, certificate) => checkPeer(certificate),
   });
-  return new ImpatientCredentials(inner, timer);
+  return new HandshakeTimeoutCredentials(inner, timer);
 }
 
 /** Requires a client certificate from the private CA and at least TLS 1.3. */

@@ -23,7 +23,7 @@ export function fetchCertificate(address: Address, tls: TlsMaterial): Promise<Ce
       socket.destroy();
       reject(new StoreError(code, isFrozen ? { reason, isFrozen } : { reason }));
     };
-    socket.once('timeout', () => fail('UNAVAILABLE', 'no answer', !socket.connecting));
+    socket.once('timeout', () => fail('UNAVAILABLE', 'no response', !socket.connecting));
     socket.on('error', (error: Error) => {
       const isRefused = (socket.authorizationError as Error | null) !== null;
       fail(isRefused ? 'UNAUTHENTICATED' : 'UNAVAILABLE', error.message);

@@ -63,7 +63,7 @@ export class GrpcChannel implements Channel {
     call.startRead();
     return {
       write: (message, onWritten) => {
-        // The status of the call reports a failed write.
+        // Ignore a write error here: the call's final status reports it.
         const callback = (error?: Error | null): void => {
           if (error == null) onWritten?.();
         };

@@ -48,7 +48,7 @@ export async function listen(
       serve(call, handler);
       return;
     }
-    // The peer must reconnect to reach the next server on this port. Node is still reading now.
+    // Drop the connection so that the peer reaches our successor. Deferred: Node is still reading.
     setImmediate(() => session?.destroy());
     end(call, { code: STATUS.UNAVAILABLE, details: 'the server is closed' });
   };
@@ -66,8 +66,8 @@ export async function listen(
     port,
     close: () => {
       closing ??= new Promise((resolve) => {
-        // Long-lived streams never end by themselves, and without channelz `forceShutdown` of
-        // grpc-js knows no connection to end. One to a frozen peer may keep its socket even so.
+        // Destroy the sessions after a grace period: long-lived streams never end, and without
+        // channelz `forceShutdown` closes none. Resolve anyway, as a frozen peer's may stay open.
         const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
           for (const session of sessions) session.destroy();
           resolve();

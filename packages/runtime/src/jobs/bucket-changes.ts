@@ -8,9 +8,9 @@ export class BucketChanges {
   #version: number | null = null;
 
   /**
-   * The buckets that have changed since the last call, by name; null for one that is gone.
+   * Returns the buckets changed since the last call, by name; null for a deleted one.
    *
-   * @param known the names that the caller remembers, for the case that the view has lost track
+   * @param known the caller's cached names, to detect deletions if the view has no change history
    */
   take(view: BucketView, known: Iterable<string>): ReadonlyMap<string, BucketRecord | null> {
     const names = this.#version === null ? null : view.changedBuckets(this.#version);

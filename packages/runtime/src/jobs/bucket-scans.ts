@@ -7,25 +7,24 @@ import type { BucketScan, ScanPurpose, ScanResult } from '@azimuth/records';
 import type { Partition } from './job';
 
 const SCANS_OF_ACCOUNT_MAX = 100;
-/** After this time, a scan stores its progress and the next one gets its turn. */
-const TURN_MS = 10_000;
+/** A bucket scan's time slice. Afterwards it checkpoints and yields to the next scan. */
+const TIME_SLICE_MS = 10_000;
 const NO_VERSIONS: VersionPage = { versions: [], isKeyComplete: true };
 
 interface ScanContext {
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
   readonly clock: Clock;
-  /** Leaves most of the time to clients. */
+  /** Throttles the scan, to leave most capacity to clients. */
   readonly throttle: Throttle;
   readonly signal: AbortSignal;
 }
 
-/** Work on all versions of a bucket, with a cursor in the root group. */
+/** A job that visits all versions of a bucket, with its cursor in the root Raft group. */
 export interface ScanJob<Purpose extends ScanPurpose, Context> {
   /**
-   * Handles some versions. Takes the result for all versions before them, which is null the first
-   * time, and returns the new one. Its effects must be repeatable, because the next owner repeats
-   * the last turn of one that died.
+   * Folds a page of versions into the result so far, which is null at first. Its effects must be
+   * idempotent, because the next owner repeats the last time slice after a crash.
    */
   add(
     result: ScanResult<Purpose> | null,
@@ -33,18 +32,18 @@ export interface ScanJob<Purpose extends ScanPurpose, Context> {
     context: Context,
     scan: BucketScan<Purpose>,
   ): ScanResult<Purpose> | Promise<ScanResult<Purpose>>;
-  /** False while the scan must wait for others. */
-  mayGoOn?(context: Context, scan: BucketScan<Purpose>): Promise<boolean>;
+  /** Returns false while the scan must pause. Checked between keys. */
+  mayContinue?(context: Context, scan: BucketScan<Purpose>): Promise<boolean>;
 }
 
-/** Lists one turn for each running scan that has a job. */
+/** Returns a partition that runs one time slice for each running scan with an entry in `jobs`. */
 export function runningScans<Context extends ScanContext>(
   context: Context,
   jobs: { readonly [Purpose in ScanPurpose]?: ScanJob<Purpose, Context> },
 ): Promise<readonly Partition[]> {
   return scanPartitions(context, Object.keys(jobs) as ScanPurpose[], (scan, signal) => {
     const job: ScanJob<ScanPurpose, Context> = required(jobs[scan.purpose], 'job');
-    return takeTurn({ ...context, signal }, scan, job);
+    return runTimeSlice({ ...context, signal }, scan, job);
   });
 }
 
@@ -52,7 +51,7 @@ export function runningScans<Context extends ScanContext>(
 export async function scanPartitions<Purpose extends ScanPurpose>(
   context: Pick<ScanContext, 'metadata' | 'view' | 'signal'>,
   purposes: readonly Purpose[],
-  goOn: (scan: BucketScan<Purpose>, signal: AbortSignal) => Promise<void>,
+  resume: (scan: BucketScan<Purpose>, signal: AbortSignal) => Promise<void>,
 ): Promise<readonly Partition[]> {
   const { metadata, view } = context;
   const query = { limit: SCANS_OF_ACCOUNT_MAX, purposes };
@@ -61,10 +60,10 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
     id: `${bucketId}/${purpose}`,
     account: view.knownBucket(bucket)?.owner ?? '',
     async run(signal) {
-      // The last turn may have ended since the list was made.
+      // Reread the scan: its previous time slice may have ended since the listing.
       const scan = await findScan(metadata, { bucketId, purpose }, { signal });
       if (scan?.finishedMs !== null) return;
-      await goOn(scan, signal).catch((error: unknown) => {
+      await resume(scan, signal).catch((error: unknown) => {
         // The bucket was deleted, and the scan with it.
         if (!hasCode(error, 'NOT_FOUND')) throw error;
       });
@@ -73,21 +72,22 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
 }
 
 /**
- * Continues a scan until it ends or its time is over. The progress is stored only at the end of the
- * turn, and only between two keys. So when a process dies, the versions of its last turn are not in
- * the result, and the next owner adds them once. For their order, see `scanVersions`.
+ * Runs a scan for one time slice. It checkpoints only at the end, and only between two keys. So
+ * after a crash, the versions of the last slice are not in the result, and the next owner adds them
+ * once. For their order, see `scanVersions`.
  */
-export async function takeTurn<Purpose extends ScanPurpose, Context extends ScanContext>(
+export async function runTimeSlice<Purpose extends ScanPurpose, Context extends ScanContext>(
   context: Context,
   scan: BucketScan<Purpose>,
   job: ScanJob<Purpose, Context>,
 ): Promise<void> {
   const { clock, metadata, view, throttle, signal } = context;
   const { bucketId, purpose, revision } = scan;
-  const mayGoOn = async (): Promise<boolean> => (await job.mayGoOn?.(context, scan)) ?? true;
-  if (!(await mayGoOn())) return;
+  const mayContinue = async (): Promise<boolean> =>
+    (await job.mayContinue?.(context, scan)) ?? true;
+  if (!(await mayContinue())) return;
   const indexGroups = indexGroupsOf(view.map());
-  const endMs = clock.monotonicMs() + TURN_MS;
+  const endMs = clock.monotonicMs() + TIME_SLICE_MS;
   let { afterKey, result } = scan;
   let isFinished = true;
   const pages = scanVersions({ indexGroups, bucketId, afterKey }, (group, query) =>
@@ -96,7 +96,7 @@ export async function takeTurn<Purpose extends ScanPurpose, Context extends Scan
   for await (const page of pages) {
     result = await job.add(result, page, context, scan);
     afterKey = page.versions.at(-1)?.key ?? afterKey;
-    if (!page.isKeyComplete || (clock.monotonicMs() < endMs && (await mayGoOn()))) continue;
+    if (!page.isKeyComplete || (clock.monotonicMs() < endMs && (await mayContinue()))) continue;
     isFinished = false;
     break;
   }

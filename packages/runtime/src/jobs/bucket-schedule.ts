@@ -7,7 +7,7 @@ import type { BucketView } from './bucket-changes';
 
 interface Entry {
   bucket: BucketRecord;
-  /** Null while the bucket is due. */
+  /** The time until which the bucket is postponed; null while it is due. */
   untilMs: number | null;
 }
 
@@ -38,7 +38,7 @@ export class BucketSchedule {
       if (bucket === null) this.#forget(name);
       else this.#update(bucket);
     }
-    // After a step back, the postponements are from a clock that was ahead.
+    // After a backward clock step, the stored times are too late, so make every bucket due.
     const dueMs = isFutureDated(this.#lastMs, nowMs) ? Infinity : nowMs;
     this.#lastMs = nowMs;
     for (const [untilMs, entries] of this.#queues) {
@@ -47,7 +47,7 @@ export class BucketSchedule {
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
-  /** @param bucket the record that the job has worked with, which may be out of date by now */
+  /** Postpones a bucket, unless its stamp has changed since the job read this record. */
   postpone(bucket: BucketRecord, untilMs: number): void {
     const entry = this.#entries.get(bucket.name);
     if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))

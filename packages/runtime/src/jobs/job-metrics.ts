@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client';
 
 export type JobMetrics = ReturnType<typeof createJobMetrics>;
 
-/** The label is `name`, because Prometheus adds a label `job` of its own. */
+/** Registers job metrics. Their label is `name`, because Prometheus adds its own `job` label. */
 export function createJobMetrics(role: string, registry: Registry) {
   const { counter, gauge } = metricsIn(registry, `azimuth_${role}_job_`);
   return {

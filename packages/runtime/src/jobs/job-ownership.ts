@@ -20,7 +20,7 @@ export interface WorkShare {
   /** True for the leader, which also counts the work of the others. */
   readonly isLeader: boolean;
   /** The number of processes that share the work. */
-  workers(): number;
+  memberCount(): number;
   owns(partitionId: string): boolean;
 }
 
@@ -40,9 +40,9 @@ interface OwnershipOptions {
   readonly logger: Logger;
   /** The name of the leader's lease. That of a member is `name/holder`. */
   readonly name: string;
-  /** Present when the work has a leader. */
+  /** This process's candidacy for leader. Absent when the work has no leader. */
   readonly leader?: Candidate;
-  /** Present when members share the work: on request if it has a leader, and otherwise always. */
+  /** This process's candidacy as a member. With a leader, members join only on request. */
   readonly member?: Candidate;
 }
 
@@ -96,7 +96,7 @@ export class JobOwnership {
   }
 
   /** The number of processes that share the work, at least 1. */
-  get workerCount(): number {
+  get memberCount(): number {
     return this.#isMember ? Math.max(1, this.#membership.members.length) : 1;
   }
 
@@ -154,7 +154,7 @@ export class JobOwnership {
     const { clock, logger, name } = this.#options;
     const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
     if (isRecent()) return;
-    // Many may ask before their views show the first request.
+    // Check again inside the update: many processes may request help before they see the first.
     await this.#helpRequests
       .update(name, (last) =>
         isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + HELP_TTL_MS,
@@ -220,10 +220,10 @@ export class JobOwnership {
       const leases = await metadata.queryRoot('ListLeases', { prefix: `${name}/` }, options);
       this.#membership.observe(leases, clock.monotonicMs());
     } catch (error) {
-      logger.debug({ error }, 'cannot list the workers');
+      logger.debug({ error }, 'cannot list the members');
     }
     const isChanged = this.#membership.refresh(clock.monotonicMs());
-    if (isChanged) logger.info({ workers: this.#membership.members }, 'the workers have changed');
+    if (isChanged) logger.info({ members: this.#membership.members }, 'the members have changed');
     return isChanged;
   }
 
@@ -243,7 +243,7 @@ export class JobOwnership {
     const [abort, isLeader] = [new AbortController(), lease === this.#leaderLease];
     const share: WorkShare = {
       isLeader,
-      workers: () => this.workerCount,
+      memberCount: () => this.memberCount,
       owns: (id) => (this.#isMember ? this.#membership.owns(id) : isLeader),
     };
     const clocks = {

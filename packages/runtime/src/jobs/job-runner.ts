@@ -15,8 +15,8 @@ import type { JobMetrics } from './job-metrics';
 import { isPaused } from './paused-jobs';
 
 const RETRY_MS = 5_000;
-/** A run that began on a beat may have ended just before it, because timers are not exact. */
-const QUIET_SLACK_MS = 10;
+/** Tolerance for early timers when deciding whether a job has run in this quiesced interval. */
+const QUIESCED_SLACK_MS = 10;
 const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
 
@@ -29,9 +29,9 @@ export interface JobHost {
   readonly jobMetrics?: JobMetrics;
   /** Jobs wake on multiples of this time, so that they share a wake-up and a message. */
   readonly beatMs?: number;
-  /** While the cluster is quiet, a job runs at most once in each `intervalMs`, unless it is woken. */
-  readonly quiet?: { readonly isQuiet: () => boolean; readonly intervalMs: number };
-  /** By default a failure is logged, and a failed assertion ends the process. */
+  /** While the cluster is quiesced, a job runs at most once per `intervalMs`, unless woken. */
+  readonly quiescence?: { readonly isQuiesced: () => boolean; readonly intervalMs: number };
+  /** Handles a failed run. The default logs it, and crashes the process on a failed assertion. */
   readonly onFailure?: (error: unknown, fields: LogFields) => void;
 }
 
@@ -75,7 +75,7 @@ export class JobRunner {
     for (const loop of this.#loops) if (loop.job.name === name) loop.wake();
   }
 
-  /** Resolves when nothing runs any more. */
+  /** Aborts all jobs, and resolves when they have stopped. */
   async close(): Promise<void> {
     this.#stop.abort();
     await Promise.all(this.#loops.map((loop) => loop.close()));
@@ -100,11 +100,11 @@ class JobLoop {
   readonly #slots: FairSemaphore;
   /** The partitions that wait or run, by id. */
   readonly #partitions = new Map<string, PartitionRun>();
-  /** All runs share it, so that it also ends what a run has left behind. */
+  /** The abort controller of all runs, so it also cancels work that an earlier run left behind. */
   #abort = new AbortController();
   #running: Promise<void> | null = null;
   #isWoken = false;
-  /** The wall time at which the last run ended well; null when the next run must not be left out. */
+  /** Monotonic time of the last successful run; null when the next run must not be skipped. */
   #doneMs: number | null = null;
   #isClosed = false;
   #cancelTimer: () => void = () => undefined;
@@ -153,7 +153,8 @@ class JobLoop {
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
       if (this.#mayRest()) {
-        // A job with a shorter interval would wake the process between two beats, only to rest.
+        // Wait at least for the shared timer tick, instead of waking the process only to skip
+        // again.
         this.#schedule(Math.max(this.#delayAfter(true), untilBeatMs(this.#host.clock)));
         return;
       }
@@ -171,11 +172,13 @@ class JobLoop {
   }
 
   #mayRest(): boolean {
-    const { clock, quiet } = this.#host;
-    if (quiet === undefined || this.#doneMs === null || !quiet.isQuiet()) return false;
-    // All jobs run in the same beat of the interval.
-    const untilMs = untilBeatMs(clock, quiet.intervalMs);
-    return clock.monotonicMs() - this.#doneMs + untilMs <= quiet.intervalMs + QUIET_SLACK_MS;
+    const { clock, quiescence } = this.#host;
+    if (quiescence === undefined || this.#doneMs === null || !quiescence.isQuiesced()) return false;
+    // Align to the quiesced interval, so that all jobs run on the same timer tick.
+    const untilMs = untilBeatMs(clock, quiescence.intervalMs);
+    return (
+      clock.monotonicMs() - this.#doneMs + untilMs <= quiescence.intervalMs + QUIESCED_SLACK_MS
+    );
   }
 
   #delayAfter(isDone: boolean): number {
@@ -202,7 +205,8 @@ class JobLoop {
   async #offer(job: PartitionedJob, signal: AbortSignal): Promise<void> {
     const isOurs = (id: string): boolean => job.owner?.owns(id) ?? true;
     for (const [id, { abort }] of this.#partitions) if (!isOurs(id)) cancel(abort);
-    // One that ends while the list is made must not begin again because of that list.
+    // Note the running partitions first, so one that ends meanwhile is not restarted by a stale
+    // list.
     const busy = new Set(this.#partitions.keys());
     const due = await job.partitions(signal);
     signal.throwIfAborted();
@@ -232,7 +236,7 @@ class JobLoop {
     gauge?.inc();
   }
 
-  /** Returns false when the work has failed or was aborted. */
+  /** Runs `work`, counts its outcome, and returns false if it failed or was aborted. */
   async #attempt(fields: LogFields, signal: AbortSignal, work: () => unknown): Promise<boolean> {
     try {
       signal.throwIfAborted();

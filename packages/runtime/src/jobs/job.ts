@@ -3,7 +3,7 @@ interface Schedule {
   readonly name: string;
   /** The time from the end of one run to the start of the next. */
   readonly intervalMs: number;
-  /** The same after a run that failed. Default: the interval, but 5 s at most. */
+  /** The delay after a failed run. Default: `intervalMs`, but at most 5 s. */
   readonly retryMs?: number;
   /** True when the first run waits for the interval too. */
   readonly isDelayed?: boolean;
@@ -17,35 +17,32 @@ interface SimpleJob extends Schedule {
 
 /** A piece of a job that runs by itself, such as the inventory of one bucket. */
 export interface Partition {
-  /** Unique within its job. */
+  /** Identifies the partition within its job. */
   readonly id: string;
-  /** Accounts take turns at the slots of the job. */
+  /** The account charged for the partition. Accounts share the job's permits round-robin. */
   readonly account: string;
-  /** It may begin much later than it was listed, so it must check whether it is still needed. */
+  /** Does the work. It may start long after its listing, so it must check that it is due. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Each run lists the partitions that are due, and does not wait for them. If it waited, the account
- * with the most work would decide when the next partition of any other account begins.
+ * A job whose runs start the due partitions without waiting for them. Otherwise the account with
+ * the most work would delay the next partition of every other account.
  */
 export interface PartitionedJob extends Schedule {
-  /** The budget: how many partitions run at a time. One account gets half of them. */
+  /** Maximum concurrent partitions. One account gets at most half. */
   readonly slots: number;
   /**
-   * While partitions wait, a slot rests after each one, for this multiple of its duration, but for
-   * half a second at most. So thousands of small ones take only a part of a core. Default: 0.
+   * While partitions are queued, each is followed by a pause of this multiple of its duration, at
+   * most 500 ms. So thousands of small ones take only part of a core. Default: 0.
    */
   readonly tranquility?: number;
-  /** For a job that several processes share. Without it, this process runs all partitions. */
+  /** Selects this process's partitions of a shared job. Default: all of them. */
   readonly owner?: { owns(partitionId: string): boolean };
-  /** Hears when the first partition waits or runs, and when the last one has ended. */
+  /** Called with true when the first partition is queued, and with false when the last ends. */
   readonly onBusy?: (isBusy: boolean) => void;
   partitions(signal: AbortSignal): Promise<readonly Partition[]> | readonly Partition[];
 }
 
-/**
- * Background work that runs again and again. It must be idempotent, because its signal may abort,
- * and its process may end, at any point.
- */
+/** Recurring background work. It must be idempotent: it may be aborted or crash at any point. */
 export type Job = SimpleJob | PartitionedJob;

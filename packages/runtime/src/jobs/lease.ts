@@ -6,7 +6,7 @@ export const RENEW_INTERVAL_MS = 2_000;
 /** The timeout of a renewal. It is below the interval, to leave time for another attempt. */
 export const RENEW_TIMEOUT_MS = 1_500;
 /** If the holder does not renew the lease for this time, other processes try to acquire it. */
-const SILENCE_MS = 1.5 * RENEW_INTERVAL_MS;
+const RENEWAL_GAP_MS_MAX = 1.5 * RENEW_INTERVAL_MS;
 
 interface LeaseOptions {
   readonly metadata: MetadataClient;
@@ -61,14 +61,12 @@ export class Lease {
     return this.#trustedNowMs;
   }
 
-  /** The elapsed time of `root` at the last renewal: a clock for ages that skips jumps and downtime. */
+  /** The root Raft group's elapsed time at the last renewal. It skips jumps and downtime. */
   get elapsedMs(): number {
     return this.#elapsedMs;
   }
 
-  /**
-   * Tries once to acquire or renew the lease. After a failure, the current lease simply expires.
-   */
+  /** Tries once to acquire or renew the lease. After a failure, the lease simply expires. */
   async renew(signal: AbortSignal): Promise<void> {
     if (!this.#isFit()) {
       this.#validUntilMs = Number.NEGATIVE_INFINITY;
@@ -105,7 +103,7 @@ export class Lease {
     const lease = await this.#metadata.queryRoot('GetLease', { name: this.name }, options);
     if (lease === null || lease.holder === this.#holder) return false;
     this.#noteOthers(lease.expiresMs);
-    return this.#clock.monotonicMs() - this.#others.sinceMs < SILENCE_MS;
+    return this.#clock.monotonicMs() - this.#others.sinceMs < RENEWAL_GAP_MS_MAX;
   }
 
   #noteOthers(expiresMs: number): void {

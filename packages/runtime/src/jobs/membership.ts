@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 
 import { RENEW_INTERVAL_MS } from './lease';
 
-/** A member whose lease was not renewed for this time is dead. Less than the time of a lease. */
-const SILENCE_MS = 2.25 * RENEW_INTERVAL_MS;
+/** A member whose lease was not renewed for this long counts as dead. Below the lease TTL. */
+const RENEWAL_GAP_MS_MAX = 2.25 * RENEW_INTERVAL_MS;
 
 /** The size of the cache of owners. Computing one costs a hash for each member. */
 const KNOWN_PARTITIONS_MAX = 20_000;
 
 interface Sighting {
   readonly expiresMs: number;
-  /** When we first saw this time, on our monotonic clock. */
+  /** When we first saw this lease expiry time, on our monotonic clock. */
   readonly sinceMs: number;
 }
 
@@ -56,7 +56,9 @@ export class Membership {
   /** Recomputes the live members from their heartbeats. Returns true when they have changed. */
   refresh(nowMs: number): boolean {
     const members = [...this.#sightings]
-      .filter(([holder, { sinceMs }]) => holder === this.#self || nowMs - sinceMs < SILENCE_MS)
+      .filter(
+        ([holder, { sinceMs }]) => holder === this.#self || nowMs - sinceMs < RENEWAL_GAP_MS_MAX,
+      )
       .map(([holder]) => holder)
       .sort();
     if (members.join() === this.#members.join()) return false;

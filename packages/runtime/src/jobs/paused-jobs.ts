@@ -28,17 +28,17 @@ export const PAUSABLE_JOBS = {
 } as const;
 
 /**
- * The pauses in the root group: for the name of a job, the wall time at which its pause ends. Each
- * has an end, so that one that was forgotten does not stop repair for good.
+ * The stored job pauses: for each job name, the wall time at which its pause expires. Every pause
+ * expires, so that a forgotten one cannot stop repair for good.
  */
 export function pausedJobs(access: DocumentAccess): Documents<number> {
   return new Documents(access, PAUSED_JOB);
 }
 
 /**
- * The jobs that wait after a recovery or a restore. Older metadata takes newer shards for orphans.
- * It may also have lost a longer retention, or the end of a lifecycle rule or of a key's deletion,
- * or of an import.
+ * The jobs suspended after a metadata recovery or restore. Rolled-back metadata treats newer shards
+ * as orphans. It may also lack an extended retention, a removed lifecycle rule, a cancelled key
+ * deletion, or the end of an import.
  */
 const HELD_JOBS: readonly string[] = [
   'garbage',
@@ -49,7 +49,7 @@ const HELD_JOBS: readonly string[] = [
   'import',
 ];
 
-/** True from a recovery or a restore until an operator has finished it. */
+/** True from a metadata recovery or restore until an operator lifts the deletion hold. */
 export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {
   return view.documents().has(DELETION_HOLD);
 }

@@ -155,25 +155,25 @@ it('J3: close aborts the work, waits for it, and begins no partition that waits'
   expect([events.length, failures]).toEqual([2, []]);
 });
 
-it('runs a job once in the longer interval while the cluster is quiet, unless it is woken', async () => {
-  let isQuiet = true;
-  const quiet = { isQuiet: () => isQuiet, intervalMs: 5_000 };
+it('runs a job once in the longer interval while the cluster is quiesced, unless it is woken', async () => {
+  let isQuiesced = true;
+  const quiescence = { isQuiesced: () => isQuiesced, intervalMs: 5_000 };
   const job = { name: 'j', intervalMs: 1_000, run: () => note() };
-  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiet });
+  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiescence });
   runner.start();
   await at.clock.runUntil(6_300);
   runner.wake('j');
   await at.clock.runUntil(11_500);
-  isQuiet = false;
+  isQuiesced = false;
   await at.clock.runUntil(13_000);
   expect(events).toEqual(['0', '5000', '6300', '10000', '12000', '13000']);
 });
 
 it('a resting job wakes the process only on beats, however short its interval is', async () => {
-  const isQuiet = (): boolean => (note(), true);
+  const isQuiesced = (): boolean => (note(), true);
   const job = { name: 'j', intervalMs: 500, run: () => undefined };
-  const quiet = { isQuiet, intervalMs: 5_000 };
-  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiet });
+  const quiescence = { isQuiesced, intervalMs: 5_000 };
+  runner = new JobRunner([job], { ...at, logger: silentLogger, beatMs: 1_000, quiescence });
   runner.start();
   await at.clock.runUntil(3_900);
   expect(events).toEqual(['500', '1000', '2000', '3000']);

@@ -6,17 +6,17 @@ import { JobOwnership } from '../../src/jobs/job-ownership';
 import type { OwnershipTerm } from '../../src/jobs/job-ownership';
 import { Lease, LEASE_TTL_MS } from '../../src/jobs/lease';
 
-interface Answer {
+interface LeaseResult {
   readonly holder: string;
   readonly expiresMs: number;
 }
 
-function leaseOver(clock: VirtualClock, answer: () => Promise<Answer>): Lease {
-  const metadata = { root: answer } as unknown as MetadataClient;
+function leaseOver(clock: VirtualClock, response: () => Promise<LeaseResult>): Lease {
+  const metadata = { root: response } as unknown as MetadataClient;
   return new Lease({ metadata, clock, logger: silentLogger, name: 'x', holder: 'me' });
 }
 
-function ownershipOver(clock: VirtualClock, root: () => Promise<Answer>): JobOwnership {
+function ownershipOver(clock: VirtualClock, root: () => Promise<LeaseResult>): JobOwnership {
   const cluster = { metadata: { root } as never, view: {} as never, clock, logger: silentLogger };
   return new JobOwnership({ ...cluster, name: 'x', leader: { holder: 'me' } });
 }
@@ -24,7 +24,7 @@ function ownershipOver(clock: VirtualClock, root: () => Promise<Answer>): JobOwn
 const { signal } = new AbortController();
 
 describe('Lease', () => {
-  it('is held until its time has passed since the request was sent, not since the answer', async () => {
+  it('is held until its time has passed since the request was sent, not since the response', async () => {
     const clock = new VirtualClock();
     const lease = leaseOver(clock, async () => {
       await clock.runUntil(1_000);
@@ -61,7 +61,7 @@ describe('Lease', () => {
     expect(lease.isHeld).toBe(false);
   });
 
-  it('is taken by a command only when its holder has been silent (and then tried for)', async () => {
+  it('is taken by a command only when its holder has stopped renewing (and then tried for)', async () => {
     const clock = new VirtualClock();
     let held = { holder: 'other', expiresMs: 105_000 };
     let commands = 0;
@@ -136,7 +136,7 @@ it('works only while the lease is held, and the terms never overlap', async () =
 
 it("begins a new term when the leader's clock steps back", async () => {
   const clock = new VirtualClock();
-  let response: Answer & { trustedMs?: number } = {
+  let response: LeaseResult & { trustedMs?: number } = {
     holder: 'me',
     expiresMs: 905_000,
     trustedMs: 100_000,

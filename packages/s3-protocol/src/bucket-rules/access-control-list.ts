@@ -4,7 +4,7 @@ import { ownershipOf } from './object-ownership';
 import { publicAccessBlockOf } from './public-access-block';
 import type { BucketOwners } from './public-access-block';
 
-/** The account or group that a grant is for. */
+/** The account or predefined S3 group that an ACL grant applies to. */
 export type Grantee =
   | { readonly type: 'canonical-user'; readonly canonicalId: string }
   | { readonly type: 'group'; readonly uri: string };
@@ -17,10 +17,7 @@ export interface Grant {
   readonly permission: AclPermission;
 }
 
-/**
- * An access control list as it is stored with its resource. The owner of the resource is the owner
- * of the list.
- */
+/** A bucket's or object's stored ACL. The owner is stored with the resource, not here. */
 export interface AccessControlList {
   readonly grants: readonly Grant[];
 }
@@ -29,7 +26,7 @@ export const ALL_USERS_URI = 'http://acs.amazonaws.com/groups/global/AllUsers';
 export const AUTHENTICATED_USERS_URI = 'http://acs.amazonaws.com/groups/global/AuthenticatedUsers';
 export const LOG_DELIVERY_URI = 'http://acs.amazonaws.com/groups/s3/LogDelivery';
 
-/** The list of a resource without a stored one: it grants full control to the owner. */
+/** Returns the default ACL, which grants only full control to the owner. */
 export function privateAcl(ownerCanonicalId: string): AccessControlList {
   return {
     grants: [
@@ -41,12 +38,12 @@ export function privateAcl(ownerCanonicalId: string): AccessControlList {
   };
 }
 
-/** Parses the stored list of a bucket or version. */
+/** Parses a bucket's or version's stored ACL. Null stands for the private ACL. */
 export function aclOf(stored: string | null, ownerCanonicalId: string): AccessControlList {
   return stored === null ? privateAcl(ownerCanonicalId) : (JSON.parse(stored) as AccessControlList);
 }
 
-/** P-7: true when the list grants any permission to everybody or to every account. */
+/** True if the ACL grants any permission to all users or all authenticated users (P-7). */
 export function isPublicAcl({ grants }: AccessControlList): boolean {
   return grants.some(
     ({ grantee }) =>
@@ -66,7 +63,7 @@ export function isOwnerOnly(grants: readonly Grant[], owner: string): boolean {
   );
 }
 
-/** The list in its stored form. */
+/** Serializes an ACL for storage. The default private ACL is stored as null. */
 export function storedAcl(acl: AccessControlList, owner: string): string | null {
   return isOwnerOnly(acl.grants, owner) ? null : JSON.stringify(acl);
 }

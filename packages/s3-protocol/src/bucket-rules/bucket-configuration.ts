@@ -23,7 +23,7 @@ import type { WebsiteConfiguration } from './website';
  * this name in the record of the bucket.
  */
 export interface BucketConfigurations {
-  /** The policy as its author wrote it, except for the principals, which the gateway binds. */
+  /** The bucket policy as written, except that principals are bound to their unique ids. */
   readonly policy: string;
   readonly acl: AccessControlList;
   readonly ownership: ObjectOwnership;
@@ -44,17 +44,17 @@ export interface BucketConfigurations {
   readonly lifecycle: LifecycleConfiguration;
   readonly 'object-lock': ObjectLockConfiguration;
   readonly replication: ReplicationConfiguration;
-  /** By bucket name. Set by `azimuth replication target`. S3 has no operation for it. */
+  /** Replication targets by destination bucket. Set by `azimuth replication target`, not by S3. */
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
-  /** The last day (UTC) of future-dated replicas to accept. Set by `azimuth replication horizon`. */
+  /** The last UTC day accepted on future-dated replicas. Set by `azimuth replication horizon`. */
   readonly 'replica-horizon': string;
   /** Set by `azimuth bucket outage-policy`. S3 has no operation for it. */
   readonly 'outage-policy': OutagePolicy;
-  /** Set from `azimuth import start` to `finish`. */
+  /** Marks a bucket that is being imported, from `azimuth import start` until `finish`. */
   readonly import: true;
 }
 
-/** No ACLs and no public access (P-5, P-8). */
+/** A new bucket's configuration: ACLs disabled and public access blocked (P-5, P-8). */
 export const DEFAULT_CONFIGURATIONS = {
   ownership: 'BucketOwnerEnforced',
   'public-access-block': EVERYTHING_BLOCKED,

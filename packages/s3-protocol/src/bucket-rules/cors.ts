@@ -7,14 +7,11 @@ export interface CorsRule {
   readonly maxAgeSeconds: number | null;
 }
 
-/**
- * The origin, method and headers that a browser asks to use, in a preflight or in the request
- * itself.
- */
-export interface CorsQuestion {
+/** The origin, method and headers of a CORS preflight or an actual cross-origin request. */
+export interface CorsRequest {
   readonly origin: string;
   readonly method: string;
-  /** Lower-case names. Empty when the question is the request itself. */
+  /** Lower-case header names from a preflight. Empty for an actual request. */
   readonly headers: readonly string[];
 }
 
@@ -25,11 +22,11 @@ export interface CorsMatch {
 }
 
 /** Finds the first rule that allows the request (Q-1); null when no rule does. */
-export function matchCors(rules: readonly CorsRule[], question: CorsQuestion): CorsMatch | null {
+export function matchCors(rules: readonly CorsRule[], request: CorsRequest): CorsMatch | null {
   for (const rule of rules) {
-    const origin = rule.allowedOrigins.find((pattern) => matches(pattern, question.origin));
-    if (origin === undefined || !rule.allowedMethods.includes(question.method)) continue;
-    if (!question.headers.every((header) => isAllowedHeader(rule, header))) continue;
+    const origin = rule.allowedOrigins.find((pattern) => matches(pattern, request.origin));
+    if (origin === undefined || !rule.allowedMethods.includes(request.method)) continue;
+    if (!request.headers.every((header) => isAllowedHeader(rule, header))) continue;
     return { rule, origin };
   }
   return null;
@@ -39,7 +36,7 @@ function isAllowedHeader(rule: CorsRule, header: string): boolean {
   return rule.allowedHeaders.some((pattern) => matches(pattern.toLowerCase(), header));
 }
 
-/** A pattern has at most one `*`, which matches any text. */
+/** Matches text against a CORS pattern with at most one `*` wildcard. */
 function matches(pattern: string, text: string): boolean {
   const star = pattern.indexOf('*');
   if (star < 0) return pattern === text;

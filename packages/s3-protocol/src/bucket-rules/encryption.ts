@@ -5,10 +5,10 @@ import { storedConfiguration } from './stored-configuration';
 /** The default encryption of a bucket (E-1). */
 export interface BucketEncryption {
   readonly mode: Exclude<EncryptionMode, 'SSE-C'>;
-  /** Id, ARN or alias as the owner wrote it. Default: the key `alias/aws/s3` of the owner. */
+  /** The KMS key id, ARN or alias, verbatim. Default: the owner's `alias/aws/s3`. */
   readonly keyId?: string | undefined;
   readonly usesBucketKey: boolean;
-  /** E-7. */
+  /** The encryption type that the bucket rejects for new uploads (E-7). */
   readonly blockedType?: 'SSE-C' | 'NONE' | undefined;
 }
 
@@ -16,9 +16,9 @@ export interface BucketEncryption {
 export interface BucketKey {
   /** The KMS key of SSE-KMS; null for SSE-S3. */
   readonly keyArn: string | null;
-  /** A ciphertext of the KMS, in base64. */
+  /** The wrapped bucket key: a KMS ciphertext, in base64. */
   readonly sealed: string;
-  /** A retired key wraps nothing new. It stays, because an upload in progress may use it. */
+  /** When the key stopped wrapping new data keys. It is kept for uploads in progress. */
   readonly retiredMs?: number;
 }
 
@@ -36,7 +36,7 @@ export function encryptionOf(bucket: BucketRecord): BucketEncryption {
   );
 }
 
-/** Versions name a key by its position, so the list only grows. */
+/** Returns the bucket's wrapping keys. The list is append-only: versions refer to an index. */
 export function bucketKeysOf(bucket: BucketRecord): readonly BucketKey[] {
   return (storedConfiguration(bucket, 'bucket-keys') as BucketKey[] | null) ?? [];
 }

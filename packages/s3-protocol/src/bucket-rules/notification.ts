@@ -2,7 +2,7 @@ import type { BucketRecord } from '@azimuth/records';
 
 import { storedConfiguration } from './stored-configuration';
 
-/** One configuration of PutBucketNotificationConfiguration. */
+/** One event notification rule: its target ARN, event types and key filter. */
 export interface NotificationRule {
   readonly id: string;
   readonly kind: 'Topic' | 'Queue' | 'CloudFunction';
@@ -20,7 +20,7 @@ export interface NotificationConfiguration {
 
 export const EVENT_BRIDGE = 'eventbridge';
 
-/** N-1, without `s3:`. */
+/** The event types that a notification rule may name, without the `s3:` prefix (N-1). */
 export const EVENT_NAMES: readonly string[] = [
   ...['LifecycleTransition', 'IntelligentTiering', 'ObjectAcl:Put', 'ReducedRedundancyLostObject'],
   'ObjectRetention:Put',
@@ -84,12 +84,12 @@ export function rulesOverlap(one: NotificationRule, other: NotificationRule): bo
   );
 }
 
-/** @param name without `s3:` */
+/** Whether a rule covers the event `name` (given without `s3:`), directly or by wildcard. */
 export function hasEvent({ events }: Pick<NotificationRule, 'events'>, name: string): boolean {
   return events.includes(`s3:${name}`) || events.includes(`s3:${name.replace(/:.*/, ':*')}`);
 }
 
-/** AWS wants the values of filters in the encoding of forms. */
+/** Decodes a key filter value, which AWS expects form-encoded. Invalid input stays unchanged. */
 function decoded(value = ''): string {
   try {
     return decodeURIComponent(value.replaceAll('+', ' '));

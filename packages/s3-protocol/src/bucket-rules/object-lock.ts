@@ -13,7 +13,7 @@ import { DAY_MS } from './lifecycle/days';
 import { storedConfiguration } from './stored-configuration';
 
 /**
- * The Object Lock configuration of a bucket. A bucket never loses it (O-2).
+ * A bucket's Object Lock configuration. Once set, it cannot be removed (O-2).
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-lock.html
  */
@@ -21,14 +21,14 @@ export interface ObjectLockConfiguration {
   /** The default retention; null for none. */
   readonly rule: {
     readonly mode: Retention['mode'];
-    /** With an event hold, the period may be absent. */
+    /** The unit of the default retention period. May be absent if there is an event hold. */
     readonly unit?: LockPeriod['unit'];
     readonly count?: number;
     readonly eventHold?: LockPeriod;
   } | null;
 }
 
-/** O-10: a year has 365 days. */
+/** Days per retention period unit. A year always counts as 365 days (O-10). */
 export const DAYS_OF_UNIT = { Days: 1, Years: 365 } as const;
 
 export function periodMsOf({ unit, count }: LockPeriod): number {
@@ -70,10 +70,9 @@ export function retainUntilMs(retention: Retention, nowMs: number): number {
 }
 
 /**
- * Returns the retention that a client asks for. {@link mayChangeRetention} decides about it.
+ * Computes the retention after a client's change. {@link mayChangeRetention} validates the result.
  *
- * @param wanted its date 0 keeps the present one. Without an event hold, it keeps the present one
- * (O-30).
+ * @param wanted the request. A date of 0 or an absent event hold keeps the current one (O-30).
  */
 export function changeRetention(
   old: Retention | undefined,
@@ -94,9 +93,7 @@ export function changeRetention(
   return { mode, untilMs: Math.max(presentMs, retainUntilMs(kept, nowMs)), eventHold: released };
 }
 
-/**
- * O-33: true when another mode would get a date or a hold that no policy has seen with that mode.
- */
+/** True if a mode change inherits a date or event hold, bypassing policy conditions (O-33). */
 export function inheritsIntoMode(
   old: Retention | undefined,
   wanted: Retention | null | undefined,
@@ -107,7 +104,7 @@ export function inheritsIntoMode(
   return keepsHold || (wanted.untilMs === 0 && old.untilMs > nowMs);
 }
 
-/** Later than the change before, also with a slow clock. */
+/** Returns a timestamp for an event hold change that increases even if the clock lags. */
 function nextChangeMs(hold: EventHold | undefined, nowMs: number): number {
   return Math.min(TIME_MS_MAX, Math.max(nowMs, (hold?.changedMs ?? 0) + 1));
 }
@@ -131,7 +128,7 @@ export function isLocked(version: VersionLock, nowMs: number, bypassesGovernance
   return isHeld(version) || isBinding(version.retention, nowMs, bypassesGovernance);
 }
 
-/** The end of a legal hold or an event hold, which has no date. */
+/** Sentinel end time for a legal hold or event hold, which lasts until it is released. */
 export const HELD_UNTIL_MS = Number.MAX_SAFE_INTEGER;
 
 /** When the lock of a version ends by itself; 0 without a lock. */
@@ -140,7 +137,7 @@ export function lockEndMs(version: VersionLock): number {
   return isOpen ? HELD_UNTIL_MS : (version.retention?.untilMs ?? 0);
 }
 
-/** O-11 to O-13: a binding retention can only be extended, in the same mode. */
+/** Whether a retention change is allowed: one in force can only be extended (O-11 to O-13). */
 export function mayChangeRetention(
   { retention: old }: VersionLock,
   { retention: wanted }: VersionLock,
@@ -163,8 +160,8 @@ function isBinding(
 /**
  * True when `retention` protects at least as long and as strictly as `other`.
  *
- * @param releasedMs when `retention` has released the event hold of `other`. Without it, only a
- *   hold covers a hold.
+ * @param releasedMs when the event hold of `other` was released. If 0, an active event hold is
+ *   covered only by another active one.
  */
 export function coversRetention(
   retention: Retention | undefined,
@@ -182,7 +179,7 @@ export function coversRetention(
   return isLongEnough && releasedMs > 0 && ours.changedMs >= theirs.changedMs;
 }
 
-/** Returns the hold after a client of `region` has placed or released it. */
+/** Returns the legal hold's per-region counters after a change in `region`. Odd means held. */
 export function changeHold(
   { legalHold = {} }: VersionLock,
   region: string,
@@ -195,7 +192,7 @@ export function changeHold(
   return Object.fromEntries(counters);
 }
 
-/** Merges the lock of the same version in another region. No retention gets weaker (O-25). */
+/** Merges a version's local and replicated Object Lock state. Retention never weakens (O-25). */
 export function mergeLocks(
   local: VersionLock,
   remote: VersionLock,
@@ -216,14 +213,14 @@ function mergeRetentions(
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
   const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
-  // A release counts from its arrival. A remote hold that was released here long ago must not count
-  // from now.
+  // A replicated release starts a local event hold's period now. For a remote hold that was already
+  // released here, the period starts at that release.
   const endOf = (each: Retention): number => {
     if (eventHold === undefined || eventHold.isOn) return each.untilMs;
     return retainUntilMs(each, each === both[0] ? nowMs : eventHold.changedMs);
   };
   const untilMs = Math.max(...present.map(endOf));
-  // A COMPLIANCE retention that has ended does not make its successor stricter.
+  // An expired COMPLIANCE retention does not impose its mode on a later retention.
   const isStrict = present.some(
     (each) =>
       each.mode === 'COMPLIANCE' &&
@@ -233,10 +230,7 @@ function mergeRetentions(
   return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };
 }
 
-/**
- * O-32: the later change decides whether the hold is on, and the longer period of those that are on
- * stays.
- */
+/** Merges event holds: the last change decides on or off, the longest active period wins (O-32). */
 function mergeEventHolds(holds: readonly EventHold[]): EventHold | undefined {
   const [last] = holds.toSorted(
     (a, b) => b.changedMs - a.changedMs || Number(b.isOn) - Number(a.isOn),

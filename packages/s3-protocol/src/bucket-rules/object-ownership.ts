@@ -10,8 +10,8 @@ export function parseObjectOwnership(text: string): ObjectOwnership | null {
 }
 
 /**
- * P-8: CreateBucket stores `BucketOwnerEnforced` by default. A bucket whose ownership controls were
- * deleted behaves like the buckets from before this setting existed.
+ * Returns the bucket's Object Ownership (P-8). New buckets get `BucketOwnerEnforced`. If the
+ * setting was deleted, S3's legacy `ObjectWriter` applies.
  */
 export function ownershipOf(bucket: BucketRecord): ObjectOwnership {
   return (storedConfiguration(bucket, 'ownership') as ObjectOwnership | null) ?? 'ObjectWriter';

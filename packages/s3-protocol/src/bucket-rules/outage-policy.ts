@@ -3,7 +3,7 @@ import type { BucketRecord } from '@azimuth/records';
 
 import { storedConfiguration } from './stored-configuration';
 
-/** How writes into the bucket behave while there is no whole normal placement group. */
+/** Returns how the bucket's writes behave while no normal placement group is fully available. */
 export function outagePolicyOf(bucket: BucketRecord): OutagePolicy {
   return (storedConfiguration(bucket, 'outage-policy') as OutagePolicy | null) ?? 'reduced';
 }

@@ -46,10 +46,7 @@ export function accountAccessBlockOf(
   return stored === null ? NOTHING_BLOCKED : (JSON.parse(stored) as PublicAccessBlock);
 }
 
-/**
- * P-5: the effective flags of a bucket. A flag is on when the bucket or its owner's account sets
- * it.
- */
+/** Returns the effective Block Public Access flags: those of the bucket or its account (P-5). */
 export function publicAccessBlockOf(
   bucket: BucketRecord,
   accounts: BucketOwners,

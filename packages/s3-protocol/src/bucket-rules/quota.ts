@@ -1,12 +1,12 @@
 import type { Amount, DocumentKind, MeteredUsage } from '@azimuth/records';
 
-/** Even the smallest size quota allows some thousand keys. */
+/** Floor of the metadata limit, so that even a tiny size quota allows a few thousand keys. */
 const METADATA_LIMIT_BYTES_MIN = 1024 * 1024;
 
-/** The limits of a bucket or an account (Q-5). */
+/** The size and version count limits of a bucket or an account (Q-5). */
 export type Quota = { readonly [Name in keyof Amount]?: number | undefined };
 
-/** True when `growth` takes `used` over a limit. A figure that does not grow may stay above it. */
+/** True if `growth` takes `used` over the quota. A dimension that does not grow is ignored. */
 export function exceedsQuota(quota: Quota, used: Amount, growth: Amount): boolean {
   return (['bytes', 'versions'] as const).some(
     (name) => growth[name] > 0 && used[name] + growth[name] > (quota[name] ?? Infinity),
@@ -23,5 +23,5 @@ export function metadataLoadOf(quota: Quota, usage: Pick<MeteredUsage, 'metadata
   return (usage.metadataBytes ?? 0) / metadataLimitOf(quota);
 }
 
-/** The kind of the documents with the quotas of accounts, by canonical id. */
+/** The document kind that stores account quotas, keyed by canonical id. */
 export const ACCOUNT_QUOTAS: DocumentKind<Quota> = 'account-quota';

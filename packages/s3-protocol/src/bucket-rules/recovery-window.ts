@@ -1,11 +1,11 @@
-/** Which buckets have a past that can be read and rewound. See docs/operations/rewind.md. */
+/** Which buckets support point-in-time reads and rewinds. See docs/operations/rewind.md. */
 import type { ClusterSettings } from '@azimuth/placement';
 import { DEFAULT_WINDOW, RECOVERY_WINDOW } from '@azimuth/records';
 import type { BucketRecord, Tracking } from '@azimuth/records';
 
 import { dayMsOf } from './lifecycle/days';
 
-/** The texts of the documents of the root group, by name. */
+/** The serialized documents in the root Raft group, by name. */
 type Documents = Pick<ReadonlyMap<string, string>, 'get'>;
 
 const DEFAULT_DOCUMENT = `${RECOVERY_WINDOW}/${DEFAULT_WINDOW}`;
@@ -18,7 +18,7 @@ export function windowDaysOf(
   return bucket.windowDays ?? Number(documents.get(DEFAULT_DOCUMENT) ?? 0);
 }
 
-/** As `windowDaysOf`, in milliseconds. */
+/** Returns the length of the bucket's recovery window in ms, or 0 if it has none. */
 export function windowMsOf(
   bucket: Pick<BucketRecord, 'windowDays'>,
   view: { documents(): Documents; map(): { readonly settings: ClusterSettings } },
@@ -27,7 +27,7 @@ export function windowMsOf(
   return days === 0 ? 0 : days * dayMsOf(view.map().settings);
 }
 
-/** The argument of commands that can replace or delete a version. Other buckets pay nothing. */
+/** Returns the history `tracking` argument for a write or delete, if the bucket keeps history. */
 export function trackingOf(
   bucket: Pick<BucketRecord, 'owner' | 'versioning' | 'windowDays'>,
   author: string,

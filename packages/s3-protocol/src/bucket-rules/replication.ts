@@ -17,14 +17,14 @@ import { storedConfiguration } from './stored-configuration';
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/replication-add-config.html
  */
 export interface ReplicationConfiguration {
-  /** ARN of a role. The credentials of the target decide what replication may do there. */
+  /** The replication role's ARN. Access to the destination uses the target's credentials. */
   readonly role: string;
-  /** Who needs `kms:Decrypt` for versions with a KMS key (R-23). Default: the bucket's owner. */
+  /** The identity that needs `kms:Decrypt` on SSE-KMS versions (R-23). Default: bucket owner. */
   readonly replicator?: Replicator;
   readonly rules: readonly ReplicationRule[];
 }
 
-/** An identity, in the fields of a session token. */
+/** The identity on whose behalf a bucket is replicated, with the fields of a session token. */
 export interface Replicator {
   readonly accountId: string;
   readonly kind: 'root' | 'user' | 'assumed-role';
@@ -32,29 +32,29 @@ export interface Replicator {
   readonly name: string | null;
   readonly entityId: string | null;
   readonly sessionName: string | null;
-  /** The policies that limited the caller's session. */
+  /** The session policies of the caller who configured replication. */
   readonly policies: readonly string[];
 }
 
-/** Optional fields are absent when the document does not state them. */
+/** A parsed replication rule. Optional fields are absent if the XML document omits them. */
 export interface ReplicationRule {
   readonly id: string;
   readonly isEnabled: boolean;
-  /** Null in the first version of the schema, which has no `Filter` (R-2). */
+  /** The rule's precedence; highest wins. Null in the V1 schema, which has no `Filter` (R-2). */
   readonly priority: number | null;
   readonly prefix: string;
-  /** Then `prefix` is empty, and GetBucketReplication leaves it out too. */
+  /** Set if the rule had no `Prefix` element, so that GetBucketReplication omits it too. */
   readonly isPrefixOmitted?: true | undefined;
   /** A version must have all these tags. */
   readonly tags: Readonly<Record<string, string>>;
-  /** The `Not` of the filter. */
+  /** The prefixes and tags that the filter's `Not` element excludes. */
   readonly excluded?: ReplicationExclusion | undefined;
   readonly destination: ReplicationDestination;
-  /** Null in the first version of the schema. */
+  /** Whether delete markers are replicated. Null in the V1 schema, which has no such element. */
   readonly copiesDeleteMarkers: boolean | null;
   /** True when changes of tags and ACL are also copied from replicas (R-9). */
   readonly copiesReplicaModifications?: boolean | undefined;
-  /** Never true, because the gateway refuses that: existing objects are copied by an operator. */
+  /** `ExistingObjectReplication`. Never true: an operator backfills existing objects instead. */
   readonly copiesExistingObjects?: boolean | undefined;
   /** True when versions with SSE-KMS and DSSE-KMS are copied too (R-8). */
   readonly copiesKmsObjects?: boolean | undefined;
@@ -63,9 +63,9 @@ export interface ReplicationRule {
 /** A rule leaves out the versions that have any of these prefixes or tags. */
 export interface ReplicationExclusion {
   readonly prefixes: readonly string[];
-  /** Several can have the same name. */
+  /** The excluded tags. Several may have the same name. */
   readonly tags: readonly (readonly [name: string, value: string])[];
-  /** True when the document has them in `Or`. */
+  /** True if the XML wrapped the exclusions in an `Or` element. */
   readonly hasOr: boolean;
 }
 
@@ -74,50 +74,50 @@ export interface ReplicationDestination {
   readonly bucket: string;
   /** Id of the account that owns the destination bucket. */
   readonly account?: string | undefined;
-  /** When absent, a replica has the class of its source. */
+  /** The replicas' storage class. Defaults to that of the source version. */
   readonly storageClass?: string | undefined;
   /** True when replicas belong to the owner of the destination bucket. */
   readonly overridesOwner?: true | undefined;
-  /** The KMS key of such replicas, in the other region. */
+  /** The destination region's KMS key for replicas of KMS-encrypted versions. */
   readonly kmsKeyId?: string | undefined;
   readonly hasMetrics?: boolean | undefined;
-  /** True when the metrics state that events tell of copies that take longer than 15 minutes. */
+  /** Set if `Metrics` has an `EventThreshold`, for events on replication over 15 minutes. */
   readonly hasEventThreshold?: true | undefined;
-  /** True when S3 Replication Time Control is on: copies should take less than 15 minutes (R-14). */
+  /** True if Replication Time Control is on: replication should take under 15 minutes (R-14). */
   readonly hasTimeControl?: boolean | undefined;
 }
 
 /** A bucket in another region, and the credentials of a replication user there. */
 export interface ReplicationTarget {
-  /** `https://s3.example.com` */
+  /** The destination's S3 endpoint, such as `https://s3.example.com`. */
   readonly endpoint: string;
   readonly region: string;
   /** `azimuth` keeps ids, times and attributes of versions. `s3` is any other store. */
   readonly kind: 'azimuth' | 's3';
   readonly accessKey: string;
-  /** Encrypted with the root key of the cluster, for the purpose {@link targetSecretPurpose}. */
+  /** The secret key, encrypted with the cluster's root key under {@link targetSecretPurpose}. */
   readonly sealedSecretKey: string;
 }
 
-/** What the secret key of a target is sealed for, so that it is of no use for another bucket. */
+/** Returns the encryption label that binds a target's secret key to its bucket and destination. */
 export function targetSecretPurpose(bucketId: string, destination: string): string {
   return `replication-target:${bucketId}:${destination}`;
 }
 
-/** The fields of a version that rules look at. */
+/** The version fields that replication rules match on. */
 type ReplicatedVersion = Pick<
   VersionHead,
   'key' | 'tags' | 'replica' | 'isDeleteMarker' | 'isByLifecycle' | 'accessTier'
 > & { readonly storageClass?: string; readonly encryption?: Pick<VersionEncryption, 'mode'> };
 
-/** The copies of a version that rules ask for, by destination. */
+/** A version's pending replication states, by destination bucket. */
 export type RequestedCopies = Pick<VersionHead, 'replication'>;
 
 export function replicationOf(bucket: BucketRecord): ReplicationConfiguration | null {
   return storedConfiguration(bucket, 'replication') as ReplicationConfiguration | null;
 }
 
-/** The targets of a bucket by the name of the destination bucket. */
+/** Returns the bucket's replication targets, by destination bucket name. */
 export function replicationTargetsOf(
   bucket: BucketRecord,
 ): Readonly<Record<string, ReplicationTarget>> {
@@ -126,9 +126,8 @@ export function replicationTargetsOf(
 }
 
 /**
- * Returns the rules that copy a new version. Of the rules that match and have the same destination,
- * only the one with the highest priority counts (R-4). Replicas, archives and the delete markers of
- * lifecycle are not copied (R-7).
+ * Returns the rules that replicate a new version: for each destination, the highest-priority match
+ * (R-4). Replicas, archived versions and lifecycle delete markers are not replicated (R-7).
  */
 export function matchingRules(
   bucket: BucketRecord,
@@ -146,12 +145,12 @@ function copiesKind(rule: ReplicationRule, version: ReplicatedVersion): boolean 
     : !usesKms(version.encryption?.mode) || rule.copiesKmsObjects === true;
 }
 
-/** The attribute `replication` of a version that is written now. */
+/** Returns a new version's `replication` attribute: PENDING for each matching destination. */
 export function requestedCopies(bucket: BucketRecord, version: ReplicatedVersion): RequestedCopies {
   return pendingFor(matchingRules(bucket, version));
 }
 
-/** The copies of a change that somebody makes to the tags or the ACL of a replica (R-9). */
+/** Returns the pending replication states for a tag or ACL change on a replica (R-9). */
 export function requestedChangeCopies(bucket: BucketRecord, key: string): RequestedCopies {
   const rules = chosenRules(bucket, { key, tags: {} });
   return pendingFor(rules.filter((rule) => rule.copiesReplicaModifications === true));
@@ -173,7 +172,7 @@ function chosenRules(
   return [...chosen.values()];
 }
 
-/** R-5. */
+/** Whether a replication rule's prefix, tags and exclusions select the version (R-5). */
 function selects(
   rule: ReplicationRule,
   { key, tags }: Pick<ReplicatedVersion, 'key' | 'tags'>,
@@ -187,8 +186,8 @@ function selects(
 }
 
 /**
- * The destinations of copies that no rule wants any more. What a rule selects counts, and not its
- * id. A disabled rule still wants its copies.
+ * Returns the version's replication destinations that no rule selects any more. Rules are matched
+ * by filter, not by id, and disabled rules still count.
  */
 export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readonly string[] {
   const isWanted = (name: string): boolean =>
@@ -198,16 +197,16 @@ export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readon
   return Object.keys(head.replication ?? {}).filter((name) => !isWanted(name));
 }
 
-/** L-20: true while a copy is PENDING or FAILED, unless its destination is in `abandoned`. */
+/** True while replication is PENDING or FAILED for a destination not in `abandoned` (L-20). */
 export function awaitsCopy({ replication }: VersionHead, abandoned: readonly string[]): boolean {
   return Object.entries(replication ?? {}).some(
     ([name, { status, reason }]) =>
-      // The change of a replica never arrives where somebody has deleted the version.
+      // Do not wait to replicate a change to a version that the destination has deleted.
       status !== 'COMPLETED' && reason !== 'DstVersionNotFound' && !abandoned.includes(name),
   );
 }
 
-/** The first version of the schema copies markers without being asked (R-2). */
+/** Whether a rule replicates delete markers. V1 rules, which have no priority, always do (R-2). */
 function copiesMarkers({ copiesDeleteMarkers, priority }: ReplicationRule): boolean {
   return copiesDeleteMarkers ?? priority === null;
 }

@@ -4,9 +4,8 @@ import type { BucketRecord } from '@azimuth/records';
 const parsed = new WeakMap<BucketRecord, Map<string, unknown>>();
 
 /**
- * Reads the JSON that is stored under this name in the record of a bucket; null when there is none.
- * It is parsed once for each record. The gateway checked it when it was put, so the file of a
- * configuration may state its type.
+ * Returns a bucket configuration's parsed JSON, cached per bucket record, or null if it is not set.
+ * The gateway validated it before storing it, so callers may cast the result.
  */
 export function storedConfiguration(bucket: BucketRecord, name: string): unknown {
   const document = lookUp(bucket.configurations, name);

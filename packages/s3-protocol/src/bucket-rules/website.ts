@@ -1,4 +1,4 @@
-/** Q-3: either all requests are redirected, or there is an index document. */
+/** A static website configuration: a redirect of all requests, or an index document (Q-3). */
 export interface WebsiteConfiguration {
   readonly redirectAll: { readonly hostName: string; readonly protocol: string | null } | null;
   readonly indexSuffix: string | null;
@@ -23,7 +23,7 @@ export interface RoutingRule {
 /** The requested address, as the client wrote it. */
 export interface WebsiteLocation {
   readonly scheme: 'http' | 'https';
-  /** Includes the port. */
+  /** The request's Host header, including the port. */
   readonly host: string;
   /** The path before the key: `/`, or `/bucket/` when the path names the bucket. */
   readonly basePath: string;
@@ -78,7 +78,7 @@ function redirectOf({ condition, redirect }: RoutingRule, at: WebsiteLocation): 
     const rest = at.key.slice((condition?.keyPrefix ?? '').length);
     path = encodeText(replaceKeyPrefixWith) + encodeKey(rest);
   }
-  // Another host is another website. Its host name names the bucket, so the path does not.
+  // Another host is assumed to be virtual-hosted, so its path has no bucket name.
   const base = hostName === null ? at.basePath : '/';
   return {
     statusCode: statusCode ?? MOVED_PERMANENTLY,
@@ -92,9 +92,8 @@ function encodeKey(key: string): string {
 }
 
 /**
- * Encodes text from the bucket's owner. `#` and `?` stay unchanged, because the owner may want
- * their special meaning. Characters that a header cannot contain are encoded, most importantly line
- * ends.
+ * Percent-encodes owner-supplied redirect text for a header, most importantly its line breaks. `#`
+ * and `?` stay unchanged, because the owner may intend their URL meaning.
  */
 function encodeText(text: string): string {
   return text.replace(/[^\x21-\x7e]+/gu, encodeURIComponent);

@@ -180,7 +180,7 @@ function urlDecoded(text: string): string {
   }
 }
 
-/** The error page of a proxy must not pass for an empty bucket. */
+/** Parses a listing and checks its root, so a proxy's error page is not read as an empty bucket. */
 function requireDocument(body: Buffer, names: readonly string[]): XmlElement {
   const root = readXml(body);
   if (root === null || !names.includes(root.name)) throw badListing('did not send a listing');

@@ -1,4 +1,4 @@
-/** Returns the text of the first element with this name in an answer; empty when there is none. */
+/** Returns the text of the first element with this name in a response; empty when there is none. */
 export function textOf(xml: string, name: string): string {
   const start = xml.indexOf(`<${name}>`);
   const end = start < 0 ? -1 : xml.indexOf(`</${name}>`, start);
@@ -6,8 +6,8 @@ export function textOf(xml: string, name: string): string {
 }
 
 /**
- * Returns the elements with one of these names, in their order, up to the first that is not closed.
- * They have no attributes, and do not nest. Unlike a lazy pattern, it reads any answer only once.
+ * Extracts the named XML elements in order, up to the first unclosed one. They must have no
+ * attributes and must not nest. Unlike a lazy regex, this runs in linear time.
  */
 export function elementsOf(
   xml: string,

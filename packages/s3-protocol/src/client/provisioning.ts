@@ -7,15 +7,15 @@ import type { NetworkContext } from '@azimuth/common';
 import { textOf } from './element-text';
 import { S3Session } from './s3-session';
 import { encodeValue } from './url-encoding';
-import type { S3Answer, S3Call, S3Endpoint } from './s3-session';
+import type { S3ClientResponse, S3Call, S3Endpoint } from './s3-session';
 
 const POLICY_NAME = 'bucket-access';
 const IAM_REGION = 'us-east-1';
-const SILENT_MS_MAX = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 const VERSIONING_ENABLED =
   '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
 
-/** A user who may do some actions in one bucket. */
+/** An IAM user that is allowed the given actions in one bucket. */
 export interface BucketUser {
   readonly name: string;
   readonly path: string;
@@ -24,15 +24,15 @@ export interface BucketUser {
 }
 
 /**
- * Creates and deletes buckets and users. Each method can be repeated. It throws StoreError
- * INVALID_ARGUMENT with the message of a refusal, UNAVAILABLE or TIMEOUT.
+ * Creates and deletes buckets and IAM users. Methods are safe to retry. They throw StoreError
+ * INVALID_ARGUMENT with the server's error message, UNAVAILABLE or TIMEOUT.
  */
 export class Provisioner {
   readonly #s3: S3Session;
   readonly #iam: S3Session;
 
   constructor(endpoint: S3Endpoint, context: NetworkContext) {
-    const limits = { silentMsMax: SILENT_MS_MAX };
+    const limits = { idleTimeoutMs: IDLE_TIMEOUT_MS };
     this.#s3 = new S3Session(endpoint, context, limits);
     this.#iam = new S3Session({ ...endpoint, region: IAM_REGION, service: 'iam' }, context, limits);
   }
@@ -42,8 +42,8 @@ export class Provisioner {
     { isVersioned = false, hasObjectLock = false } = {},
   ): Promise<void> {
     const headers = hasObjectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
-    const answer = await this.#s3.send({ method: 'PUT', path: pathOf(name), headers });
-    requireSuccess(answer, 'BucketAlreadyOwnedByYou');
+    const response = await this.#s3.send({ method: 'PUT', path: pathOf(name), headers });
+    requireSuccess(response, 'BucketAlreadyOwnedByYou');
     if (isVersioned) await this.configure(name, 'versioning', VERSIONING_ENABLED);
   }
 
@@ -59,12 +59,12 @@ export class Provisioner {
     return (await this.#s3.send(call)).status === 200;
   }
 
-  /** Refuses a bucket that has objects. */
+  /** Deletes the bucket if it exists. Fails if it is not empty. */
   async deleteBucket(name: string): Promise<void> {
     requireSuccess(await this.#s3.send({ method: 'DELETE', path: pathOf(name) }), 'NoSuchBucket');
   }
 
-  /** Returns a new key. The oldest key stays valid, because an earlier caller may use it. */
+  /** Ensures the user exists, and returns a new key. Its oldest key, possibly in use, is kept. */
   async createUser(user: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
     const { name: UserName, path: Path, bucket, actions } = user;
     const Resource = [
@@ -76,18 +76,18 @@ export class Provisioner {
       Version: '2012-10-17',
       Statement: { Effect: 'Allow', Action: actions, Resource },
     };
-    await this.#ask('CreateUser', { UserName, Path }, 'EntityAlreadyExists');
+    await this.#call('CreateUser', { UserName, Path }, 'EntityAlreadyExists');
     const PolicyDocument = JSON.stringify(policy);
-    await this.#ask('PutUserPolicy', { UserName, PolicyName: POLICY_NAME, PolicyDocument });
+    await this.#call('PutUserPolicy', { UserName, PolicyName: POLICY_NAME, PolicyDocument });
     await this.#deleteKeys(UserName, 1);
-    const made = await this.#ask('CreateAccessKey', { UserName });
+    const made = await this.#call('CreateAccessKey', { UserName });
     return { accessKey: textOf(made, 'AccessKeyId'), secretKey: textOf(made, 'SecretAccessKey') };
   }
 
   async deleteUser(UserName: string): Promise<void> {
     await this.#deleteKeys(UserName, 0);
-    await this.#ask('DeleteUserPolicy', { UserName, PolicyName: POLICY_NAME }, 'NoSuchEntity');
-    await this.#ask('DeleteUser', { UserName }, 'NoSuchEntity');
+    await this.#call('DeleteUserPolicy', { UserName, PolicyName: POLICY_NAME }, 'NoSuchEntity');
+    await this.#call('DeleteUser', { UserName }, 'NoSuchEntity');
   }
 
   close(): void {
@@ -96,15 +96,15 @@ export class Provisioner {
   }
 
   async #deleteKeys(UserName: string, keptCount: number): Promise<void> {
-    const list = await this.#ask('ListAccessKeys', { UserName }, 'NoSuchEntity');
+    const list = await this.#call('ListAccessKeys', { UserName }, 'NoSuchEntity');
     const keys = list.split('<member>').slice(1);
     keys.sort((a, b) => textOf(a, 'CreateDate').localeCompare(textOf(b, 'CreateDate')));
     for (const key of keys.slice(keptCount)) {
-      await this.#ask('DeleteAccessKey', { UserName, AccessKeyId: textOf(key, 'AccessKeyId') });
+      await this.#call('DeleteAccessKey', { UserName, AccessKeyId: textOf(key, 'AccessKeyId') });
     }
   }
 
-  async #ask(
+  async #call(
     action: string,
     fields: Readonly<Record<string, string>>,
     harmlessCode?: string,
@@ -119,8 +119,8 @@ function pathOf(bucket: string): string {
   return `/${encodeValue(bucket)}`;
 }
 
-/** Returns the body of a success, or of the error `harmlessCode`. */
-function requireSuccess({ status, body }: S3Answer, harmlessCode?: string): string {
+/** Returns the response body, and throws for any error other than `harmlessCode`. */
+function requireSuccess({ status, body }: S3ClientResponse, harmlessCode?: string): string {
   const text = body.toString();
   if (status < 300 || textOf(text, 'Code') === harmlessCode) return text;
   const reason = textOf(text, 'Message') || `status ${status}`;

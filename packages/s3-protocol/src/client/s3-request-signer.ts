@@ -6,18 +6,18 @@ export interface S3Credentials {
   readonly region: string;
   readonly accessKey: string;
   readonly secretKey: string;
-  /** Of temporary credentials. */
+  /** The session token, for temporary credentials. */
   readonly sessionToken?: string | undefined;
-  /** `s3` when absent; `iam` and `sts` are served at the same endpoint. */
+  /** The SigV4 service name: `s3` by default, or `iam` or `sts` at the same endpoint. */
   readonly service?: string;
 }
 
 /** The parts of a request that are signed, besides its host and time. */
 export interface SignableRequest {
   readonly method: string;
-  /** Percent-encoded. */
+  /** The percent-encoded request path. */
   readonly path: string;
-  /** Sorted and percent-encoded. Every name needs a `=`. */
+  /** The canonical query string: sorted, percent-encoded, and with `=` after every name. */
   readonly query?: string;
   /**
    * Headers with lowercase names. `x-amz-*` headers are signed, as AWS requires. So is Content-MD5,
@@ -65,10 +65,10 @@ export class S3RequestSigner {
   }
 
   /**
-   * Returns a URL with which anybody can GET `path` for `seconds` ("Authenticating requests: using
-   * query parameters").
+   * Returns a presigned GET URL for `path`, valid for `seconds` (AWS, "Authenticating requests:
+   * using query parameters").
    *
-   * @param parameters more of the query, not encoded
+   * @param parameters additional query parameters, not encoded
    */
   presign(
     origin: URL,
@@ -121,8 +121,8 @@ export class S3RequestSigner {
 }
 
 /**
- * Headers travel as one byte for each character, with spaces that do not count. `trim()` would also
- * cut the byte 0xA0, with which `à` ends in UTF-8.
+ * Formats a header line for the SigV4 canonical request. Values hold one byte per character, so
+ * `trim()` is unsafe: it would strip 0xA0, the last byte of `à` in UTF-8.
  */
 function canonicalHeader([name, value]: readonly [string, string]): string {
   return `${name}:${value.replace(/^[ \t]+|[ \t]+$/g, '').replace(/ {2,}/g, ' ')}\n`;

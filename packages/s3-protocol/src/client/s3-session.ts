@@ -5,7 +5,7 @@ import { sendHttp } from '@azimuth/common';
 import type {
   ByteSink,
   Clock,
-  HttpAnswer,
+  HttpResponse,
   Network,
   NetworkContext,
   StreamedBody,
@@ -14,7 +14,7 @@ import type {
 import { S3RequestSigner } from './s3-request-signer';
 import type { S3Credentials } from './s3-request-signer';
 
-export type S3Answer = HttpAnswer;
+export type S3ClientResponse = HttpResponse;
 
 /** An endpoint, and the credentials for it. */
 export interface S3Endpoint extends S3Credentials {
@@ -36,21 +36,21 @@ export interface S3Call {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
   /** `/bucket/key`, percent-encoded. */
   readonly path: string;
-  /** Sorted and encoded. Values must not be empty. */
+  /** The query string, sorted and percent-encoded. Values must not be empty. */
   readonly query?: string;
-  /** With lowercase names. */
+  /** Request headers, with lowercase names. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Buffer | StreamedBody;
-  /** See `sendHttp`. */
-  readonly answerSink?: ByteSink;
-  readonly answerBytesMax?: number | undefined;
-  readonly onAnswer?: (head: Omit<S3Answer, 'body'>) => void;
+  /** Receives the response body as a stream instead of a buffer. See `sendHttp`. */
+  readonly responseSink?: ByteSink;
+  readonly responseBytesMax?: number | undefined;
+  readonly onResponse?: (head: Omit<S3ClientResponse, 'body'>) => void;
 }
 
 export interface S3SessionLimits {
-  /** How long the other side may neither take nor send a byte. */
-  readonly silentMsMax: number;
-  /** Connections at a time. More requests wait for one of them. */
+  /** Idle timeout: how long the server may neither read nor send a byte. */
+  readonly idleTimeoutMs: number;
+  /** Limit on concurrent connections. Further requests queue. */
   readonly socketsMax?: number;
   /** PEM certificates to trust instead of those of the system. */
   readonly ca?: string | undefined;
@@ -65,7 +65,7 @@ export class S3Session {
   readonly #signer: S3RequestSigner | (() => Promise<S3RequestSigner>);
   readonly #network: Network;
   readonly #clock: Clock;
-  readonly #silentMsMax: number;
+  readonly #idleTimeoutMs: number;
   readonly #agent: Agent;
 
   constructor(
@@ -73,7 +73,7 @@ export class S3Session {
     { network, clock }: NetworkContext,
     limits: S3SessionLimits,
   ) {
-    const { silentMsMax, socketsMax = 4, ca } = limits;
+    const { idleTimeoutMs, socketsMax = 4, ca } = limits;
     this.#url = new URL(endpoint.url);
     this.#signer =
       'accessKey' in endpoint
@@ -81,12 +81,12 @@ export class S3Session {
         : async () => new S3RequestSigner({ ...endpoint, ...(await endpoint.credentials()) });
     this.#network = network;
     this.#clock = clock;
-    this.#silentMsMax = silentMsMax;
+    this.#idleTimeoutMs = idleTimeoutMs;
     this.#agent = network.createAgent(this.#url, { maxSockets: socketsMax, ca });
   }
 
-  /** @throws the errors of `sendHttp` and of the credential provider */
-  async send(call: S3Call, signal?: AbortSignal): Promise<S3Answer> {
+  /** Signs and sends a request. @throws the errors of `sendHttp` and the credential provider */
+  async send(call: S3Call, signal?: AbortSignal): Promise<S3ClientResponse> {
     const signer = this.#signer instanceof S3RequestSigner ? this.#signer : await this.#signer();
     const signature = signer.headers(call, this.#url.host, this.#clock.wallMs());
     return sendHttp(this.#url, {
@@ -94,11 +94,11 @@ export class S3Session {
       path: call.query === undefined ? call.path : `${call.path}?${call.query}`,
       headers: { ...call.headers, ...signature },
       body: call.body ?? Buffer.alloc(0),
-      answerSink: call.answerSink,
-      onAnswer: call.onAnswer,
-      answerBytesMax: call.answerBytesMax,
+      responseSink: call.responseSink,
+      onResponse: call.onResponse,
+      responseBytesMax: call.responseBytesMax,
       connection: { agent: this.#agent },
-      timeoutMs: this.#silentMsMax,
+      timeoutMs: this.#idleTimeoutMs,
       isIdleTimeout: true,
       network: this.#network,
       clock: this.#clock,
@@ -107,7 +107,7 @@ export class S3Session {
   }
 
   /** Calls an API such as IAM or KMS, which needs a signature over the body. */
-  post(headers: S3Call['headers'], text: string): Promise<S3Answer> {
+  post(headers: S3Call['headers'], text: string): Promise<S3ClientResponse> {
     const signed = { ...headers, 'x-amz-content-sha256': hash('sha256', text) };
     return this.send({ method: 'POST', path: '/', headers: signed, body: Buffer.from(text) });
   }

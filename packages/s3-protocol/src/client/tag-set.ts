@@ -1,6 +1,6 @@
 import { elementsAt, readXml, textAt } from '@azimuth/common';
 
-/** Parses a response of GetObjectTagging as it is, without our limits. Null for another document. */
+/** Parses a GetObjectTagging response without our tag limits. Null for any other document. */
 export function parseTaggingResponse(body: Buffer): Record<string, string> | null {
   const root = readXml(body);
   if (root?.name.includes('Tagging') !== true) return null;

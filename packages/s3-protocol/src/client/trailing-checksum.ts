@@ -3,16 +3,16 @@ import type { StreamedBody } from '@azimuth/common';
 import type { S3Call } from './s3-session';
 
 export interface TrailingChecksum {
-  /** `x-amz-checksum-crc32c` */
+  /** The trailer's header name, such as `x-amz-checksum-crc32c`. */
   readonly name: string;
   readonly sizeBytes: number;
-  /** Called after the last byte of the body. */
+  /** Returns the checksum. Called after the last body byte. */
   value(): Promise<Buffer>;
 }
 
 /**
- * Returns the headers and the body of a request whose checksum is known only when the body was
- * read. All bytes are one chunk, so that the length of the request is known.
+ * Frames a body as `aws-chunked` with a checksum trailer, and returns it with its headers. The data
+ * is a single chunk, so that Content-Length is known in advance.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming-trailers.html
  */
@@ -20,7 +20,7 @@ export function withTrailingChecksum(
   { sizeBytes, source }: StreamedBody,
   checksum: TrailingChecksum,
 ): Required<Pick<S3Call, 'headers' | 'body'>> {
-  // An empty chunk would be the last one.
+  // An empty body gets no data chunk, because a zero-length chunk terminates the stream.
   const [opening, closing] = sizeBytes === 0 ? ['', ''] : [`${sizeBytes.toString(16)}\r\n`, '\r\n'];
   const head = Buffer.from(opening);
   const tailOf = (digest: Buffer): Buffer =>

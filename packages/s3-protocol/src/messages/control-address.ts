@@ -12,16 +12,15 @@ const ACCOUNT_HEADER = 'x-amz-account-id';
 
 /** The target of an S3 Control request. */
 export interface ControlAddress {
-  /** `other` stands for everything that this server does not implement. */
+  /** The kind of S3 Control resource. `other` covers all that this server does not implement. */
   readonly control: 'account' | 'tags' | 'other';
   /** The bucket whose tags the request reads or changes. */
   readonly bucket: string | null;
 }
 
 /**
- * Clients of S3 Control name an account in a header, and again in the host name, as in
- * `111122223333.s3-control.example.com`. If only the host names the account, this function adds the
- * header, unless that part of the host is a bucket.
+ * Adds `x-amz-account-id` to an S3 Control request that names its account only in the host, as in
+ * `111122223333.s3-control.example.com`, unless that host label is a virtual-hosted bucket.
  */
 export function withAccountOfHost(
   headers: Headers,

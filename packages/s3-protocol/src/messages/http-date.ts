@@ -5,10 +5,7 @@ export function httpDate(timeMs: number): string {
 
 const DAY_SECONDS = 86_400;
 const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padStart(2, '0'));
-/**
- * Cache of the last formatted day. A page of a listing has a thousand times, but only of a few
- * days.
- */
+/** Cache of the last formatted day. A listing page has a thousand timestamps, but few days. */
 let knownDay = Number.NaN;
 let knownDayText = '';
 
@@ -37,13 +34,12 @@ export function wholeSeconds(timeMs: number): number {
   return Math.floor(timeMs / 1000) * 1000;
 }
 
-/** The three forms of RFC 9110, section 5.6.7, and ISO 8601, which AWS accepts too. */
+/** Loosely matches the three HTTP date formats (RFC 9110, section 5.6.7). */
 const HTTP_DATE = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? .+$/i;
 const ISO_DATE = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?(?:Z|[+-]\d{2}:?\d{2})$/;
 
 /**
- * Milliseconds since the epoch, or null when the text is not a date. Headers with such a text are
- * ignored (C-3).
+ * Parses an HTTP date or, as AWS does, ISO 8601 to epoch ms. Null, so ignored, if invalid (C-3).
  */
 export function parseHttpDate(text: string | undefined): number | null {
   if (text === undefined || !(HTTP_DATE.test(text) || ISO_DATE.test(text))) return null;
@@ -55,7 +51,7 @@ export function parseHttpDate(text: string | undefined): number | null {
 export function parseIsoDate(text: string): number | null {
   const timeMs = ISO_DATE.test(text) ? Date.parse(text) : NaN;
   if (Number.isNaN(timeMs)) return null;
-  // `Date` takes 30 February for a day in March.
+  // Reject impossible dates: `Date` rolls 30 February over into March.
   const day = text.slice(0, 'YYYY-MM-DD'.length);
   return new Date(day).toISOString().startsWith(day) ? timeMs : null;
 }

@@ -33,7 +33,7 @@ export function splitQuery(text: string): RawParameter[] {
 
 const NO_QUERY: Query = new Map();
 
-/** @throws S3Error InvalidURI, and InvalidArgument for a repeated parameter that is a header. */
+/** Decodes a query. @throws S3Error InvalidURI; InvalidArgument for a repeated header parameter */
 export function decodeQuery(parameters: readonly RawParameter[]): Query {
   if (parameters.length === 0) return NO_QUERY;
   const query = new Map<string, string>();
@@ -43,7 +43,7 @@ export function decodeQuery(parameters: readonly RawParameter[]): Query {
     if (!query.has(name)) query.set(name, decodePercent(parameter.value));
     if (!/^(?:x-amz-|if-|content-md5$)/i.test(name)) continue;
     const folded = name.toLowerCase();
-    // Refuse a second `X-Amz-Signature`: another reader might verify that one instead.
+    // Reject duplicates such as a second `X-Amz-Signature`: another parser might use the other one.
     if (single.has(folded)) {
       throw invalidArgument('This parameter may be given only once', name, '');
     }

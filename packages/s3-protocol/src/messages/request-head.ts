@@ -11,20 +11,17 @@ import type { Query, RawParameter } from './query';
 import { resolveTarget } from './request-target';
 import { S3Error } from './s3-error';
 
-/** A request as it arrived. It is parsed once, so that all code sees the same values. */
+/** A parsed request line and headers. Parsing happens once, so all code sees the same values. */
 export interface RequestHead {
   readonly method: string;
-  /** As received, not decoded, without the query. */
+  /** The request path as received: not decoded, and without the query. */
   readonly rawPath: string;
-  /** As received, in order, not decoded. */
+  /** The query parameters as received: in order, and not decoded. */
   readonly rawQuery: readonly RawParameter[];
   readonly query: Query;
   /** The headers, and the query parameters that stand for headers. */
   readonly headers: Headers;
-  /**
-   * The headers without these parameters. Only the signature needs them, because it covers headers
-   * and query separately.
-   */
+  /** Only the real HTTP headers, without those from the query, for signature verification. */
   readonly receivedHeaders: Headers;
   readonly bucket: string | null;
   /** Exact key, percent-decoded once; null for bucket operations. */
@@ -94,7 +91,7 @@ export function bucketUrlOf(
   return bucket === null || bucketOfHost(host, domains) !== null ? origin : `${origin}/${bucket}`;
 }
 
-/** True for a request of Azimuth's own API. No bucket can have the name with which it begins. */
+/** True for a request to Azimuth's own API under `/_azimuth/`, which is no valid bucket name. */
 export function isOwnRequest({ bucket, rawPath }: RequestHead): boolean {
   return bucket === null && rawPath.startsWith(OWN_PATH);
 }
@@ -112,7 +109,7 @@ function parseControl(rawPath: string, headers: Headers): Address | null {
   return { control, bucket: bucket === null ? null : requireBucket(bucket), key: null };
 }
 
-/** Looks for slashes in the raw path, so an escaped slash cannot change where the bucket ends. */
+/** Extracts bucket and key. It splits before decoding, so `%2F` cannot end the bucket name. */
 function parseAddress(rawPath: string, hostBucket: string | null): Address {
   if (hostBucket !== null) {
     return { bucket: requireBucket(hostBucket), key: parseKey(rawPath.slice(1)), control: null };

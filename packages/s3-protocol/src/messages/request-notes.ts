@@ -1,17 +1,17 @@
-/** What the handler of a request tells the access log and the audit trail. Never a secret. */
+/** Details that a request handler records for the access log and audit trail. Never secrets. */
 export interface RequestNotes {
   /** `iam`, `sts`, `kms`, `admin` or `signin`; absent for S3. */
   service?: string;
-  /** Set where the name of the operation does not tell it. */
+  /** Whether the request changes nothing. Set only if the operation name does not show it. */
   isReadOnly?: boolean;
   errorCode?: string;
   /** An unexpected error that the client saw as an internal error. */
   internalError?: unknown;
   /** The parameters that name the targets of the request. */
   parameters?: Readonly<Record<string, string | undefined>>;
-  /** The body of a request that has a document. */
+  /** The request's XML or JSON body, if it has one. */
   document?: Buffer;
-  /** The key of a form. */
+  /** The object key of a POST form upload, which is not in the URL. */
   key?: string;
   /** The size of the version or part that was written. */
   sizeBytes?: number;
@@ -23,7 +23,7 @@ export interface TouchedObject {
   readonly bucket: string;
   readonly key: string;
   readonly versionId: string | null;
-  /** Default: the outcome of the request. */
+  /** The HTTP status for this object. Defaults to that of the request. */
   readonly status?: number;
   readonly errorCode?: string;
 }

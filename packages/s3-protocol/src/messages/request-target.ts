@@ -10,9 +10,8 @@ export interface RequestTarget {
 }
 
 /**
- * A request may also name its host in the target, as requests to a proxy do: `GET
- * http://host/path`. Then this host counts (RFC 9112, section 3.2.2), and the signature must cover
- * it.
+ * Resolves an absolute-form request target, such as `http://host/path`. Its host overrides the Host
+ * header (RFC 9112, section 3.2.2), and the signature must cover it.
  */
 export function resolveTarget(url: string, headers: Headers): RequestTarget {
   const match = ABSOLUTE.exec(url);

@@ -1,9 +1,6 @@
 import type { ByteSink } from '@azimuth/common';
 
-/**
- * The answer of an operation. The pipeline adds `x-amz-request-id`, `x-amz-id-2`, `date` and
- * `server`.
- */
+/** An operation's response. The pipeline adds the request id, host id, `date` and `server`. */
 export interface S3Response {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;

@@ -283,7 +283,7 @@ export function preconditionFailed(condition: string): S3Error {
   return new S3Error('PreconditionFailed', { Condition: condition });
 }
 
-/** Errors of which a client learns what it can do. Fewer requests would not help (S-4). */
+/** Internal errors reported as ServiceUnavailable, because slowing down would not help (S-4). */
 const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],
   ['UNAVAILABLE', {}],
@@ -301,7 +301,7 @@ const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
     {
       message:
         'The store is almost full and takes nothing that grows. Delete objects, or ask its ' +
-        'operator for more room.',
+        'operator for more capacity.',
     },
   ],
   [
@@ -309,7 +309,7 @@ const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
     {
       message:
         'This region is passive. Another region takes the writes now. Send them to its endpoint.',
-      // The retry then goes through the load balancer again, which knows the active region.
+      // Make the retry go through the load balancer again, which knows the active region.
       headers: { connection: 'close' },
     },
   ],
@@ -340,7 +340,7 @@ export function toS3Error(error: unknown): S3Error {
     return new S3Error(code, {}, { message, cause: error });
   }
   if (error.code === 'DECRYPTION_FAILED' && error.detail['isForeign'] === true) {
-    // Any tenant can send such a replica, and must not raise the alerts of the operator with it.
+    // Not a 500: any tenant can send an undecryptable replica, and must not trigger alerts with it.
     const message = 'The sender of this replica has stored bytes that its key does not decrypt.';
     return new S3Error('InvalidObjectState', {}, { message, cause: error });
   }
@@ -375,11 +375,11 @@ const SHOWN_AS: Readonly<Partial<Record<StoreErrorCode, S3ErrorCode>>> = {
   UPLOAD_NOT_FOUND: 'NoSuchUpload',
   PART_NOT_FOUND: 'InvalidPart',
   CANCELLED: 'RequestTimeout',
-  // The rest is not retryable inside the cluster, but a client should retry.
+  // The codes from here on are not retryable inside the cluster, but a client should retry.
   COMMAND_EXPIRED: 'SlowDown',
-  // The bucket is being deleted. Soon it is either deleted, or the deletion is given up.
+  // The bucket is fenced for deletion, which soon either completes or is rolled back.
   BUCKET_FENCED: 'SlowDown',
-  // The version was changed again at each of our attempts.
+  // Concurrent writes changed the version during every attempt.
   VERSION_CHANGED: 'SlowDown',
   SHARD_CORRUPT: 'SlowDown',
   SHARD_NOT_FOUND: 'SlowDown',

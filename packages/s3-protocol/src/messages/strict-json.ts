@@ -2,13 +2,12 @@ import { isUtf8 } from 'node:buffer';
 
 import { isTextUpTo } from '@azimuth/records';
 
-/** A string of valid JSON. With the colon after it, it is the name of a member. */
+/** Matches a JSON string. The group captures the colon that follows a member name. */
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?/g;
 
 /**
- * Parses JSON that every reader and every encoding keeps as it is (I-JSON, RFC 7493). Returns
- * undefined for anything else: bytes that are not UTF-8, a lone surrogate, and a name that occurs
- * twice in an object.
+ * Parses interoperable JSON (I-JSON, RFC 7493). Returns undefined for anything else, such as
+ * invalid UTF-8, a lone surrogate or a duplicate member name.
  */
 export function parseStrictJson(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) return undefined;
@@ -24,7 +23,7 @@ export function parseStrictJson(bytes: Buffer): unknown {
     const names = [...text.matchAll(STRING)].filter(([, colon]) => colon !== undefined);
     return names.length === members ? document : undefined;
   } catch {
-    // Also a RangeError, for a document that is nested too deeply.
+    // Besides syntax errors, this catches the RangeError of a too deeply nested document.
     return undefined;
   }
 }

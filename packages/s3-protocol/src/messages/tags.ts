@@ -27,12 +27,12 @@ export const BUCKET_TAG_LIMIT: TagLimit = {
   tagsMax: 50,
   message: 'Bucket tag count cannot be greater than 50',
 };
-/** In Unicode characters. */
+/** Maximum length of a tag key, in Unicode characters. */
 const KEY_LENGTH_MAX = 128;
 const VALUE_LENGTH_MAX = 256;
 export const TAGGING_HEADER = 'x-amz-tagging';
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html */
+/** Tag characters: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html */
 const ALLOWED = /^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u;
 const RESERVED_PREFIX = 'aws:';
 
@@ -110,7 +110,7 @@ export function checkTagCount(count: number, { tagsMax, message }: TagLimit): vo
   if (count > tagsMax) throw new S3Error('BadRequest', {}, { message });
 }
 
-/** @throws S3Error InvalidTag, BadRequest */
+/** Validates tag count, lengths and characters. @throws S3Error InvalidTag, BadRequest */
 export function checkedTags(tags: readonly Tag[], limit: TagLimit): ObjectTags {
   checkTagCount(tags.length, limit);
   for (const [key, value] of tags) {

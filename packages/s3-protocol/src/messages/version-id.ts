@@ -20,7 +20,7 @@ export function refuseVersionId(query: Query): void {
   throw invalidArgument('This operation does not accept a version-id.', 'versionId', text);
 }
 
-/** Parses a version id. `name` is the argument that errors name. */
+/** Validates a version id. `name` is the argument name reported in errors. */
 export function parseVersionId(text: string, name = 'versionId'): string {
   if (text === '') throw invalidArgument('Version id cannot be the empty string', name, '');
   if (!isVersionId(text)) throw invalidArgument('Invalid version id specified', name, text);

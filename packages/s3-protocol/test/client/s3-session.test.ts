@@ -11,7 +11,7 @@ import { VirtualClock } from '@azimuth/testkit';
 const servers: Server[] = [];
 const sessions: S3Session[] = [];
 
-const SILENT_MS_MAX = 1_000;
+const IDLE_TIMEOUT_MS = 1_000;
 
 async function serve(listener: RequestListener, clock = new VirtualClock()): Promise<S3Session> {
   const server = createServer(listener);
@@ -23,7 +23,7 @@ async function serve(listener: RequestListener, clock = new VirtualClock()): Pro
     { url, ...credentials },
     { network: systemNetwork, clock },
     {
-      silentMsMax: SILENT_MS_MAX,
+      idleTimeoutMs: IDLE_TIMEOUT_MS,
     },
   );
   sessions.push(session);
@@ -40,7 +40,7 @@ afterEach(() => {
 
 const PIECE = Buffer.alloc(64 * 1024, 7);
 
-/** Uses the memory of a chunk again, as the data path does. */
+/** Returns a source that reuses its chunk buffer, as the data path does. */
 function pieces(count: number): ByteSource {
   return {
     async readInto(sink) {
@@ -65,8 +65,8 @@ describe('a session with an S3 server', () => {
       request.on('data', (chunk: Buffer) => received.push(chunk));
       request.on('end', () => response.end(request.headers['content-length']));
     });
-    const answer = await session.send(put(50));
-    expect(answer.body.toString()).toBe(String(50 * PIECE.length));
+    const response = await session.send(put(50));
+    expect(response.body.toString()).toBe(String(50 * PIECE.length));
     expect(Buffer.concat(received).equals(Buffer.alloc(50 * PIECE.length, 7))).toBe(true);
   });
 
@@ -84,14 +84,14 @@ describe('a session with an S3 server', () => {
         }
       },
     };
-    const answer = await session.send(put(1_000_000, endless));
-    expect(answer).toMatchObject({ status: 403 });
+    const response = await session.send(put(1_000_000, endless));
+    expect(response).toMatchObject({ status: 403 });
     expect(isStopped).toBe(true);
   });
 
   it.each<[string, S3Call]>([
     ['takes no more of the body', put(1_000)],
-    ['does not answer', { method: 'GET', path: '/b/k' }],
+    ['does not respond', { method: 'GET', path: '/b/k' }],
   ])('notices a frozen peer that %s', async (_, call) => {
     const clock = new VirtualClock();
     const session = await serve(() => undefined, clock);
@@ -105,7 +105,7 @@ describe('a session with an S3 server', () => {
     }
     await sent;
     expect(outcome.code).toBe('TIMEOUT');
-    expect(clock.monotonicMs()).toBeGreaterThanOrEqual(SILENT_MS_MAX);
+    expect(clock.monotonicMs()).toBeGreaterThanOrEqual(IDLE_TIMEOUT_MS);
   });
 
   it('waits for a slow source', async () => {
@@ -116,7 +116,7 @@ describe('a session with an S3 server', () => {
     const slow: ByteSource = {
       async readInto(sink) {
         await sink(PIECE.subarray(1));
-        await clock.runUntil(10 * SILENT_MS_MAX);
+        await clock.runUntil(10 * IDLE_TIMEOUT_MS);
         await sink(PIECE.subarray(0, 1));
       },
     };
@@ -127,8 +127,8 @@ describe('a session with an S3 server', () => {
     const session = await serve((_, response) => {
       response.writeHead(307, { location: 'http://127.0.0.1:1/' }).end();
     });
-    const answer = await session.send({ method: 'GET', path: '/' });
-    expect(answer.status).toBe(307);
+    const response = await session.send({ method: 'GET', path: '/' });
+    expect(response.status).toBe(307);
   });
 
   it('throws the errors of the source, of the connection and of the signal', async () => {

@@ -203,7 +203,7 @@ describe('bucket names', () => {
   });
 });
 
-describe('fuzz (table row 42): every input is parsed or refused', () => {
+describe('fuzz: every input is parsed or refused', () => {
   it('survives 1,000 targets and header lists', () => {
     const latin1 = fc.string({
       unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)),

@@ -2,30 +2,30 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 
 import type { AdminCaller } from '@azimuth/admin';
-import { ROOT_KEY_BYTES, sealText, secureBytes, StoreError } from '@azimuth/common';
+import { encryptText, ROOT_KEY_BYTES, secureBytes, StoreError } from '@azimuth/common';
 import type { Clock, Logger } from '@azimuth/common';
 
 import { openChannel } from '../channel';
+import { EncryptedPipe } from './encrypted-pipe';
 import { HANDSHAKE_HEADER, handshakePurpose, NONCE_HEADER, TUNNEL_TARGET } from './protocol';
 import type { ClientCalls, Handshake, ServerCalls } from './protocol';
-import { SealedPipe } from './sealed-pipe';
 
-/** Each session has its own view of the cluster. */
+/** Maximum concurrent admin sessions. Each has its own metadata client and cluster view. */
 const SESSIONS_MAX = 64;
 
 interface TunnelOptions {
   readonly adminKey: Buffer;
-  /** Returns null until the server has a cluster. */
+  /** Returns the server's handshake fields; null until it has a cluster. */
   readonly identity: () => Omit<Handshake, 'sessionKey' | 'isFull'> | null;
   readonly openSession: (sourceIp: string | undefined) => Promise<AdminCaller>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** The server side of `protocol.ts`. It costs nothing until a client has proven the secret. */
+/** The server side of the admin tunnel. Sessions open only for authenticated clients. */
 export class AdminTunnels {
   readonly #options: TunnelOptions;
-  /** Each open tunnel, and a promise of its end. */
+  /** The socket of each open tunnel, with a promise that settles when it has closed. */
   readonly #tunnels = new Map<Socket, Promise<unknown>>();
   #sessionCount = 0;
   #isClosed = false;
@@ -51,9 +51,9 @@ export class AdminTunnels {
       isFull: this.#isFull,
       sessionKey: key.toString('base64'),
     };
-    const sealed = sealText(adminKey, handshakePurpose(nonce), JSON.stringify(handshake));
-    socket.write(`HTTP/1.1 200 OK\r\n${HANDSHAKE_HEADER}: ${sealed}\r\n\r\n`);
-    const pipe = new SealedPipe(socket, { key, side: 'server', clock, onAuthenticated });
+    const encrypted = encryptText(adminKey, handshakePurpose(nonce), JSON.stringify(handshake));
+    socket.write(`HTTP/1.1 200 OK\r\n${HANDSHAKE_HEADER}: ${encrypted}\r\n\r\n`);
+    const pipe = new EncryptedPipe(socket, { key, side: 'server', clock, onAuthenticated });
     this.#tunnels.set(
       socket,
       this.#serve(socket, pipe).finally(() => this.#tunnels.delete(socket)),
@@ -70,7 +70,7 @@ export class AdminTunnels {
     return this.#sessionCount >= SESSIONS_MAX;
   }
 
-  async #serve(socket: Socket, pipe: SealedPipe): Promise<void> {
+  async #serve(socket: Socket, pipe: EncryptedPipe): Promise<void> {
     const sourceIp = socket.remoteAddress?.replace(/^::ffff:/, '');
     let opened: Promise<AdminCaller> | undefined;
     const call: ServerCalls['call'] = async (callId, name, input) => {

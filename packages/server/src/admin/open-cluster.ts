@@ -21,11 +21,11 @@ export async function openSession(
 }
 
 /**
- * Opens the cluster with the admin identity. The client and the view are its own, so it works while
- * the roles of this server are stopped, and it sees all changes from before this call.
+ * Connects to the cluster with the admin identity. Creates a new metadata client and cluster view,
+ * so it works while this server's roles are stopped, and sees all earlier changes.
  */
 export async function openCluster(settings: AdminSettings, host: Host): Promise<ClusterAccess> {
-  // Workers, and servers that get no command, never load the operations.
+  // Imported lazily, so that workers and servers without admin calls never load the package.
   const { StorageInspector, VIEW_POLL_MS } = await import('@azimuth/admin');
   const { clusterId, tls, metadataPeers, data } = settings;
   const { clock, random, network, files } = host;

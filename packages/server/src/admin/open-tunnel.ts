@@ -7,26 +7,26 @@ import {
   required,
   secureBytes,
   StoreError,
-  tryOpenText,
+  tryDecryptText,
   withTimeout,
 } from '@azimuth/common';
 import type { HostPort, NetworkContext } from '@azimuth/common';
 
 import { openChannel } from '../channel';
+import { EncryptedPipe } from './encrypted-pipe';
 import { HANDSHAKE_HEADER, handshakePurpose, NONCE_HEADER, TUNNEL_TARGET } from './protocol';
 import type { ClientCalls, Handshake, ServerCalls } from './protocol';
-import { SealedPipe } from './sealed-pipe';
 
 const HANDSHAKE_TIMEOUT_MS = 3_000;
 
 interface PendingCall {
   readonly options: NonNullable<Parameters<AdminCaller['call']>[2]>;
-  /** An error of this side that cannot travel, such as EPIPE. The call rejects with it. */
+  /** A client-side error that cannot be serialized, such as EPIPE. The call rejects with it. */
   failure?: unknown;
 }
 
 /**
- * The client side of `protocol.ts`: connects to the admin port of a server.
+ * Opens an admin tunnel (see `protocol.ts`) to a server's admin port.
  *
  * @throws StoreError UNAVAILABLE; UNAUTHENTICATED when the server has another cluster secret
  */
@@ -37,7 +37,7 @@ export async function openTunnel(
 ): Promise<AdminCaller & Omit<Handshake, 'sessionKey'>> {
   const [server, nonce] = [formatAddress(address), secureBytes(16).toString('hex')];
   const { socket, headers } = await connect(server, nonce, host);
-  const text = tryOpenText(adminKey, handshakePurpose(nonce), String(headers[HANDSHAKE_HEADER]));
+  const text = tryDecryptText(adminKey, handshakePurpose(nonce), String(headers[HANDSHAKE_HEADER]));
   if (text === null) {
     socket.destroy();
     throw new StoreError('UNAUTHENTICATED', {
@@ -50,7 +50,7 @@ export async function openTunnel(
   const pending = new Map<number, PendingCall>();
   const channel = openChannel<ServerCalls>(
     callbacksOf(pending),
-    new SealedPipe(socket, { key, side: 'client', clock: host.clock }),
+    new EncryptedPipe(socket, { key, side: 'client', clock: host.clock }),
     `lost the connection to ${server}; what the command has committed stays`,
   );
   socket.once('close', () => channel.close());

@@ -1,10 +1,10 @@
 /**
- * The admin API on the admin port of a server, for holders of the cluster secret. See
+ * The admin tunnel: the admin API on a server's admin port, for holders of the cluster secret. See
  * docs/decisions/0050-admin-api-for-all-commands.md.
  *
  * 1. The client sends an HTTP CONNECT request with a nonce.
- * 2. The server responds with a `Handshake`, sealed for that nonce with the cluster's admin key.
- * 3. Both call each other through a `SealedPipe` under the session key of the handshake.
+ * 2. The server responds with a `Handshake`, encrypted for that nonce with the cluster's admin key.
+ * 3. Both call each other through an `EncryptedPipe` under the handshake's session key.
  */
 import type { OperationName } from '@azimuth/admin';
 
@@ -14,13 +14,13 @@ export const NONCE_HEADER = 'azimuth-nonce';
 export const HANDSHAKE_HEADER = 'azimuth-handshake';
 
 export interface Handshake {
-  /** 32 random bytes, in base64. */
+  /** The tunnel's encryption key: 32 random bytes, in base64. */
   readonly sessionKey: string;
   readonly clusterId: string;
   /** The name of the server. */
   readonly name: string;
   readonly isReady: boolean;
-  /** True when the server has no room for another session. */
+  /** True when the server is at its admin session limit. */
   readonly isFull: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface ServerCalls {
   call(callId: number, name: OperationName, input: unknown): Promise<unknown>;
 }
 
-/** What a running operation asks of its caller. It awaits each response, so nothing queues up. */
+/** Callbacks from a running operation to its client. Each is awaited, for backpressure. */
 export interface ClientCalls {
   report(callId: number, steps: readonly unknown[]): Promise<void>;
   list(callId: number): Promise<readonly string[]>;

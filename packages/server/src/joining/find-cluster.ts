@@ -2,7 +2,7 @@ import { createMetadataClient } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
-import { askIdentity, probePort, startRpcServer } from '@azimuth/rpc';
+import { fetchIdentity, probePort, startRpcServer } from '@azimuth/rpc';
 import type { Address, RpcAccess } from '@azimuth/rpc';
 
 import { openIssuer } from '../server-certificates';
@@ -11,19 +11,19 @@ import { PORT_OFFSETS } from '../server-config';
 import { ownPeer } from '../server-context';
 import type { ServerContext } from '../server-context';
 import { contactsOf, firstStep, NO_CLUSTER } from './first-step';
-import type { FirstStep, Greeting } from './first-step';
+import type { FirstStep, Handshake } from './first-step';
 
 const RETRY_MS = 500;
-/** Servers that start together appear within these rounds. */
+/** Join rounds that probe unreachable servers rapidly, for servers that start together. */
 const PROBING_ROUNDS = 20;
 const PROBE_INTERVAL_MS = 50;
-/** Long enough for the other founders to probe and greet this one. */
+/** How long the handshake listener stays open after bootstrap, for the other initial members. */
 const LINGER_MS = 4 * PROBE_INTERVAL_MS;
 const ROUNDS_PER_WARNING = 20;
 
 /**
- * Founds or joins a cluster at the first start, and records it in the state. Waits for the servers
- * of the `join` list for as long as it takes.
+ * Bootstraps or joins a cluster at the first startup, and records it in the server state. Waits
+ * indefinitely for the servers of the `join` list.
  *
  * @throws StoreError UNAUTHENTICATED for a wrong secret; INVALID_ARGUMENT when the cluster refuses
  */
@@ -31,56 +31,58 @@ export async function findCluster(context: ServerContext): Promise<void> {
   const { config, keys, state, nodes, clock, random, rpc, logger } = context;
   const self = ownPeer(context);
   if (config.join.length === 0) {
-    found(context, random.bytes(16).toString('hex'), [self]);
+    bootstrap(context, random.bytes(16).toString('hex'), [self]);
     return;
   }
   const issue = await openIssuer(keys, context);
   const tls = await issue({ ...self, clusterId: NO_CLUSTER, role: 'metadata' });
   const access = { rpc, tls, clusterId: NO_CLUSTER };
-  // It has no services. Its certificate tells the other founders who waits here.
+  // A listener without services: its certificate identifies this server to the other members.
   const listen = { host: config.listenHost, port: self.port };
-  const greeter = await startRpcServer({ ...listen, ...access, logger }, []);
+  const listener = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
-    let silent: readonly Address[] = [];
+    let unresponsive: readonly Address[] = [];
     for (let round = 0; state.current.cluster === null; round += 1) {
-      if (round > 0) await pause(context, round < PROBING_ROUNDS ? silent : []);
-      const greetings = await Promise.all(config.join.map((address) => greet(address, access)));
-      const step = firstStep(self.nodeId, greetings);
+      if (round > 0) await pause(context, round < PROBING_ROUNDS ? unresponsive : []);
+      const handshakes = await Promise.all(
+        config.join.map((address) => handshakeWith(address, access)),
+      );
+      const step = firstStep(self.nodeId, handshakes);
       nodes.waitsFor = step.kind === 'wait' ? step.waitsFor : 'a leader of the metadata';
-      silent = config.join.filter((_, index) => greetings[index] === null);
+      unresponsive = config.join.filter((_, index) => handshakes[index] === null);
       if (round % ROUNDS_PER_WARNING === 2) {
-        logger.warn({ waitsFor: nodes.waitsFor, silent }, 'cannot join the cluster yet');
+        logger.warn({ waitsFor: nodes.waitsFor, unresponsive }, 'cannot join the cluster yet');
       }
-      if (step.kind === 'found') found(context, step.clusterId, step.peers);
+      if (step.kind === 'bootstrap') bootstrap(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
-    // A founder that misses this greeter must wait until the metadata node reopens the port.
+    // Linger: an initial member that misses this listener must wait for the metadata node's port.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
     if (isAwaited) await Promise.all([context.certificates.refresh(), clock.sleep(LINGER_MS)]);
   } finally {
-    await greeter.close();
+    await listener.close();
   }
 }
 
-/** Waits for the next round, which begins early when the last silent server opens its port. */
-async function pause(context: ServerContext, silent: readonly Address[]): Promise<void> {
+/** Waits for the next join round. Returns early once all unreachable servers open their ports. */
+async function pause(context: ServerContext, unresponsive: readonly Address[]): Promise<void> {
   const { clock } = context;
   const endMs = clock.monotonicMs() + RETRY_MS;
   while (clock.monotonicMs() < endMs) {
     await clock.sleep(PROBE_INTERVAL_MS);
     const states = await Promise.all(
-      silent.map(({ host, port }) =>
+      unresponsive.map(({ host, port }) =>
         probePort({ host, port: port + PORT_OFFSETS.metadata }, RETRY_MS, context),
       ),
     );
-    if (states.length > 0 && states.every((state) => state === 'answers')) return;
+    if (states.length > 0 && states.every((state) => state === 'responds')) return;
   }
 }
 
-async function greet(server: Address, access: RpcAccess): Promise<Greeting | null> {
+async function handshakeWith(server: Address, access: RpcAccess): Promise<Handshake | null> {
   const address = { host: server.host, port: server.port + PORT_OFFSETS.metadata };
   try {
-    return { ...(await askIdentity(address, access)), ...address };
+    return { ...(await fetchIdentity(address, access)), ...address };
   } catch (error) {
     if (hasCode(error, 'UNAVAILABLE')) return null;
     const reason = `the server at ${formatAddress(server)} has another cluster secret`;
@@ -88,7 +90,7 @@ async function greet(server: Address, access: RpcAccess): Promise<Greeting | nul
   }
 }
 
-function found(
+function bootstrap(
   { config, state, logger }: ServerContext,
   clusterId: string,
   metadataPeers: MetadataPeer[],
@@ -96,7 +98,7 @@ function found(
   const { region, indexGroups, roles } = config;
   if (!roles.includes('metadata')) {
     throw invalidArgument(
-      'a server without the metadata role cannot found a cluster',
+      'a server without the metadata role cannot bootstrap a cluster',
       'name other servers with --join',
     );
   }
@@ -104,10 +106,10 @@ function found(
     membership: 'founding',
     cluster: { clusterId, region, indexGroups, metadataPeers },
   });
-  logger.info({ clusterId }, 'founded a new cluster');
+  logger.info({ clusterId }, 'bootstrapped a new cluster');
 }
 
-/** Leaves the state unchanged when the cluster is not available now. */
+/** Tries to join an existing cluster. Leaves the server state unchanged if it is unavailable. */
 async function tryToJoin(
   context: ServerContext,
   { clusterId, peers }: Exclude<FirstStep, { kind: 'wait' }>,
@@ -118,18 +120,19 @@ async function tryToJoin(
   const tls = await issue({ clusterId, zone, role: 'admin', nodeId: name });
   const client = createMetadataClient({ ...context, peers, tls, clusterId });
   try {
-    const answer = await client.watch(
+    const response = await client.watch(
       { since: 0, waitMs: 0, withIdentities: false },
       { timeoutMs: 2_000 },
     );
-    if (answer.kind !== 'full') return;
-    const { settings, nodes, metadataNodes } = answer.map;
+    if (response.kind !== 'full') return;
+    const { settings, nodes, metadataNodes } = response.map;
     if (metadataNodes.length === 0) return;
     requireFreeName(context, nodes);
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    // A restore may undo splits. A node finds the groups that have split off by itself.
+    // Store the bootstrap count of index groups: a restore may undo splits, and nodes discover
+    // them.
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
@@ -143,7 +146,7 @@ async function tryToJoin(
   }
 }
 
-/** Two running storage nodes with one name would declare each other's disks lost. */
+/** Rejects a server name that is taken: namesakes would declare each other's disks lost. */
 function requireFreeName(
   { config, state }: ServerContext,
   nodes: ClusterMapDocument['nodes'],

@@ -1,7 +1,7 @@
 /**
- * A wiped first server may have lost the cluster secret too. It founds a cluster with a new one,
- * which the old servers cannot enter. If the root credentials come from the settings, clients would
- * notice nothing. So the old servers prove on the admin port that they have these credentials.
+ * Detects an accidental second cluster. A wiped first server may bootstrap with a new cluster
+ * secret, which locks out the old servers. With configured root credentials, clients would not
+ * notice. So the old servers prove on its admin port that they have the same credentials.
  */
 import { createHmac } from 'node:crypto';
 
@@ -14,7 +14,7 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** The route that the old servers call. Only for the run that has created the cluster secret. */
+/** The admin route on which a former cluster reports itself. Served only with a new secret. */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {
@@ -27,13 +27,16 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
   return { [pathOf(context)]: notice };
 }
 
-/** Calls a server with another cluster secret, given its metadata port. Never rejects. */
-export async function tellStranger(context: ServerContext, { host, port }: Address): Promise<void> {
+/** Tells a server with another cluster secret that this cluster expects it. Never rejects. */
+export async function notifyForeignServer(
+  context: ServerContext,
+  { host, port }: Address,
+): Promise<void> {
   if (context.config.secretKey === undefined) return;
   const adminPort = port - PORT_OFFSETS.metadata + PORT_OFFSETS.admin;
   const url = `http://${formatAddress({ host, port: adminPort })}${pathOf(context)}`;
   const { network, clock } = context;
-  const request = { network, clock, timeoutMs: CALL_TIMEOUT_MS, answerBytesMax: 0 };
+  const request = { network, clock, timeoutMs: CALL_TIMEOUT_MS, responseBytesMax: 0 };
   await sendHttp(url, request).catch(() => undefined);
 }
 

@@ -1,33 +1,33 @@
 import { join, resolve } from 'node:path';
 
 import { HistoryFile } from '@azimuth/cluster-client';
-import { untilBeatMs, withPatience } from '@azimuth/common';
+import { untilBeatMs, withPauseAwareTimeout } from '@azimuth/common';
 import { recoveryEpochOf } from '@azimuth/records';
 import type { History } from '@azimuth/records';
 
 import type { ServerContext } from '../server-context';
 import { STATE_FILE_NAME } from '../server-state';
 
-/** The server goes on without a disk that takes longer. */
+/** How long to wait for a disk's history file before continuing without it. */
 const DISK_WAIT_MS = 5_000;
 const DISK_IDENTITY = 'disk.json';
 
 /**
- * Records in the data directory and on each disk what this server has seen of the cluster's
- * history. Any one of them then exposes older metadata, whose curator would take the newer shards
- * for garbage. The data directory also records how far each disk has come, to expose an older disk.
+ * Persists the latest Raft history that this server has seen, in the data directory and on each
+ * disk. Any copy then exposes rolled-back metadata, whose curator would delete newer shards as
+ * garbage. The data directory also records each disk's index, to expose a rolled-back disk.
  */
 export class HistoryFiles {
   readonly #context: ServerContext;
   readonly #ofData: HistoryFile;
-  /** By absolute path, the disks whose file has been read. No other is written. */
+  /** The disks' loaded history files, by absolute path. Only loaded files are written. */
   readonly #ofDisks = new Map<string, HistoryFile>();
-  /** The other disks, each with the attempt that is running. */
+  /** The disks whose history file is not loaded yet, each with its read in flight, if any. */
   readonly #unread: Map<string, Promise<void> | null>;
-  /** By disk id, the index that the data directory had for the disk at the start. */
+  /** The log index that the data directory recorded for each disk at startup, by disk id. */
   readonly #recorded: ReadonlyMap<string, number>;
 
-  /** Gives the process the history of the data directory. */
+  /** Loads the data directory's history file into the process's seen history. */
   constructor(context: ServerContext, disks: readonly string[]) {
     this.#context = context;
     this.#ofData = this.#fileIn(context.config.data, STATE_FILE_NAME);
@@ -38,9 +38,9 @@ export class HistoryFiles {
   }
 
   /**
-   * Gives the process the histories of the disks that it has not read yet. Never rejects.
+   * Loads the remaining disks' history files into the process's seen history. Never rejects.
    *
-   * @param hung the disks that are not worth waiting for
+   * @param hung the disks not to wait for
    */
   async load(hung: readonly string[] = []): Promise<void> {
     for (const [path, running] of this.#unread)
@@ -51,8 +51,8 @@ export class HistoryFiles {
     await this.#waitFor(reads.map(async ([, read]) => read));
   }
 
-  /** Reports the disks that went back in time. Call it when the state has the present disks. */
-  noticeOldDisks(): void {
+  /** Detects and reports rolled-back disks. The server state must list the current disks. */
+  detectRolledBackDisks(): void {
     const { state, logger } = this.#context;
     const { disks, hasReplica } = state.current;
     const ofData = this.#ofData.read();
@@ -60,24 +60,24 @@ export class HistoryFiles {
     const old = disks.filter(({ path, diskId }) => {
       const ofDisk = this.#ofDisks.get(path)?.durable;
       if (ofDisk === undefined) return false;
-      // The index may go back in a recovery.
+      // A metadata recovery may legitimately lower the log index.
       const isRecovered = recoveryEpochOf(ofDisk) > recoveryEpochOf(ofData);
       return !isRecovered && ofDisk.index < (recorded.get(diskId) ?? 0);
     });
     if (old.length === 0) return;
-    const hint = 'see "Old disks under newer metadata" in docs/operations/server.md';
-    logger.error({ disks: old, hint }, 'disks are old copies; they lack the newer shards');
-    // Verification finds a missing shard only when another disk has a shard of that blob.
+    const hint = 'see "Rolled-back disks under newer metadata" in docs/operations/server.md';
+    logger.error({ disks: old, hint }, 'disks were rolled back; they lack the newer shards');
+    // Persist a rollback of all disks: verification only notices blobs that still have a shard.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
 
-  /** Records the history of the process as it advances, until `signal` aborts. */
+  /** Persists the process's seen history as it advances, until `signal` aborts. */
   async keep(signal: AbortSignal): Promise<void> {
     const { nodes, clock } = this.#context;
     const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
-      // One disk with each mark exposes an old data directory. More would only cost more writes.
+      // Force each mark to one disk only, which suffices to expose a rolled-back data directory.
       for (const [n, file] of [...this.#ofDisks.values()].entries())
         file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
@@ -91,7 +91,7 @@ export class HistoryFiles {
     stopListening();
   }
 
-  /** Also takes an older history, for a server that leaves a fork. */
+  /** Overwrites the history in memory and on disk, even with an older one, to leave a fork. */
   async replace(history: History): Promise<void> {
     this.#context.nodes.local.seen.current = history;
     await this.#waitFor([...this.#ofDisks.values()].map((file) => file.flush(history)));
@@ -124,7 +124,9 @@ export class HistoryFiles {
   }
 
   async #waitFor(work: readonly Promise<unknown>[]): Promise<void> {
-    await withPatience(Promise.all(work), DISK_WAIT_MS, this.#context.clock).catch(() => undefined);
+    await withPauseAwareTimeout(Promise.all(work), DISK_WAIT_MS, this.#context.clock).catch(
+      () => undefined,
+    );
   }
 
   #fileIn(directory: string, requiredName: string): HistoryFile {

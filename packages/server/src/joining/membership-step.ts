@@ -12,7 +12,7 @@ export type MembershipStep =
   | { readonly kind: 'run'; readonly isVoter: boolean }
   | { readonly kind: 'give-up'; readonly membership: 'none' | 'retired' }
   | {
-      readonly kind: 'ask';
+      readonly kind: 'request';
       readonly add: MetadataPeer[];
       readonly remove: readonly string[];
       readonly hosts?: 'if-wanted';
@@ -24,7 +24,7 @@ interface OwnReplica {
   /** True for a replica from before the latest recovery. */
   readonly isSuperseded?: boolean;
   readonly mayJoin: boolean;
-  /** See {@link isDisplaced}. */
+  /** True when this node was removed as a voter only to balance the zones. */
   readonly wasDisplaced?: boolean;
 }
 
@@ -35,7 +35,7 @@ export function membershipStep(
   { hasLog, isSuperseded = false, mayJoin, wasDisplaced }: OwnReplica,
   indexGroups = 1,
 ): MembershipStep {
-  // Unlike a node that an operator has removed, it is wanted again.
+  // A replica superseded by a recovery is not retired: its server may join again.
   if (isSuperseded) return { kind: 'give-up', membership: 'none' };
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
@@ -44,18 +44,18 @@ export function membershipStep(
     if (hasLog) return { kind: 'give-up', membership: isRetired ? 'retired' : 'none' };
     return mayJoin || former !== undefined ? offer(nodes, self, indexGroups) : { kind: 'stay' };
   }
-  // An old copy from before this server had a log. The id is spent.
+  // The directory was rolled back to before it had a log. This node id must not be reused.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
-  // The replica has returned while its successor was joining, which can now never finish.
+  // This replica returned while its replacement was joining, so remove the stranded replacement.
   if (entry.state === 'leaving' && former?.state === 'joining') {
-    return { kind: 'ask', add: [], remove: [former.nodeId] };
+    return { kind: 'request', add: [], remove: [former.nodeId] };
   }
   return { kind: 'run', isVoter: entry.state !== 'joining' };
 }
 
 /**
- * True while this voter gives its seat to a zone that had none. Nobody wants its server gone, so it
- * may hold index groups afterwards.
+ * True while this voter is being replaced by one in a zone that had none. Its server is not
+ * retired, so it may host index groups afterwards.
  */
 export function isDisplaced(members: readonly MetadataNodeEntry[], self: MetadataPeer): boolean {
   const nodes = members.filter((node) => !isIndexHost(node));
@@ -72,9 +72,9 @@ function offer(
   indexGroups: number,
 ): MembershipStep {
   const wanted = wantedMember(nodes, self);
-  if (wanted !== null) return { kind: 'ask', add: [self], ...wanted };
+  if (wanted !== null) return { kind: 'request', add: [self], ...wanted };
   if (!wantsIndexHost(nodes, self.zone, indexGroups)) return { kind: 'stay' };
-  return { kind: 'ask', add: [self], remove: [], hosts: 'if-wanted' };
+  return { kind: 'request', add: [self], remove: [], hosts: 'if-wanted' };
 }
 
 /**
@@ -97,7 +97,7 @@ export function wantedMember(
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
-/** Another metadata node of the same server that the cluster still counts on. */
+/** Finds a member that belongs to the same server under another node id, and is not leaving. */
 function formerOf(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,

@@ -21,7 +21,7 @@ import {
   hasLog,
   hasSupersededReplica,
   metadataDirectory,
-  setAside,
+  quarantine,
 } from './replica-directory';
 import type { ServerContacts } from './server-contacts';
 
@@ -29,21 +29,21 @@ const WATCH_MS = 10_000;
 const RETRY_MS = 500;
 const WAITS_FOR_NODE = 'the start of its metadata node';
 
-/** What earlier answers of the watch have told. */
+/** State carried over from earlier responses of the cluster map watch. */
 interface Known {
   indexGroups: number;
   wasDisplaced: boolean;
 }
 
 /**
- * Follows the metadata nodes of the cluster until `signal` aborts. Stores their addresses for the
- * next start, and runs a metadata node on this server while the cluster wants one here.
+ * Watches the metadata membership until `signal` aborts. Persists the members' addresses for the
+ * next startup, and runs a metadata node on this server while the cluster wants one here.
  *
- * @param contacts learns which servers are down, and whether the cluster answers at all
+ * @param contacts updated with the servers that are down, and whether the cluster responds
  */
 export async function followMembership(
   context: ServerContext,
-  contacts: Pick<ServerContacts, 'down' | 'isOutOfTouch'>,
+  contacts: Pick<ServerContacts, 'down' | 'isDisconnected'>,
   signal: AbortSignal,
 ): Promise<void> {
   const { config, state, nodes, clock, logger } = context;
@@ -64,23 +64,23 @@ export async function followMembership(
   while (!signal.aborted) {
     try {
       const request = { since, waitMs: WATCH_MS, withIdentities: false };
-      const answer = await client.watch(request, { timeoutMs: 2 * WATCH_MS, signal });
-      contacts.isOutOfTouch = false;
-      if (answer.kind === 'unchanged') continue;
-      noteDown(answer.map, contacts.down);
-      state.change({ disks: requiredDisks(disksAtStart, state.current.disks, answer.map) });
-      const { metadataNodes } = answer.map;
-      if (answer.map.settings !== undefined) {
-        known.indexGroups = answer.map.settings.indexGroups;
-        state.change({ applyVersion: answer.map.settings.applyVersion });
+      const response = await client.watch(request, { timeoutMs: 2 * WATCH_MS, signal });
+      contacts.isDisconnected = false;
+      if (response.kind === 'unchanged') continue;
+      noteDown(response.map, contacts.down);
+      state.change({ disks: requiredDisks(disksAtStart, state.current.disks, response.map) });
+      const { metadataNodes } = response.map;
+      if (response.map.settings !== undefined) {
+        known.indexGroups = response.map.settings.indexGroups;
+        state.change({ applyVersion: response.map.settings.applyVersion });
       }
       if (metadataNodes.length > 0) await follow(context, metadataNodes, known, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       await reportLostHistory(context, client);
-      since = answer.version;
+      since = response.version;
     } catch (error) {
-      contacts.isOutOfTouch = true;
-      // The roles report a cluster that they cannot reach.
+      contacts.isDisconnected = true;
+      // Do not log an unreachable cluster: the roles already do.
       if (!hasCode(error, 'CANCELLED', 'UNAVAILABLE', 'TIMEOUT') && String(error) !== lastProblem) {
         logger.warn({ error }, 'cannot join the metadata nodes yet; will retry');
       }
@@ -111,16 +111,16 @@ export async function startReplica(context: ServerContext): Promise<void> {
   state.change({ hasReplica: true });
 }
 
-/** Sets the replica aside, if there is one. Its node must have stopped. */
-export function giveUpReplica(context: ServerContext, membership: 'none' | 'retired'): void {
+/** Quarantines this server's metadata replica, if any. Its node must have stopped. */
+export function quarantineReplica(context: ServerContext, membership: 'none' | 'retired'): void {
   const { config, state, clock, random, logger } = context;
-  // After a crash between the two steps, the server finds the replica and decides again.
+  // After a crash before the quarantine, the server finds the replica and decides again.
   state.change({ ...withoutReplica(state.current, random), membership });
-  const folder = setAside(context.files, metadataDirectory(config.data), clock.wallMs());
-  if (folder !== null) logger.warn({ folder }, 'set the replica of the metadata aside');
+  const folder = quarantine(context.files, metadataDirectory(config.data), clock.wallMs());
+  if (folder !== null) logger.warn({ folder }, 'quarantined the metadata replica');
 }
 
-/** `members` is confirmed by a quorum whose history extends that of this server. */
+/** Reconciles the local replica with `members`, read from a quorum that extends our history. */
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
@@ -157,16 +157,16 @@ async function follow(
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // The cluster counts on this node, so the server is not ready while its start fails.
       nodes.waitsFor ??= WAITS_FOR_NODE;
-      // The node may have a new id by now.
+      // Refresh the certificates, because the metadata node may have a new id.
       await context.certificates.refresh();
       return startReplica(context);
     case 'give-up':
       await nodes.stop('metadata');
       await requireNoMissedRecovery(context, client);
-      giveUpReplica(context, step.membership);
+      quarantineReplica(context, step.membership);
       return follow(context, members, known, client);
-    case 'ask':
-      // Another server may have been quicker. The next map tells.
+    case 'request':
+      // Another server's membership change may win the race. The next map shows the outcome.
       await client.intend({ ...step, kind: 'change' }, false);
       return;
     case 'stay':
@@ -175,8 +175,8 @@ async function follow(
 }
 
 /**
- * An index host takes the place of a voter that its zone has lost. A surplus voter resigns: all
- * servers that bootstrap a cluster vote, however they are spread over the zones.
+ * Promotes this index host when its zone has lost its voter, or removes this voter when it is
+ * surplus. A surplus arises because all initial members vote, whatever their zones.
  */
 async function balanceVotes(
   members: readonly MetadataNodeEntry[],
@@ -193,7 +193,7 @@ async function balanceVotes(
   if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
 }
 
-/** Adds to the report of a recovery how far this server has followed the lost history. */
+/** Adds to the recovery report how much of the lost Raft history this server had seen. */
 async function reportLostHistory(
   { state, nodes }: ServerContext,
   client: MetadataAdministration,
@@ -208,7 +208,7 @@ async function reportLostHistory(
   seen.superseded = null;
 }
 
-/** Notes the servers that are down. */
+/** Updates `down` with the metadata addresses of the servers that the map reports as down. */
 function noteDown(map: ClusterMapDocument | ClusterMapDelta, down: Map<string, Address>): void {
   for (const nodeId of 'removedGroups' in map ? map.removedNodes : [...down.keys()]) {
     down.delete(nodeId);

@@ -7,9 +7,9 @@ import type { ServerContext } from '../server-context';
 import { readReplicaOwner } from './replica-directory';
 
 /**
- * Keeps a replica whose recovery has missed an earlier one, and so took too low an epoch. The
- * command cannot know that while the other servers are stopped. The operator has chosen this
- * replica last, so the server does not give it up, and is not ready until the operator decides.
+ * Refuses to discard a replica that was recovered later than the quorum's, but with too low an
+ * epoch because the other servers were stopped. The operator chose this replica last, so the server
+ * keeps it, and is not ready until the operator decides.
  *
  * @param others a client of the quorum that would replace the replica
  * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query
@@ -25,7 +25,7 @@ export async function requireNoMissedRecovery(
   const reason = `its recovery has missed the one on ${theirs.server}, in epoch ${theirs.epoch}`;
   const hint = `stop all servers, and run \`azimuth metadata recover --above-epoch ${theirs.epoch}\` on the one whose metadata is to go on`;
   const waitsFor = `an operator: ${reason}; ${hint}`;
-  // The callers try again and again.
+  // Log only once, because the callers retry.
   if (nodes.waitsFor !== waitsFor) logger.error({ reason, hint }, 'two recoveries compete');
   nodes.waitsFor = waitsFor;
   throw new StoreError('PRECONDITION_FAILED', { reason, hint });

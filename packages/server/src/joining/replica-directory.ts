@@ -5,26 +5,26 @@ import type { FileSystem } from '@azimuth/common';
 import {
   encodeStateRecord,
   invalidArgument,
-  makeSetAside,
+  makeQuarantineFolder,
   readStateRecord,
-  SET_ASIDE,
+  QUARANTINE_FOLDER,
   writeDurably,
 } from '@azimuth/common';
 import * as z from 'zod';
 
 const OWNER_FILE = 'owner.json';
-/** `reserve` only holds free space. */
-const NO_DATA = new Set([SET_ASIDE, 'lost+found', 'reserve']);
+/** Directory entries that are not live data. `reserve` only reserves free space. */
+const NO_DATA = new Set([QUARANTINE_FOLDER, 'lost+found', 'reserve']);
 const ownerSchema = z.object({
   clusterId: z.string(),
   metadataId: z.string(),
   /** The recovery epoch that the replica belongs to. */
   recoveryEpoch: z.number().default(0),
-  /** When that epoch began, if it began with this replica. */
+  /** When the recovery epoch began. Set only on the replica that the recovery ran on. */
   recoveredMs: z.number().optional(),
 });
 
-/** A replica carries its id, so that the id returns with the directory after a missing mount. */
+/** A replica's identity. It is stored in the replica's directory, so it follows the mount. */
 type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
 
 /** The content of a metadata directory. `unidentified` is a log without an intact `owner.json`. */
@@ -38,12 +38,12 @@ export function hasLog(files: FileSystem, data: string): boolean {
   return contentsOf(files, join(metadataDirectory(data), 'log')).length > 0;
 }
 
-/** Returns null without a replica. @throws StoreError INVALID_ARGUMENT for a log without owner */
+/** Reads this server's replica owner, or null. @throws StoreError INVALID_ARGUMENT if unknown */
 export function readReplicaOwner(files: FileSystem, data: string): ReplicaOwner | null {
   return ownerIn(files, metadataDirectory(data));
 }
 
-/** As {@link readReplicaOwner}, for a metadata directory in any place. */
+/** Reads the replica owner in any metadata directory. @throws as {@link readReplicaOwner} */
 export function ownerIn(files: FileSystem, directory: string): ReplicaOwner | null {
   return requireOwner(directory, findReplica(files, directory));
 }
@@ -74,8 +74,8 @@ export function claimDirectory(
   nowMs: number,
 ): void {
   const directory = metadataDirectory(data);
-  // A crash may have interrupted `setAside`.
-  if (files.existsSync(join(directory, 'values'))) setAside(files, directory, nowMs);
+  // Finish a quarantine that a crash has interrupted.
+  if (files.existsSync(join(directory, 'values'))) quarantine(files, directory, nowMs);
   files.mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeReplicaOwner(files, data, owner);
 }
@@ -84,7 +84,7 @@ export function writeReplicaOwner(files: FileSystem, data: string, owner: Replic
   writeDurably(files, join(metadataDirectory(data), OWNER_FILE), encodeStateRecord(owner));
 }
 
-/** True when the directory has a replica that the recovery with this epoch has given up. */
+/** True when this server's replica is from a recovery epoch before `recoveryEpoch`. */
 export function hasSupersededReplica(
   files: FileSystem,
   data: string,
@@ -93,15 +93,15 @@ export function hasSupersededReplica(
   return (readReplicaOwner(files, data)?.recoveryEpoch ?? Infinity) < recoveryEpoch;
 }
 
-/** Empties a directory without deleting anything. Returns the new place of its files, if any. */
-export function setAside(files: FileSystem, directory: string, nowMs: number): string | null {
-  // A replica ends with its log, so that a crash cannot leave a log without its values.
+/** Moves a directory's files into a quarantine folder. Returns that folder, or null if empty. */
+export function quarantine(files: FileSystem, directory: string, nowMs: number): string | null {
+  // Move the log first, so that a crash cannot leave a log without its values.
   const names = contentsOf(files, directory).sort(
     (a, b) => Number(b === 'log') - Number(a === 'log'),
   );
   if (names.length === 0) return null;
   const folder =
-    interruptedFolder(files, directory, names) ?? makeSetAside(files, directory, nowMs);
+    interruptedFolder(files, directory, names) ?? makeQuarantineFolder(files, directory, nowMs);
   for (const name of names) {
     files.renameSync(join(directory, name), join(folder, name));
     for (const each of [folder, directory]) files.fsyncSync(each);
@@ -109,15 +109,15 @@ export function setAside(files: FileSystem, directory: string, nowMs: number): s
   return folder;
 }
 
-/** The folder into which a call that was killed has moved the log, but none of these names. */
+/** The folder of an interrupted quarantine, if any: it has the log, but none of `names`. */
 function interruptedFolder(
   files: FileSystem,
   directory: string,
   names: readonly string[],
 ): string | null {
-  const last = contentsOf(files, join(directory, SET_ASIDE)).sort().at(-1);
+  const last = contentsOf(files, join(directory, QUARANTINE_FOLDER)).sort().at(-1);
   if (last === undefined) return null;
-  const folder = join(directory, SET_ASIDE, last);
+  const folder = join(directory, QUARANTINE_FOLDER, last);
   const has = (name: string): boolean => files.existsSync(join(folder, name));
   return has('log') && !names.some(has) ? folder : null;
 }

@@ -2,8 +2,8 @@ import { createMetadataClient } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
 import type { MetadataPeer } from '@azimuth/common';
 import { decodeRecord, encodeRecord, serverNameOf } from '@azimuth/records';
-import type { Greeting, SessionRequest } from '@azimuth/records';
-import { askIdentity, SessionClient } from '@azimuth/rpc';
+import type { Handshake, SessionRequest } from '@azimuth/records';
+import { fetchIdentity, SessionClient } from '@azimuth/rpc';
 import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
 
 import { identityOf, openIssuer } from '../server-certificates';
@@ -12,27 +12,27 @@ import { PORT_OFFSETS } from '../server-config';
 import type { ServerContext } from '../server-context';
 import { knownMetadataNodes } from '../server-state';
 import { NO_CLUSTER, peerOf } from './first-step';
-import { tellStranger } from './former-cluster';
+import { notifyForeignServer } from './former-cluster';
 
 const ROUND_MS = 400;
-const ROUNDS_PER_GREETING = 5;
+const ROUNDS_PER_HANDSHAKE = 5;
 const PROBES_IN_PARALLEL = 16;
-const ASK_TIMEOUT_MS = 1_000;
-const GREETING_TIMEOUT_MS = 5_000;
-/** A server that is slow under load is suspected too. More handshakes would make it slower. */
-const IDENTITY_KEPT_MS = 5_000;
+const QUERY_TIMEOUT_MS = 1_000;
+const HANDSHAKE_TIMEOUT_MS = 5_000;
+/** How long a peer's identity is cached, to spare an overloaded server more TLS handshakes. */
+const IDENTITY_CACHE_TTL_MS = 5_000;
 
-/** Finds out who answers at the addresses of the cluster's servers, when something is wrong. */
+/** Probes peer addresses during trouble, to detect moved, cloned, wiped or rolled-back servers. */
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
   readonly down = new Map<string, Address>();
   /** True while the watch of `root` fails. A server without roles has no other sign of trouble. */
-  isOutOfTouch = false;
+  isDisconnected = false;
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
-  /** The metadata nodes that answer at an address of `join`, and not at their recorded one. */
+  /** The metadata nodes that respond at a `join` address instead of their recorded one, by id. */
   readonly #moved = new Map<string, MetadataPeer>();
-  readonly #identities = new Map<string, { identity: PeerIdentity; askedMs: number }>();
+  readonly #identities = new Map<string, { identity: PeerIdentity; fetchedMs: number }>();
   /** The metadata nodes that Raft has failed to reach since the last round, by address. */
   readonly #unreachable = new Map<string, Address>();
   readonly #warnings = new Set<string>();
@@ -42,35 +42,38 @@ export class ServerContacts {
   constructor(context: ServerContext, tls: TlsMaterial) {
     this.#context = context;
     this.#tls = tls;
-    // The cluster needs seconds to report a server as down, and a wiped one is back before that.
+    // Probe as soon as Raft fails to connect: a wiped server is back before it is marked down.
     context.nodes.local.onUnreachable = (address) => {
       this.#unreachable.set(formatAddress(address), address);
-      // Another process may answer there now.
+      // Drop the cached identity: another process may be listening there now.
       this.#identities.delete(formatAddress(address));
     };
   }
 
   /**
-   * A copy beside its original would take turns with it under one name.
+   * Refuses to start a clone of a running server, since both would register under one name.
    *
    * @throws StoreError ALREADY_EXISTS when this server runs at another address
    */
-  async requireNoTwin(): Promise<void> {
+  async requireNoClone(): Promise<void> {
     const { config, state } = this.#context;
     const { name, address, membership } = state.current;
-    // A founder that has never run has just been greeted under its own id. Its peers wait for it.
+    // Skip the check at bootstrap: the handshake has just confirmed our id, and peers are waiting.
     if (membership === 'founding' && address === null) return;
-    const places = [...(address === null ? [] : [address]), ...(await this.#recordedPlaces())];
-    for (const { host, port } of places) {
+    const addresses = [
+      ...(address === null ? [] : [address]),
+      ...(await this.#recordedAddresses()),
+    ];
+    for (const { host, port } of addresses) {
       if (host === config.host && port === config.port) continue;
       const offsets = [PORT_OFFSETS.metadata, PORT_OFFSETS.storage];
-      const asked = offsets.map((offset) => this.#identityAt({ host, port: port + offset }));
-      const isTwin = (await Promise.all(asked)).some(
+      const identities = offsets.map((offset) => this.#identityAt({ host, port: port + offset }));
+      const isClone = (await Promise.all(identities)).some(
         (other) =>
           other?.clusterId === state.cluster.clusterId &&
           (other.role === 'metadata' ? serverNameOf(other.nodeId) : other.nodeId) === name,
       );
-      if (!isTwin) continue;
+      if (!isClone) continue;
       throw new StoreError('ALREADY_EXISTS', {
         reason: `the server ${name} is running at ${formatAddress({ host, port })}; ${config.data} is a copy of it`,
         hint: 'stop one of the two; an additional server needs an empty directory and --join',
@@ -79,26 +82,27 @@ export class ServerContacts {
   }
 
   /**
-   * The only voter greets the servers of `join`, and its metadata node judges their answers. An old
-   * copy at a new address learns only this way that it is one, because nobody calls it there.
+   * If this server is the only voter, handshakes with the `join` servers and passes their responses
+   * to its metadata node. Nobody calls a rolled-back replica at a new address, so only this exposes
+   * it.
    */
-  async greetJoinListIfAlone(): Promise<void> {
+  async handshakeIfSoleVoter(): Promise<void> {
     const { config, state } = this.#context;
-    if (config.join.length === 0 || (await this.#greetOwnNode(null))?.isAlone !== true) return;
+    if (config.join.length === 0 || (await this.#handshakeLocally(null))?.isAlone !== true) return;
     await mapLimited(config.join, PROBES_IN_PARALLEL, async ({ host, port }) => {
       const address = { host, port: port + PORT_OFFSETS.metadata };
       const other = await this.#identityAt(address);
       if (other?.clusterId !== state.cluster.clusterId) return;
       if (other.nodeId === state.current.metadataId) return;
-      await this.#greetOwnNode(await this.#greet(address, other.clusterId, this.#tls));
+      await this.#handshakeLocally(await this.#handshakeWith(address, other.clusterId, this.#tls));
     });
   }
 
-  /** Runs until `signal` aborts. Calls `onMoved` when the nodes must start with new addresses. */
+  /** Probes suspect peers until `signal` aborts. Calls `onMoved` when a peer has a new address. */
   async watch(signal: AbortSignal, onMoved: () => void): Promise<void> {
     const { state, nodes, clock } = this.#context;
     for (let round = 0; !signal.aborted; round += 1) {
-      if (round % ROUNDS_PER_GREETING === 1) await this.greetJoinListIfAlone();
+      if (round % ROUNDS_PER_HANDSHAKE === 1) await this.handshakeIfSoleVoter();
       const isReady = this.#isReady();
       if ((round === 0 || !isReady) && (await this.#readJoinList())) {
         onMoved();
@@ -115,7 +119,7 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // On a busy machine this takes longer than a wiped server listens, so it cannot wait for one.
+      // Prepare the certificate issuer early: under load it takes longer than a wiped server waits.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
@@ -130,10 +134,10 @@ export class ServerContacts {
 
   #isReady(): boolean {
     const { nodes } = this.#context;
-    return nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isOutOfTouch;
+    return nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isDisconnected;
   }
 
-  /** Puts the new addresses into the state. The cluster may still report the old ones. */
+  /** Persists the moved peers' new addresses. The cluster may still report the old ones. */
   recordMoves(): void {
     const { state } = this.#context;
     const peers = [...state.cluster.metadataPeers, ...this.#moved.values()];
@@ -160,10 +164,10 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `join` may have another name for the same address. One lost answer must not cause a
-      // restart.
+      // `join` may use an alias of the recorded address. Probe that twice, so that one lost
+      // response does not cause a restart.
       const recorded = known.length > 0 ? known : others;
-      if ((await this.#isAnyAnswering(recorded)) || (await this.#isAnyAnswering(recorded)))
+      if ((await this.#isAnyResponding(recorded)) || (await this.#isAnyResponding(recorded)))
         continue;
       this.#context.logger.warn({ peer }, 'found a metadata node at a new address');
       this.#moved.set(peer.nodeId, peer);
@@ -172,22 +176,23 @@ export class ServerContacts {
     return hasMoved;
   }
 
-  async #isAnyAnswering(peers: readonly MetadataPeer[]): Promise<boolean> {
+  async #isAnyResponding(peers: readonly MetadataPeer[]): Promise<boolean> {
     const identities = await Promise.all(peers.map((peer) => this.#identityAt(peer)));
     return identities.some((other, index) => other?.nodeId === peers[index]?.nodeId);
   }
 
   /**
-   * Greets a metadata node that is no member: an old copy with a former id, or a wiped server that
-   * has founded a cluster. Raft never reaches those, so they would not learn that they are wrong.
-   * Or it is this server that has missed a restore, after which all metadata nodes have new ids.
+   * Handshakes with a metadata node that is not a member: a rolled-back replica with a former id,
+   * or a wiped server that has bootstrapped a cluster. Raft never reaches those, so they would not
+   * learn that they are stale. Also detects that this server has missed a restore, which changes
+   * all ids.
    */
   async #visit({ host, port }: Address, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
     const { clusterId } = state.cluster;
     if (signal.aborted) return;
     const other = await this.#identityAt({ host, port }, () =>
-      tellStranger(this.#context, { host, port }),
+      notifyForeignServer(this.#context, { host, port }),
     );
     if (other?.role !== 'metadata' || other.clusterId === NO_CLUSTER) return;
     const isForeign = other.clusterId !== clusterId;
@@ -196,8 +201,9 @@ export class ServerContacts {
     if (isForeign) this.#warnOnce('another cluster runs at', { host, port });
     const guest = { ...identityOf(state, 'admin'), clusterId: other.clusterId };
     const tls = isForeign ? await (await this.#openIssuer())(guest) : this.#tls;
-    const answer = await this.#greet({ host, port }, other.clusterId, tls);
-    const isRecovered = (answer?.recoveryEpoch ?? 0) > this.#context.nodes.local.seen.recoveryEpoch;
+    const response = await this.#handshakeWith({ host, port }, other.clusterId, tls);
+    const isRecovered =
+      (response?.recoveryEpoch ?? 0) > this.#context.nodes.local.seen.recoveryEpoch;
     if (isRecovered && !isForeign) this.#moved.set(other.nodeId, peerOf({ ...other, host, port }));
   }
 
@@ -205,12 +211,14 @@ export class ServerContacts {
     return (this.#issuer ??= openIssuer(this.#context.keys, this.#context));
   }
 
-  /**
-   * Greets a metadata node of `clusterId`. Returns null without an answer; a later round retries.
-   */
-  async #greet(address: Address, clusterId: string, tls: TlsMaterial): Promise<Greeting | null> {
+  /** Handshakes with a metadata node. Returns null without a response; a later round retries. */
+  async #handshakeWith(
+    address: Address,
+    clusterId: string,
+    tls: TlsMaterial,
+  ): Promise<Handshake | null> {
     const { clock, random } = this.#context;
-    const request = this.#requestWith(await this.#greetOwnNode(null));
+    const request = this.#requestWith(await this.#handshakeLocally(null));
     const peer = {
       ...this.#context,
       ...address,
@@ -219,39 +227,39 @@ export class ServerContacts {
       expectedRole: 'metadata' as const,
     };
     const session = new SessionClient(peer, { clock, random });
-    const answer = await session.call(request, GREETING_TIMEOUT_MS).catch(() => undefined);
+    const response = await session.call(request, HANDSHAKE_TIMEOUT_MS).catch(() => undefined);
     session.close();
-    return greetingIn(answer);
+    return decodeHandshake(response);
   }
 
-  /** Passes `other` to this server's metadata node. Returns its greeting; null without a node. */
-  async #greetOwnNode(other: Greeting | null): Promise<Greeting | null> {
+  /** Passes `other` to the local metadata node and returns its handshake; null without a node. */
+  async #handshakeLocally(other: Handshake | null): Promise<Handshake | null> {
     const { state, nodes } = this.#context;
     const handle = nodes.local.metadata.get(state.current.metadataId);
-    // It rejects while its worker is being replaced.
-    const answer = handle?.(this.#requestWith(other), identityOf(state, 'admin'));
-    return greetingIn(await answer?.catch(() => undefined));
+    // The call rejects while the metadata worker is being replaced.
+    const response = handle?.(this.#requestWith(other), identityOf(state, 'admin'));
+    return decodeHandshake(await response?.catch(() => undefined));
   }
 
-  #requestWith(greeting: Greeting | null): Buffer {
+  #requestWith(greeting: Handshake | null): Buffer {
     const { clusterId } = this.#context.state.cluster;
     return encodeRecord({ kind: 'greet', clusterId, greeting } satisfies SessionRequest);
   }
 
-  /** The S3 addresses under which the cluster knows this server, if it answers at once. */
-  async #recordedPlaces(): Promise<Address[]> {
+  /** This server's S3 addresses in the cluster map; empty unless the cluster responds at once. */
+  async #recordedAddresses(): Promise<Address[]> {
     const { state } = this.#context;
     const { name, metadataId } = state.current;
     const peers = state.cluster.metadataPeers.filter(({ nodeId }) => nodeId !== metadataId);
     if (peers.length === 0) return [];
     const { clusterId } = state.cluster;
     const client = createMetadataClient({ ...this.#context, clusterId, peers, tls: this.#tls });
-    const options = { timeoutMs: ASK_TIMEOUT_MS };
+    const options = { timeoutMs: QUERY_TIMEOUT_MS };
     try {
       const statuses = await client.status(options);
       if (statuses.every(({ groups }) => groups[0]?.leader == null)) return [];
-      const answer = await client.watch({ since: 0, waitMs: 0, withIdentities: false }, options);
-      const { nodes = [], metadataNodes = [] } = answer.kind === 'unchanged' ? {} : answer.map;
+      const response = await client.watch({ since: 0, waitMs: 0, withIdentities: false }, options);
+      const { nodes = [], metadataNodes = [] } = response.kind === 'unchanged' ? {} : response.map;
       return [
         ...nodes
           .filter(({ nodeId }) => nodeId === name)
@@ -268,35 +276,36 @@ export class ServerContacts {
     }
   }
 
-  /** Returns null when nobody with our secret answers. */
+  /** The cached TLS identity at an address; null when no peer with our cluster secret responds. */
   async #identityAt(
     { host, port }: Address,
-    onStranger?: () => Promise<void>,
+    onForeignSecret?: () => Promise<void>,
   ): Promise<PeerIdentity | null> {
-    const [key, askedMs] = [formatAddress({ host, port }), this.#context.clock.monotonicMs()];
+    const [key, fetchedMs] = [formatAddress({ host, port }), this.#context.clock.monotonicMs()];
     const kept = this.#identities.get(key);
-    if (kept !== undefined && askedMs - kept.askedMs < IDENTITY_KEPT_MS) return kept.identity;
+    if (kept !== undefined && fetchedMs - kept.fetchedMs < IDENTITY_CACHE_TTL_MS)
+      return kept.identity;
     try {
-      const identity = await askIdentity({ host, port }, { ...this.#context, tls: this.#tls });
-      if (identity.clusterId !== NO_CLUSTER) this.#identities.set(key, { identity, askedMs });
+      const identity = await fetchIdentity({ host, port }, { ...this.#context, tls: this.#tls });
+      if (identity.clusterId !== NO_CLUSTER) this.#identities.set(key, { identity, fetchedMs });
       return identity;
     } catch (error) {
       if (hasCode(error, 'UNAUTHENTICATED')) {
         this.#warnOnce('another cluster secret is in use at', { host, port });
-        await onStranger?.();
+        await onForeignSecret?.();
       }
       return null;
     }
   }
 
-  #warnOnce(problem: string, place: Address): void {
-    const address = formatAddress(place);
+  #warnOnce(problem: string, peer: Address): void {
+    const address = formatAddress(peer);
     if (this.#warnings.has(problem + address)) return;
     this.#warnings.add(problem + address);
     this.#context.logger.warn({ address }, `${problem} this address`);
   }
 }
 
-function greetingIn(answer: Buffer | undefined): Greeting | null {
-  return (answer && (decodeRecord(answer) as { result?: Greeting }).result) ?? null;
+function decodeHandshake(response: Buffer | undefined): Handshake | null {
+  return (response && (decodeRecord(response) as { result?: Handshake }).result) ?? null;
 }

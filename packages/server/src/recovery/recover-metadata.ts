@@ -18,12 +18,12 @@ import { requireCertificates } from '../server-certificates';
 import { parseServerConfig } from '../server-config';
 import { knownMetadataNodes, readState } from '../server-state';
 import { reconcileReplica } from '../startup-plan';
-import { backupsOnDisks } from './backup-places';
+import { backupsOnDisks } from './backup-locations';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
-/** `root` gets an entry within a second after objects have changed, if the replica keeps up. */
+/** How far `root` may lag the index groups. It gets an entry within 1 s of an object change. */
 const ROOT_BEHIND_MS_MAX = 5_000;
-/** An operator needs some minutes to stop all servers. */
+/** Last-contact age at which a replica is stale. Allows minutes for stopping all servers. */
 const UNHEARD_MS_MAX = 15 * 60_000;
 
 /** What a recovery on one stopped server would do. */
@@ -31,17 +31,17 @@ export interface RecoveryPlan {
   readonly recovery: Recovery;
   /** The metadata node whose replica survives. */
   readonly survivor: string;
-  /** The metadata nodes that are given up. */
+  /** The metadata nodes that the recovery removes from the cluster. */
   readonly lostNodes: readonly string[];
-  /** The servers where no metadata node has answered, as HOST:PORT. */
+  /** The servers that were probed and have no responsive metadata node, as HOST:PORT. */
   readonly asked: readonly string[];
-  /** The groups that come from the directories of other servers. */
+  /** The Raft groups that are copied from other servers' directories. */
   readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
-  /** The groups of which a log with more entries is given up. */
+  /** The Raft groups for which the recovery discards a longer log. */
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
-  /** The groups of which the survivor has lost entries, has rot, or differs from its peers. */
+  /** The Raft groups whose surviving replica has lost entries, is corrupt, or has diverged. */
   readonly damagedGroups: readonly string[];
-  /** The groups whose replica is from a server that fell silent long before the others. */
+  /** The Raft groups whose replica is from a server that lost contact long before the others. */
   readonly oldGroups: readonly { readonly group: string; readonly heardMs: number }[];
   /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
   readonly isRootBehind: boolean;
@@ -52,12 +52,11 @@ export interface RecoveryPlan {
 }
 
 /**
- * Plans how the cluster goes on from this stopped server alone. Only `confirm`
- * changes the replica.
+ * Plans a recovery from this stopped server's replica. Only `confirm` changes anything.
  *
  * @param choice `aboveEpoch`: see `requireSurvivor`. `from`: metadata directories of other servers.
  * @throws StoreError INVALID_ARGUMENT without a replica; UNAVAILABLE while the server runs;
- *   PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED for a wrong secret
+ *   PRECONDITION_FAILED while a metadata node responds; UNAUTHENTICATED for a wrong secret
  */
 export async function planRecovery(
   sources: ConfigSources,
@@ -101,25 +100,23 @@ export async function planRecovery(
     newerBackup: newer?.id ?? null,
     survivor: state.metadataId,
     lostNodes: members.filter((nodeId) => nodeId !== state.metadataId),
-    asked: survivor.answers.asked,
+    asked: survivor.responses.asked,
     rivals: ends.filter(({ longerIn }) => longerIn !== undefined),
     copied: ends.filter(({ directory }) => others.includes(directory)),
-    damagedGroups: ends.filter((end) => end.isDamaged || end.isRotten).map(({ group }) => group),
+    damagedGroups: ends.filter((end) => end.isDamaged || end.isCorrupt).map(({ group }) => group),
     oldGroups: ends.flatMap(({ group, heardMs }) =>
       heardMs != null && heardMs < rootMs - UNHEARD_MS_MAX ? [{ group, heardMs }] : [],
     ),
     isRootBehind: Math.max(...indexTimes) > rootMs + ROOT_BEHIND_MS_MAX,
     async confirm() {
-      // Reading large snapshots takes minutes, in which a server may have started.
+      // Check again: reading large snapshots takes minutes, in which a server may have started.
       await requireSurvivor(config, state, host);
       return beginRecovery(survivor, recovery);
     },
   };
 }
 
-/**
- * @throws StoreError INVALID_ARGUMENT unless `directory` has another replica of the same history
- */
+/** Throws INVALID_ARGUMENT unless `directory` has a peer's replica of our cluster and epoch. */
 function requireSibling(files: FileSystem, directory: string, data: string): string {
   const refuse = (reason: string): never => {
     throw invalidArgument(

@@ -1,4 +1,4 @@
-/** The step with which a recovery and a restore both end. See docs/decisions/0029-recovery.md. */
+/** The final step of both a recovery and a restore. See docs/decisions/0029-recovery.md. */
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/cluster-client';
@@ -15,21 +15,24 @@ import type { ServerConfig } from '../server-config';
 import { diskPaths } from '../server-disks';
 import { writeState } from '../server-state';
 import type { ClusterMember, ServerState } from '../server-state';
-import { askServers, requireStopped } from './ask-servers';
-import type { ServerAnswers } from './ask-servers';
+import { probeServers, requireStopped } from './probe-servers';
+import type { ServerProbe } from './probe-servers';
 
-/** A stopped server that may become the only voter, because no metadata node answers. */
+/** A stopped server that may become the only voter, because no metadata node responds. */
 export interface Survivor {
   readonly host: Host;
   readonly config: ServerConfig;
   readonly state: ClusterMember;
-  readonly answers: ServerAnswers;
-  /** The metadata directories of other servers, for the groups that this one lacks. */
+  readonly responses: ServerProbe;
+  /** Other servers' metadata directories, for the Raft groups that this server lacks. */
   readonly others?: readonly string[];
 }
 
 /**
- * @param aboveEpoch of a recovery that the operator knows of. Stopped servers cannot tell.
+ * Checks that this server is stopped and that no metadata node responds.
+ *
+ * @param aboveEpoch the epoch of a recovery that the operator knows of, which stopped servers
+ *   cannot report
  * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED;
  *   INVALID_ARGUMENT when no epoch is above `aboveEpoch`
  */
@@ -41,18 +44,18 @@ export async function requireSurvivor(
 ): Promise<Survivor> {
   requireEpoch(aboveEpoch + 1);
   await requireStopped(state, host);
-  const answers = await askServers(config, state, host);
-  const recoveryEpoch = Math.max(answers.recoveryEpoch, aboveEpoch);
-  if (answers.metadataNodes.length === 0)
-    return { host, config, state, answers: { ...answers, recoveryEpoch } };
+  const responses = await probeServers(config, state, host);
+  const recoveryEpoch = Math.max(responses.recoveryEpoch, aboveEpoch);
+  if (responses.metadataNodes.length === 0)
+    return { host, config, state, responses: { ...responses, recoveryEpoch } };
   const flag = recoveryEpoch === 0 ? '' : `, and add --above-epoch ${recoveryEpoch}`;
   throw new StoreError('PRECONDITION_FAILED', {
-    reason: `metadata nodes still answer: ${answers.metadataNodes.join(', ')}`,
+    reason: `metadata nodes still respond: ${responses.metadataNodes.join(', ')}`,
     hint: `a cluster with most of its metadata nodes needs no recovery; otherwise stop these servers${flag}`,
   });
 }
 
-/** Returns the end of each group in the metadata directory. @throws StoreError INVALID_ARGUMENT */
+/** Returns where each Raft group's log ends in the replica. @throws StoreError INVALID_ARGUMENT */
 export async function inspect(survivor: Survivor): Promise<readonly GroupEnd[]> {
   return (await import('@azimuth/metadata-raft')).inspectReplica(replicaOf(survivor));
 }
@@ -72,7 +75,7 @@ export function nextRecovery(
   const seen = new SeenHistory();
   for (const file of historyFiles(survivor)) seen.advance(file.read());
   const { index, timeMs = 0 } = seen.current;
-  const known = [survivor.answers, ...ends].map(({ recoveryEpoch }) => recoveryEpoch);
+  const known = [survivor.responses, ...ends].map(({ recoveryEpoch }) => recoveryEpoch);
   const epoch = 1 + Math.max(recoveryEpochOf(seen.current), ...known);
   requireEpoch(epoch);
   const unknownMs = backup?.takenMs ?? ends[0]?.timeMs ?? 0;
@@ -94,8 +97,8 @@ export function nextRecovery(
 }
 
 /**
- * Makes the server the only voter. It does not start from the first write to the last one, so a
- * command that was killed can only be run again. Returns the next steps, for the operator.
+ * Makes the server the only voter. `isRecovering` blocks startup from the first write to the last,
+ * so an interrupted command must be rerun. Returns the next steps, for the operator.
  */
 export async function beginRecovery(survivor: Survivor, recovery: Recovery): Promise<string[]> {
   const { host, config, state } = survivor;
@@ -107,7 +110,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   const { clusterId } = cluster;
   const { epoch: recoveryEpoch, recoveredMs } = recovery;
   writeReplicaOwner(host.files, config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
-  // From its first moment, no role of the server follows a lost node that has returned.
+  // Persist the new history everywhere, so that no role ever follows a lost node that returns.
   for (const file of historyFiles(survivor)) await file.flush(history);
   writeState(host.files, config.data, {
     ...state,
@@ -126,7 +129,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   ];
 }
 
-/** The command may run on another machine than the server, so its last address counts. */
+/** The server's metadata node at its last recorded address, as the command may run elsewhere. */
 export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
   const { host, port } = state.address ?? config;
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };
@@ -142,7 +145,7 @@ function replicaOf({ host, config, state, others = [] }: Survivor) {
   return { ...host, directory: metadataDirectory(config.data), others, indexGroups };
 }
 
-/** A disk may be missing here, such as in a pod that has only the data volume. */
+/** Opens the server's history files. Skips absent disks, as in a pod with only the data volume. */
 function historyFiles({ host, config, state }: Survivor): HistoryFile[] {
   const disks = [...state.disks.map(({ path }) => path), ...diskPaths(config)].filter((path) =>
     host.files.existsSync(join(path, 'disk.json')),

@@ -5,7 +5,7 @@ import type { Host } from '@azimuth/runtime';
 import { parseServerConfig, PORT_OFFSETS } from '../server-config';
 import { diskPaths, findDisks } from '../server-disks';
 import { readState } from '../server-state';
-import { backupsOnDisks, openPlaces, rootKeyOf } from './backup-places';
+import { backupsOnDisks, openBackupLocations, rootKeyOf } from './backup-locations';
 import { checkRestore, restoreMetadata } from './restore-metadata';
 import type { RestoringServer } from './restore-metadata';
 
@@ -13,12 +13,12 @@ import type { RestoringServer } from './restore-metadata';
 export interface RestorePlan {
   readonly id: string;
   readonly clusterId: string;
-  /** Later changes are lost. */
+  /** The backup's point in time. Later changes are lost. */
   readonly asOfMs: number;
-  /** A later backup in the same places, or on the disks of this server. */
+  /** The id of a newer backup in the same locations or on this server's disks, if any. */
   readonly newerBackup: string | null;
   readonly server: RestoringServer;
-  /** Returns lines for the operator. After an error or a crash, plan and run it again. */
+  /** Restores the backup and returns the next steps. After a failure, plan and run it again. */
   run(): Promise<string[]>;
 }
 
@@ -33,14 +33,14 @@ export async function planRestore(
   choice: {
     readonly from?: readonly string[] | undefined;
     readonly id?: string | undefined;
-    /** See `requireSurvivor`. */
+    /** The epoch of an earlier recovery, which the new epoch must exceed. */
     readonly aboveEpoch?: number | undefined;
   },
 ): Promise<RestorePlan> {
   const config = parseServerConfig(sources, host);
   const [disk] = await findDisks(diskPaths(config), host);
   const clusterId = disk?.clusterId ?? readState(host.files, config.data)?.cluster?.clusterId;
-  const stores = await openPlaces(choice.from, sources, host);
+  const stores = await openBackupLocations(choice.from, sources, host);
   const backup = await StoredBackup.open(stores, rootKeyOf(sources, host), {
     id: choice.id,
     clusterId,
@@ -51,7 +51,7 @@ export async function planRestore(
   );
   const source = { cluster, servers, name: id, takenMs: asOfMs, aboveEpoch: choice.aboveEpoch };
   const server = await checkRestore(sources, host, source);
-  await backup.requireWhole();
+  await backup.requireIntact();
   const fill = async (directory: string): Promise<void> => {
     const { openSnapshots } = await import('@azimuth/metadata-raft');
     for (const { group, snapshot } of groups) {

@@ -6,7 +6,12 @@ import type { Address } from '@azimuth/rpc';
 import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
-import { claimDirectory, hasLog, metadataDirectory, setAside } from '../joining/replica-directory';
+import {
+  claimDirectory,
+  hasLog,
+  metadataDirectory,
+  quarantine,
+} from '../joining/replica-directory';
 import { parseServerConfig } from '../server-config';
 import { diskPaths, findDisks, requireOwnDisks } from '../server-disks';
 import type { FoundDisk } from '../server-disks';
@@ -19,13 +24,13 @@ import type { Survivor } from './recovery-step';
 export interface RestoreSource {
   readonly cluster: Omit<KnownCluster, 'metadataPeers'>;
   readonly name: string;
-  /** The S3 addresses of the servers that the backup knows. An empty directory knows none. */
+  /** The S3 addresses of the servers in the backup, to probe even without a data directory. */
   readonly servers: readonly Address[];
-  /** When its first snapshot began. Later changes may be lost. */
+  /** When the backup's first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
-  /** See `requireSurvivor`. */
+  /** The epoch of an earlier recovery, which the new epoch must exceed. */
   readonly aboveEpoch?: number | undefined;
-  /** Writes one snapshot of each group into the empty directory. */
+  /** Writes one snapshot of each Raft group into the empty directory. */
   readonly fill: (metadataDirectory: string) => Promise<void>;
 }
 
@@ -33,9 +38,9 @@ export interface RestoringServer {
   readonly name: string;
   readonly zone: string;
   readonly disks: readonly string[];
-  /** True when the restore would set a replica aside, which is most likely newer. */
+  /** True when the restore would quarantine a replica, which is probably newer than the backup. */
   readonly hasReplica: boolean;
-  /** The servers where no metadata node has answered, as HOST:PORT. */
+  /** The servers that were probed and have no responsive metadata node, as HOST:PORT. */
   readonly asked: readonly string[];
 }
 
@@ -43,22 +48,22 @@ export interface RestoringServer {
  * Checks that this server may restore the backup, and describes the server. Changes nothing.
  *
  * @throws StoreError INVALID_ARGUMENT for a directory of another cluster; UNAVAILABLE while the
- *   server runs; PRECONDITION_FAILED while a metadata node answers; UNAUTHENTICATED
+ *   server runs; PRECONDITION_FAILED while a metadata node responds; UNAUTHENTICATED
  */
 export async function checkRestore(
   sources: ConfigSources,
   host: Host,
   source: Pick<RestoreSource, 'cluster' | 'servers' | 'aboveEpoch'>,
 ): Promise<RestoringServer> {
-  const { config, state, answers } = await restoringServer(sources, host, source);
+  const { config, state, responses } = await restoringServer(sources, host, source);
   const { name, zone, disks } = state;
   const hasReplica = hasLog(host.files, config.data);
-  return { name, zone, disks: disks.map(({ path }) => path), hasReplica, asked: answers.asked };
+  return { name, zone, disks: disks.map(({ path }) => path), hasReplica, asked: responses.asked };
 }
 
 /**
  * Makes a stopped server the only voter, with the metadata of a backup. The server needs no data
- * directory. A replica that it has is set aside. Returns lines for the operator.
+ * directory. A replica that it has is quarantined. Returns lines for the operator.
  *
  * @throws StoreError as {@link checkRestore}, and the errors of `fill`. Call it again after those.
  */
@@ -72,7 +77,7 @@ export async function restoreMetadata(
   const directory = metadataDirectory(config.data);
   host.files.mkdirSync(config.data, { recursive: true, mode: 0o700 });
   writeState(host.files, config.data, { ...state, isRecovering: true });
-  const folder = setAside(host.files, directory, host.clock.wallMs());
+  const folder = quarantine(host.files, directory, host.clock.wallMs());
   const owner = { clusterId: state.cluster.clusterId, metadataId: state.metadataId };
   claimDirectory(host.files, config.data, { ...owner, recoveryEpoch: 0 }, host.clock.wallMs());
   await source.fill(directory);
@@ -90,17 +95,17 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // After `declare-lost`, the disks know better who this server is.
+  // Ignore a state without a cluster, as after `declare-lost`: the disks identify the server.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;
   if (kept !== null) requireSameServer(data, kept, clusterId, disk);
-  // The first start would format a missing mount.
+  // Reject an empty disk path: it may be a missing mount, which startup would format.
   const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
   if (empty !== undefined)
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');
   const known = kept ?? (disk === undefined ? found : { name: disk.nodeId, zone: disk.zone });
-  // The restored log is another log, so it gets a new id.
+  // The restored Raft log is a different log, so the metadata node gets a new id.
   const fresh = freshState(config, known, requireKeys(host.files, config).rootKey, host.random);
   requireZone(fresh.zone, disk ?? kept);
   const metadataPeers = kept?.cluster.metadataPeers ?? [ownNode(config, fresh)];

@@ -21,7 +21,7 @@ export async function explainSettings(sources: ConfigSources, host: Host) {
   const stored: Record<string, unknown> = state?.cluster
     ? { ...state.cluster, name: state.name, zone: state.zone }
     : {};
-  // These include the defaults that depend on the machine.
+  // Prefer the parsed top-level values, which include the machine-dependent defaults.
   const topLevel: Record<string, unknown> = { ...server, ...stored };
   const active = resolved.all.filter(({ isActive }) => isActive);
   const settings = active.map(({ name, field, given, value }) => {

@@ -27,14 +27,14 @@ import type { SettingDefinition } from './settings-schema';
 
 /** A setting with its value. */
 interface Setting extends SettingDefinition {
-  /** The names that set it, by priority. */
+  /** The names under which the setting can be given, highest priority first. */
   readonly names: readonly string[];
-  /** Undefined when the default applies. */
+  /** The operator's value and its origin; undefined when the default applies. */
   readonly given: GivenSetting | undefined;
   /** The value before validation, which can be sent to a worker. */
   readonly input: unknown;
   readonly value: unknown;
-  /** Why the value is invalid. They never quote it. */
+  /** The validation errors. They never quote the value. */
   readonly errors: readonly string[];
   /** False in the section of a role that this server does not have. */
   readonly isActive: boolean;
@@ -139,12 +139,12 @@ function isInSection({ setting }: SettingWarning): boolean {
   return setting.includes('.');
 }
 
-/** Only some servers start a metadata node. In 1.0, the others ran with invalid values for it. */
+/** True for an unqualified metadata setting. 1.0 validated those only when a replica started. */
 function isTolerated({ section, key, given }: Setting): boolean {
   return section === 'metadata' && given?.name === key;
 }
 
-/** The names in the file and the flags that set nothing. */
+/** Warnings for the file entries and flags that have no effect. */
 function ignoredSettings(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],
@@ -156,7 +156,7 @@ function ignoredSettings(
     .map(([name]) => ignore(name, definitionOf(schema, name)));
 }
 
-/** The `AZIMUTH_*` variables that set nothing. Kubernetes sets some too, so they are no error. */
+/** Warnings for `AZIMUTH_*` variables without effect. Not errors, because Kubernetes sets some. */
 function ignoredVariables(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],
@@ -182,7 +182,7 @@ function whyIgnored(definition: SettingDefinition | undefined): string {
   return `the server derives it from the top-level setting ${source}`;
 }
 
-/** The names without a section that set different things in several roles. */
+/** Warnings for unqualified names that set different settings in several roles. */
 function ambiguities(active: readonly Setting[]): SettingWarning[] {
   const unqualified = active.filter(({ key, given }) => given?.name === key && !isShared(key));
   return [...new Set(unqualified.map(({ key }) => key))].flatMap((setting) => {

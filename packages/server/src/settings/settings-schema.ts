@@ -12,7 +12,7 @@ import type { ServerConfig } from '../server-config';
 export interface SettingDefinition {
   /** The full name, such as `storage.scrubPeriodMs`. */
   readonly name: string;
-  /** Null at the top level. */
+  /** The role whose section holds the setting; null at the top level. */
   readonly section: NodeRole | null;
   /** The name within the section, which is also the name in release 1.0. */
   readonly key: string;
@@ -47,10 +47,10 @@ const MANAGED = {
   diskSharers: 'disks',
 } satisfies Record<string, keyof ServerConfig>;
 
-/** The values that a server may impose on a role. Any other would hide one of the operator. */
+/** The role settings that a server may set itself. Any other would override the operator. */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
 
-/** Returns all settings. It loads the roles, which most commands do not need. */
+/** Returns all setting definitions. Imports the role packages lazily, as few commands need them. */
 export async function loadSchema(): Promise<SettingDefinition[]> {
   return [
     ...define(null, serverConfigSchema),
@@ -89,7 +89,7 @@ export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<
     'gateway.httpPort': port,
     'gateway.consolePort': port + PORT_OFFSETS.console,
     'metadata.canGrow': true,
-    // The default fits three servers like this one.
+    // The default profile fits a cluster of three servers with this many disks each.
     'metadata.erasureProfile': profile ?? (disks.length < 2 ? { k: 2, m: 1 } : { k: 4, m: 2 }),
   };
 }

@@ -4,36 +4,36 @@ import { descriptorBudget, getOrAdd, required, systemProcess, Tally } from '@azi
 
 import type { WorkerProcess } from './worker-process';
 
-/** Each takes a descriptor of the main process. A burst of uploads opens one for each shard. */
+/** Maximum connections queued for a worker. Each holds a descriptor in the main process. */
 export const WAITING_MAX = Math.min(
   4_096,
   descriptorBudget('workerQueue', systemProcess.descriptorLimit()),
 );
 
-/** An accepted connection that no worker has yet. Its socket does not read. */
+/** An accepted connection that is not yet handed to a worker. Its socket is paused. */
 export interface Connection {
   readonly socket: Socket;
-  /** The port of the role that it came to. */
+  /** The index of the role's listening port that accepted the connection. */
   readonly nth: number;
   readonly address: string;
   readonly firstBytes: Uint8Array;
 }
 
 /**
- * Hands connections to one worker, one at a time, and counts those that it has. The main process
- * keeps each until the worker accepts it. So a worker that dies takes only its own with it, whereas
- * `node:cluster` would leave the client of the next one waiting for ever.
+ * Hands connections to one worker, one at a time, and counts its load. The main process holds each
+ * until the worker accepts it, so a worker crash loses only accepted connections. `node:cluster`
+ * would leave the client of the next one hanging.
  *
- * Addresses take turns, so a flood delays and displaces only itself.
+ * Client addresses are served round-robin, so a flood delays and evicts only its own connections.
  */
 export class ConnectionQueue {
   /** Waiting and open connections, by the address of the client. */
   readonly load = new Tally();
-  /** By address, in the order of their turns. No list is empty. */
+  /** The queued connections by client address, in round-robin order. No list is empty. */
   readonly #waiting = new Map<string, Connection[]>();
   #waitingCount = 0;
   #offered: { readonly id: number; readonly connection: Connection } | null = null;
-  /** Of the connections that the worker has. */
+  /** The client address of each connection that the worker has accepted, by connection id. */
   readonly #addresses = new Map<number, string>();
   #receiver: Pick<WorkerProcess, 'handOver'> | null = null;
   #lastId = 0;
@@ -43,7 +43,7 @@ export class ConnectionQueue {
     return this.#offered?.id ?? null;
   }
 
-  /** When too many wait, the address with the most loses its oldest. */
+  /** Queues a connection. On overflow, drops the oldest one of the address with the most. */
   add(connection: Connection): void {
     getOrAdd(this.#waiting, connection.address, () => []).push(connection);
     this.#waitingCount += 1;
@@ -56,7 +56,7 @@ export class ConnectionQueue {
     this.#offer();
   }
 
-  /** Null when the worker has ended, and its connections with it. */
+  /** Sets the process that receives connections; null when the worker has exited. */
   setReceiver(receiver: Pick<WorkerProcess, 'handOver'> | null): void {
     for (const id of [...this.#addresses.keys()]) this.noteClosed(id);
     const unaccepted = this.#offered?.connection;
@@ -73,7 +73,7 @@ export class ConnectionQueue {
     const { address, socket } = this.#offered.connection;
     this.#offered = null;
     this.#addresses.set(id, address);
-    // This closes only our descriptor.
+    // Close the main process's descriptor. The worker's copy keeps the connection open.
     socket.destroy();
     this.#offer();
   }
@@ -109,7 +109,7 @@ export class ConnectionQueue {
     this.#receiver.handOver({ connectionId: this.#offered.id, nth, firstBytes }, socket);
   }
 
-  /** The address then has the last turn. */
+  /** Dequeues an address's oldest connection, and moves the address to the back of the queue. */
   #takeFirstOf(address: string): Connection {
     const connections = required(this.#waiting.get(address), 'connections of the address');
     this.#waiting.delete(address);

@@ -15,12 +15,12 @@ import type { Worker } from './worker';
 import { WorkerPool } from './worker-pool';
 import type { WorkerPoolOptions } from './worker-pool';
 
-/** For the connections that have not named their disk yet. */
+/** How long a shard connection may take to send the id of its disk. */
 const UNNAMED_TIMEOUT_MS = 10_000;
 
 let lastCallId = 0;
 
-/** Starts the workers that hold the disks, and presents them to the storage node as one group. */
+/** Starts the workers that own the disks, and presents them as one `DiskGroup`. */
 export async function openDisksInWorkers(
   options: Omit<WorkerPoolOptions, 'route'>,
   bulkPort: number,
@@ -47,7 +47,7 @@ export async function openDisksInWorkers(
   await pool.start();
   return {
     bulkPort,
-    // While a worker is away, its disks keep their last statistics. They are not lost.
+    // While a worker restarts, its disks report their last statistics, so they do not look lost.
     disks: () => pool.workers.flatMap(({ health }) => health?.disks ?? []),
     calls: joinDiskCalls(
       options.clock,

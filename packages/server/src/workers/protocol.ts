@@ -1,4 +1,4 @@
-/** What the main process of a server and a worker say to each other. All of it is plain data. */
+/** The IPC protocol between a server's main process and its workers. Messages are plain data. */
 import type { LocalNodes, Staleness } from '@azimuth/cluster-client';
 import type { ConfigSources } from '@azimuth/common';
 import type { History } from '@azimuth/records';
@@ -13,13 +13,13 @@ export type Metric = MetricObjectWithValues<MetricValue<string>>;
 
 export interface WorkerSpec {
   readonly role: NodeRole;
-  /** Its place among the workers of its role. */
+  /** The worker's index among the workers of its role. */
   readonly index: number;
   readonly sources: ConfigSources;
   readonly identity: NodeIdentity;
   readonly history: History;
-  readonly silentPeers: readonly string[];
-  /** Only for the role `storage`. */
+  readonly unresponsivePeers: readonly string[];
+  /** The storage node's session secret. Set only for the role `storage`. */
   readonly sessionSecret?: SessionSecret;
 }
 
@@ -35,12 +35,12 @@ export interface WorkerCalls {
   health(): Health;
   metrics(): Promise<Metric[]>;
   reload(): void;
-  /** Lets the uploads of shards end. */
+  /** Waits for the shard uploads in flight to finish. */
   drain(): Promise<void>;
   stop(): Promise<void>;
   noteHistory(history: History): void;
   noteSilence(nodeId: string, isSilent: boolean): void;
-  /** A message of a sibling. */
+  /** Delivers a message from a sibling worker to the topic's listeners. */
   hear(topic: string, message: unknown): unknown;
   callMetadata(nodeId: string, body: Buffer, caller: PeerIdentity): Promise<Buffer>;
   callDisks(callId: number, method: DiskMethod, request: object): Promise<object>;
@@ -48,10 +48,10 @@ export interface WorkerCalls {
 }
 
 export interface MainCalls {
-  /** Opens the nth port of the role, unless a sibling has. Returns its number. */
+  /** Opens the role's nth listening port, unless a sibling worker has. Returns the port number. */
   listen(nth: number, address: Address): Promise<number>;
   unlisten(nth: number): void;
-  /** The worker may read the connection when this has returned. */
+  /** Acknowledges a connection handover. The worker may read the socket once this returns. */
   accept(connectionId: number): void;
   noteClosed(connectionId: number): void;
   noteHistory(history: History, markIndex: number): void;
@@ -66,15 +66,15 @@ export interface MainCalls {
 export interface Handover {
   readonly connectionId: number;
   readonly nth: number;
-  /** What the main process has read from it. */
+  /** The bytes that the main process has already read from the connection. */
   readonly firstBytes: Uint8Array;
 }
 
-/** Calls `pass` when the other end must learn of `seen`: at each step, or only at each recovery. */
+/** Calls `pass` when the seen Raft history advances: at each step, or only at each recovery. */
 export function followHistory(seen: LocalNodes['seen'], isEachStep: boolean, pass: () => void) {
   let epoch = seen.recoveryEpoch;
   return seen.listen(() => {
-    // Later, because the metadata node sets `markIndex` after the history.
+    // Defer the call, because the metadata node sets `markIndex` after the history.
     if (isEachStep || seen.recoveryEpoch !== epoch) queueMicrotask(pass);
     epoch = seen.recoveryEpoch;
   });

@@ -15,14 +15,14 @@ import { followHistory } from './protocol';
 import type { Handover, Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
 
 /**
- * Makes this process a worker of the server that has forked it. It ends with that process.
+ * Runs this process as a worker of the server that forked it. It exits with that server.
  *
- * @throws StoreError INVALID_ARGUMENT when no server has
+ * @throws StoreError INVALID_ARGUMENT when the process was not forked
  */
 export function runWorker(): void {
   const send = process.send?.bind(process);
   if (send === undefined) throw invalidArgument('only `azimuth server` starts a worker');
-  // A terminal signals all processes at once, but the roles must stop in their order.
+  // Ignore signals: a terminal sends them to all processes, but the roles must stop in order.
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
   process.on('disconnect', () => process.exit(0));
   const worker = new HostedWorker((calls) =>
@@ -37,11 +37,11 @@ export function runWorker(): void {
   );
 }
 
-/** One node, or some disks of a storage node. */
+/** The worker side of the IPC protocol. Runs one node, or some disks of a storage node. */
 class HostedWorker {
   readonly #main: Channel<MainCalls>;
   readonly #nodes = new NodeSet(systemHost);
-  /** In the order of their ports; null when closed. */
+  /** The worker's TCP servers, by port index; null once closed. */
   readonly #servers: (Server | null)[] = [];
   readonly #listeners = new Map<string, ((message: never) => unknown)[]>();
   readonly #diskCalls = new Map<number, AbortController>();
@@ -49,7 +49,7 @@ class HostedWorker {
 
   constructor(connect: (calls: WorkerCalls) => Channel<MainCalls>) {
     const nodes = this.#nodes;
-    const { seen, silentPeers, metadata } = nodes.local;
+    const { seen, unresponsivePeers, metadata } = nodes.local;
     this.#main = connect({
       start: (spec) => this.#start(spec),
       health: () => this.#health(),
@@ -58,7 +58,7 @@ class HostedWorker {
       drain: async () => this.#group?.drain(),
       stop: () => nodes.close(),
       noteHistory: (history) => seen.advance(history),
-      noteSilence: (nodeId, isSilent) => silentPeers.set(nodeId, isSilent),
+      noteSilence: (nodeId, isSilent) => unresponsivePeers.set(nodeId, isSilent),
       hear: (topic, message) =>
         this.#listeners.get(topic)?.map((hear) => hear(message as never))[0],
       callMetadata: (nodeId, body, caller) =>
@@ -94,13 +94,14 @@ class HostedWorker {
     const { sessionSecret } = shared;
     const [nodes, main] = [this.#nodes, this.#main];
     const { local } = nodes;
-    const { seen, silentPeers } = local;
+    const { seen, unresponsivePeers } = local;
     seen.advance(shared.history);
-    for (const nodeId of shared.silentPeers) silentPeers.set(nodeId, true);
+    for (const nodeId of shared.unresponsivePeers) unresponsivePeers.set(nodeId, true);
     followHistory(seen, role === 'metadata', () =>
       main.tell('noteHistory', seen.current, seen.markIndex),
     );
-    if (role === 'metadata') silentPeers.listen((...change) => main.tell('noteSilence', ...change));
+    if (role === 'metadata')
+      unresponsivePeers.listen((...change) => main.tell('noteSilence', ...change));
     local.onStale = (staleness) => main.tell('onStale', staleness);
     local.onUnreachable = ({ host, port }) => main.tell('onUnreachable', { host, port });
     const worker = { siblings: this.#siblingsAt(index), listen: this.#listen };
@@ -130,7 +131,7 @@ class HostedWorker {
       this.#servers[nth] = null;
       this.#main.tell('unlisten', nth);
     });
-    // An HTTP server begins to watch its time limits at this event.
+    // Node's HTTP server starts enforcing its timeouts at the `listening` event.
     server.emit('listening');
     return shared;
   };

@@ -21,7 +21,7 @@ import type { Launch } from './worker-process';
 export interface NodeInWorkers {
   readonly role: NodeRole;
   readonly identity: NodeIdentity;
-  /** Called for each start of a worker. It may refuse one by throwing. */
+  /** Returns the settings for a worker that is starting. Throws to prevent the start. */
   readonly sourcesOf: (isReplacement: boolean) => ConfigSources;
   readonly launch: Launch;
 }
@@ -61,7 +61,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   const sources = node.sourcesOf(false);
   const settings = parseGatewayConfig(sources, context);
   const count = splitOf(context).gateway;
-  // The default of the memory is capped for each process, not for the server.
+  // The default body memory is capped per process, not per server.
   const defaultShareMin = defaultBodyMemoryBytes(
     context.process.usableMachine().memoryBytes / count,
   );
@@ -70,7 +70,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   return divideLimits(count, limits, settings, Object.keys(sources.flags ?? {}));
 }
 
-/** The storage node stays in this process, and only its disks are in workers. */
+/** Starts the storage node in this process, with its disks in worker processes. */
 async function startStorage(
   context: ServerContext,
   node: NodeInWorkers,

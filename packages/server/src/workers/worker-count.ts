@@ -1,14 +1,14 @@
 import type { Machine } from '@azimuth/common';
 
-/** The most workers that an operator may ask for. */
+/** The upper limit of the `workers` setting. */
 export const WORKERS_MAX = 256;
 
 const MIB = 1024 * 1024;
-/** With fewer, the messages between the processes cost more than the second core gives. */
+/** The smallest default worker count. With fewer, IPC costs more than the extra core gains. */
 const WORKERS_MIN = 3;
-/** More would wait for the one thread of the metadata. */
+/** The largest default worker count. More would wait for the single metadata thread. */
 const DEFAULT_WORKERS_MAX = 32;
-/** For the main process, the metadata, the curator and replication. */
+/** Memory budgeted for the main process and the metadata, curator and replication roles. */
 const BASE_BYTES = 1_024 * MIB;
 const BYTES_OF_WORKER = 256 * MIB;
 
@@ -20,8 +20,8 @@ export function defaultWorkerCount({ cores, memoryBytes }: Machine): number {
 }
 
 /**
- * The workers of each of several servers on one machine. They keep workers wherever a single server
- * would have them, so that a development cluster runs as production does. Pure.
+ * The worker count for each of several servers on one machine. They use workers wherever a single
+ * server would, so that a development cluster runs as production does. Pure.
  */
 export function sharedWorkerCount(machine: Machine, serverCount: number): number {
   const count = defaultWorkerCount(machine);

@@ -4,7 +4,7 @@ import { AggregatorRegistry, Registry } from 'prom-client';
 
 import type { Metric } from './protocol';
 
-const ANSWER_TIMEOUT_MS = 2_000;
+const RESPONSE_TIMEOUT_MS = 2_000;
 
 interface Source {
   call(name: 'metrics'): Promise<Metric[]>;
@@ -18,7 +18,7 @@ export class WorkerMetrics extends Registry {
   readonly #workers: readonly Source[];
   readonly #clock: Clock;
   readonly #last = new Map<Source, Metric[]>();
-  /** The counters of the processes that have ended, as of their last scrape. */
+  /** The summed counters of exited worker processes, as of their last scrape. */
   #ofEnded: Metric[][] = [];
 
   constructor(workers: readonly Source[], clock: Clock) {
@@ -27,7 +27,7 @@ export class WorkerMetrics extends Registry {
     this.#clock = clock;
   }
 
-  /** Call this when the process of a worker has ended. */
+  /** Carries over the counters of a worker whose process has exited. */
   retire(worker: Source): void {
     const last = this.#last.get(worker) ?? [];
     this.#last.delete(worker);
@@ -37,14 +37,14 @@ export class WorkerMetrics extends Registry {
   }
 
   override async getMetricsAsJSON(): Promise<Metric[]> {
-    const ask = async (worker: Source): Promise<void> => {
+    const scrape = async (worker: Source): Promise<void> => {
       this.#last.set(
         worker,
-        await withTimeout(worker.call('metrics'), ANSWER_TIMEOUT_MS, this.#clock),
+        await withTimeout(worker.call('metrics'), RESPONSE_TIMEOUT_MS, this.#clock),
       );
     };
-    // A worker that does not answer keeps its last values.
-    await Promise.allSettled(this.#workers.map(ask));
+    // An unresponsive worker keeps its last values.
+    await Promise.allSettled(this.#workers.map(scrape));
     return AggregatorRegistry.aggregate([
       ...this.#last.values(),
       ...this.#ofEnded,

@@ -2,17 +2,17 @@
 import type { SurveyedDisks } from '@azimuth/storage-node';
 
 const MIB = 1024 * 1024;
-/** Storage does about a third of the work for large objects. */
+/** The fraction of workers that own disks. Storage does a third of the work for large objects. */
 const DISK_WORKERS_SHARE = 1 / 3;
 
 export interface SharedLimit {
-  /** A share is never smaller. A low limit therefore leads to fewer workers. */
+  /** The smallest share of the limit per worker. A low limit therefore means fewer workers. */
   readonly shareMin: number;
   /** Without a setting, the limit grows until each worker has this much. */
   readonly defaultShareMin?: number;
 }
 
-/** The settings that hold for all gateways of a server together. */
+/** The per-server limits that are divided among the gateway workers. */
 export const GATEWAY_LIMITS = {
   bodyMemoryBytes: { shareMin: 16 * MIB },
   requestsInFlightMax: { shareMin: 16 },
@@ -20,7 +20,7 @@ export const GATEWAY_LIMITS = {
   connectionsPerAddressMax: { shareMin: 4 },
 } satisfies Record<string, SharedLimit>;
 
-/** The settings that hold for all disks of a server together. */
+/** The per-server limits that are divided among the disk workers. */
 export const DISK_LIMITS = {
   inFlightBytesMax: { shareMin: 16 * MIB, defaultShareMin: 64 * MIB },
   repairArenaBytes: { shareMin: 16 * MIB, defaultShareMin: 16 * MIB },
@@ -36,10 +36,10 @@ export function splitWorkers(workers: number, diskCount: number, hasGateway: boo
 }
 
 /**
- * Returns the number of workers that the limits allow, and the settings of each.
+ * Returns the number of workers that the limits allow, and each worker's share of the limits.
  *
- * @param settings with their defaults; absent or 0 for no limit
- * @param given the names of those that the operator has set
+ * @param settings the limit values, including defaults; absent or 0 for no limit
+ * @param given the names of the settings that the operator has set
  */
 export function divideLimits<Name extends string>(
   wanted: number,
@@ -73,7 +73,7 @@ export function diskSettingsOfWorker(
   };
 }
 
-/** Deals the disks out in turn. */
+/** Returns one worker's disks, assigned round-robin. */
 export function disksOfWorker(paths: readonly string[], index: number, count: number): string[] {
   return paths.filter((_, at) => at % count === index);
 }

@@ -16,9 +16,9 @@ import type { WorkerOptions } from './worker';
 import { WorkerMetrics } from './worker-metrics';
 import type { Launch } from './worker-process';
 
-/** Less than the time in which one gateway expects the answer of another. */
+/** Timeout of a call between sibling workers. Shorter than that of a call between gateways. */
 const SIBLING_TIMEOUT_MS = 500;
-/** After so many failed starts in a row, the data of a worker needs an operator. */
+/** Consecutive failed starts of a metadata or storage worker after which the server exits. */
 const FAILED_STARTS_MAX = 3;
 const NO_BYTES = Buffer.alloc(0);
 
@@ -29,9 +29,9 @@ export interface WorkerPoolOptions {
     index: number,
     isReplacement: boolean,
   ) => Pick<WorkerSpec, 'sources' | 'identity' | 'sessionSecret'>;
-  /** Takes the connections of the ports. Default: `dispatch`. */
+  /** Routes each accepted connection to a worker. Default: `WorkerPool.dispatch`. */
   readonly route?: (accepted: Socket) => void;
-  /** A worker with data cannot start again. The server must end, as a single process would. */
+  /** Called when a metadata or storage worker cannot restart. The server must then exit. */
   readonly onFatal: (error: unknown) => void;
   readonly launch: Launch;
   readonly local: LocalNodes;
@@ -56,11 +56,11 @@ export class WorkerPool implements NodeEndpoints {
     this.#options = options;
     this.workers = Array.from({ length: options.count }, (_, index) => this.#workerAt(index));
     this.registry = new WorkerMetrics(this.workers, options.clock);
-    const whyNotActive = (): string | null => this.#waitsFor('whyNotActive');
+    const whyNotActive = (): string | null => this.#notReadyReason('whyNotActive');
     this.conditions = options.role === 'gateway' ? { '/active': whyNotActive } : {};
   }
 
-  /** @throws the first error of a worker, when it has stopped the others */
+  /** Starts all workers. If one fails, stops the others and throws its error. */
   async start(): Promise<void> {
     this.#stopSharing = this.#share();
     const starts = this.workers.map((worker) => worker.start());
@@ -74,7 +74,7 @@ export class WorkerPool implements NodeEndpoints {
     await Promise.all(this.workers.map((worker) => worker.stop()));
     for (const { server } of this.#ports.values()) server.close();
     this.#stopSharing();
-    if (this.#options.role === 'metadata') this.#options.local.silentPeers.clear();
+    if (this.#options.role === 'metadata') this.#options.local.unresponsivePeers.clear();
   }
 
   reload(): void {
@@ -86,12 +86,12 @@ export class WorkerPool implements NodeEndpoints {
   }
 
   whyNotReady(): string | null {
-    return this.#waitsFor('whyNotReady');
+    return this.#notReadyReason('whyNotReady');
   }
 
   /**
-   * Gives a connection to the worker with the fewest of its address, and then the fewest of all. So
-   * each has an equal part of every limit on connections.
+   * Gives a connection to the worker with the fewest connections from its client address, then with
+   * the fewest overall. So every connection limit is spread evenly over the workers.
    */
   dispatch(connection: Connection): void {
     const rank = ({ isAvailable, isRunning, connections: { load } }: Worker): number[] => [
@@ -104,8 +104,8 @@ export class WorkerPool implements NodeEndpoints {
     else best.connections.add(connection);
   }
 
-  /** One gateway serves for all. Every other worker has data or jobs of its own. */
-  #waitsFor(what: 'whyNotReady' | 'whyNotActive'): string | null {
+  /** Why the pool is not ready or active, or null. Stopped gateways are ignored while one runs. */
+  #notReadyReason(what: 'whyNotReady' | 'whyNotActive'): string | null {
     const running = this.workers.filter(({ isRunning }) => isRunning);
     const needed = this.#options.role === 'gateway' && running.length > 0 ? running : this.workers;
     const reasons = needed.map(({ name, isRunning, health }) =>
@@ -124,13 +124,13 @@ export class WorkerPool implements NodeEndpoints {
         role,
         index,
         history: local.seen.current,
-        silentPeers: local.silentPeers.nodeIds,
+        unresponsivePeers: local.unresponsivePeers.nodeIds,
       }),
       calls: this.#callsOf(index),
-      onAway: () => {
-        if (role === 'metadata') local.silentPeers.clear();
+      onUnavailable: () => {
+        if (role === 'metadata') local.unresponsivePeers.clear();
         if (!worker.isRunning) this.registry.retire(worker);
-        // Connections for disks wait for the replacement.
+        // Redistribute only gateway connections. A disk's must wait for the replacement worker.
         if (role === 'gateway')
           for (const each of worker.connections.takeBack()) this.dispatch(each);
       },
@@ -148,14 +148,14 @@ export class WorkerPool implements NodeEndpoints {
     return {
       listen: (nth, address) => getOrAdd(this.#ports, nth, () => this.#listen(nth, address)).port,
       unlisten: (nth) => {
-        // A replacement that has failed closes its servers too.
+        // Keep the shared port open until shutdown: a worker that fails to start also unlistens.
         if (this.#isClosing) this.#ports.get(nth)?.server.close();
       },
       noteHistory(history, markIndex) {
         if (markIndex > 0) local.seen.mark(markIndex);
         local.seen.advance(history);
       },
-      noteSilence: (nodeId, isSilent) => local.silentPeers.set(nodeId, isSilent),
+      noteSilence: (nodeId, isSilent) => local.unresponsivePeers.set(nodeId, isSilent),
       onStale: (staleness) => local.onStale(staleness),
       onUnreachable: (address) => local.onUnreachable(address),
       tell: (topic, message) => {
@@ -181,12 +181,12 @@ export class WorkerPool implements NodeEndpoints {
       if (route !== undefined) route(socket);
       else this.dispatch({ socket, nth, address: client, firstBytes: NO_BYTES });
     });
-    // Such as EMFILE. The next connection may find a descriptor.
+    // An accept error such as EMFILE is transient, so only log it.
     server.on('error', (error) => logger.warn({ ...address, error }, 'cannot accept connections'));
     return { server, port: systemNetwork.listen(server, address) };
   }
 
-  /** The metadata node judges each step of the history. The others need only its recoveries. */
+  /** Forwards Raft history and peer health to the workers. Returns a function that stops it. */
   #share(): () => void {
     const { role, local } = this.#options;
     const isMetadata = role === 'metadata';
@@ -194,7 +194,7 @@ export class WorkerPool implements NodeEndpoints {
       followHistory(local.seen, isMetadata, () => {
         for (const worker of this.workers) worker.tell('noteHistory', local.seen.current);
       }),
-      local.silentPeers.listen((nodeId, isSilent) => {
+      local.unresponsivePeers.listen((nodeId, isSilent) => {
         if (!isMetadata)
           for (const worker of this.workers) worker.tell('noteSilence', nodeId, isSilent);
       }),

@@ -8,14 +8,14 @@ import { openChannel } from '../channel';
 import type { Channel } from '../channel';
 import type { Handover, MainCalls, WorkerCalls } from './protocol';
 
-/** A process that runs `runWorker`. Tests have others. */
+/** A handle to a child process that runs `runWorker`. Tests substitute fakes. */
 export interface WorkerProcess extends Channel<WorkerCalls> {
   readonly pid: number | undefined;
-  /** Resolves with the signal or the exit code. */
+  /** Resolves when the process exits, with the signal or the exit code. */
   readonly ended: Promise<string>;
-  /** Sends a copy of the descriptor. `socket` must not read, and must stay open until `accept`. */
+  /** Sends the worker a socket's descriptor. Keep `socket` paused and open until `accept`. */
   handOver(message: Handover, socket: Socket): void;
-  /** Asks a worker whose node has stopped to end. */
+  /** Disconnects IPC, which makes the worker exit. Its node must have stopped. */
   release(): void;
   kill(): void;
 }
@@ -25,7 +25,7 @@ export type Launch = (name: string, calls: MainCalls) => WorkerProcess;
 /** The script and the arguments that make Node call `runWorker`. */
 export type WorkerCommand = readonly [script: string, ...args: string[]];
 
-/** Workers share the standard output, and so the log. Secrets reach them through the pipe. */
+/** Returns a function that forks workers. They log to our stdout, and get secrets over IPC. */
 export function launcherOf(
   [script, ...args]: WorkerCommand,
   env: ConfigSources['env'] = {},
@@ -38,7 +38,7 @@ export function launcherOf(
       serialization: 'advanced',
     });
     const send = (message: object, handle?: SendHandle): void => {
-      // A message to a worker that has died is lost, and `ended` tells of that.
+      // Messages to a dead worker are dropped; `ended` reports its exit.
       if (child.connected) child.send(message, handle, () => undefined);
     };
     const channel = openChannel<WorkerCalls>(calls, {
@@ -56,7 +56,7 @@ export function launcherOf(
       ...channel,
       pid: child.pid,
       ended,
-      // As `node:cluster` does. A `Socket` would be closed here, and would begin to read there.
+      // Send the raw handle, like `node:cluster`. A `Socket` would close here and read there.
       handOver: (message, socket) =>
         send(message, (socket as unknown as { _handle: SendHandle })._handle),
       release: () => (child.connected ? child.disconnect() : undefined),

@@ -7,41 +7,41 @@ import type { Health, MainCalls, WorkerCalls, WorkerSpec } from './protocol';
 import type { Launch, WorkerProcess } from './worker-process';
 
 const POLL_UNTIL_READY_MS = 100;
-/** A worker that has not answered for this long gets no new connections. */
+/** A worker that has not responded for this long gets no new connections. */
 const STALLED_MS = 1_000;
 export const HUNG_MS = 30_000;
-/** A start may read a long log without a pause. */
+/** How long a starting worker may be unresponsive. It may be blocked reading a long log. */
 export const START_HUNG_MS = 600_000;
-/** A worker that has run for this long is replaced without a pause. */
+/** A worker that has run for this long is replaced without backoff. */
 const STABLE_MS = 10_000;
-const PAUSE_MS = 100;
-const PAUSE_MS_MAX = 10_000;
+const BACKOFF_MS = 100;
+const BACKOFF_MS_MAX = 10_000;
 
 export interface WorkerOptions {
   readonly name: string;
   readonly launch: Launch;
-  /** Called for each start. It may refuse one by throwing. */
+  /** Returns the spec for a process that is starting. Throws to prevent the start. */
   readonly specOf: (isReplacement: boolean) => WorkerSpec;
   readonly calls: Omit<MainCalls, 'accept' | 'noteClosed'>;
-  /** The process has ended or stalls. */
-  readonly onAway: () => void;
-  /** @param failures the starts that have failed in a row */
+  /** Called when the worker process has exited or is stalled. */
+  readonly onUnavailable: () => void;
+  /** Called when a replacement fails to start, with the number of consecutive failures. */
   readonly onFailedStart: (error: unknown, failures: number) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Keeps one worker running: it replaces a process that ends or hangs. */
+/** Supervises one worker process, and replaces it when it exits or hangs. */
 export class Worker implements Channel<WorkerCalls> {
   readonly name: string;
   readonly connections = new ConnectionQueue();
-  /** At most a second old while it runs; null before its first start. */
+  /** The worker's last health report, polled each second; null before its first startup. */
   health: Health | null = null;
   isRunning = false;
   readonly #options: WorkerOptions;
   readonly #stop = new AbortController();
   #process: WorkerProcess | null = null;
-  #silentMs = 0;
+  #unresponsiveMs = 0;
   #supervised: Promise<void> | undefined;
 
   constructor(options: WorkerOptions) {
@@ -49,12 +49,12 @@ export class Worker implements Channel<WorkerCalls> {
     this.#options = options;
   }
 
-  /** True when it would serve a request now. */
+  /** True when the worker is running, responsive and ready. */
   get isAvailable(): boolean {
-    return this.isRunning && this.#silentMs < STALLED_MS && this.health?.whyNotReady === null;
+    return this.isRunning && this.#unresponsiveMs < STALLED_MS && this.health?.whyNotReady === null;
   }
 
-  /** @throws the error of the first start */
+  /** Launches the process and supervises it from then on. Throws if the first launch fails. */
   async start(): Promise<void> {
     this.#supervised = this.#supervise(await this.#launch(false));
   }
@@ -64,11 +64,11 @@ export class Worker implements Channel<WorkerCalls> {
       ? this.#process.call(name, ...args)
       : Promise.reject(new StoreError('UNAVAILABLE', { worker: this.name, sent: false }));
 
-  /** Also reaches a worker that starts, whose spec may be out of date by now. */
+  /** Sends a one-way call, even to a worker that is starting, whose spec may be stale by now. */
   readonly tell: Channel<WorkerCalls>['tell'] = (name, ...args) =>
     this.#process?.tell(name, ...args);
 
-  /** Resolves when the process has ended. Never rejects. */
+  /** Stops the worker, and resolves when its process has exited. Never rejects. */
   async stop(): Promise<void> {
     this.#stop.abort();
     const process = this.#process;
@@ -99,7 +99,7 @@ export class Worker implements Channel<WorkerCalls> {
       await process.ended;
       throw error;
     }
-    [this.isRunning, this.#silentMs] = [true, 0];
+    [this.isRunning, this.#unresponsiveMs] = [true, 0];
     connections.setReceiver(process);
     return process;
   }
@@ -113,19 +113,19 @@ export class Worker implements Channel<WorkerCalls> {
       this.isRunning = false;
       this.connections.setReceiver(null);
       if (this.#stop.signal.aborted) return;
-      logger.error({ worker, pid: process.pid, cause }, 'a worker has ended; replacing it');
-      this.#options.onAway();
+      logger.error({ worker, pid: process.pid, cause }, 'a worker has exited; replacing it');
+      this.#options.onUnavailable();
       crashes = clock.monotonicMs() - startedMs < STABLE_MS ? crashes + 1 : 0;
       process = await this.#replace(crashes);
     }
   }
 
-  /** Returns null when the worker is stopped first. */
+  /** Launches a replacement process, with backoff. Returns null if the worker is stopped first. */
   async #replace(crashes: number): Promise<WorkerProcess | null> {
     const { name: worker, clock, logger } = this.#options;
     const isStopped = (): boolean => this.#stop.signal.aborted;
     for (let failures = 0; ;) {
-      const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_MS * (2 ** (crashes + failures) - 1));
+      const pauseMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS * (2 ** (crashes + failures) - 1));
       await clock.sleep(pauseMs, this.#stop.signal).catch(() => undefined);
       await waitForDescriptors({ clock, process: systemProcess }, this.#stop.signal);
       if (isStopped()) return null;
@@ -142,33 +142,33 @@ export class Worker implements Channel<WorkerCalls> {
   }
 
   /**
-   * Asks for the health until the process has ended. It adds up its own pauses, and does not read
-   * the clock, so a machine that was suspended loses no worker.
+   * Polls the worker's health until it exits, and kills it if it hangs. Sums the poll intervals
+   * instead of reading the clock, so that suspending the machine kills no worker.
    */
   #watch(process: WorkerProcess): void {
     const { name: worker, clock, logger } = this.#options;
-    this.#silentMs = 0;
-    let [isAsked, offeredId] = [false, this.connections.offeredId];
+    this.#unresponsiveMs = 0;
+    let [isPolling, offeredId] = [false, this.connections.offeredId];
     const poll = (pausedMs: number): void => {
       const stuckId = offeredId === this.connections.offeredId ? offeredId : null;
       offeredId = this.connections.offeredId;
-      this.#silentMs = isAsked || stuckId !== null ? this.#silentMs + pausedMs : 0;
-      if (this.isRunning && this.#silentMs >= STALLED_MS) this.#options.onAway();
-      if (this.#silentMs >= (this.isRunning ? HUNG_MS : START_HUNG_MS)) {
-        logger.error({ worker, pid: process.pid }, 'a worker does not answer; killing it');
+      this.#unresponsiveMs = isPolling || stuckId !== null ? this.#unresponsiveMs + pausedMs : 0;
+      if (this.isRunning && this.#unresponsiveMs >= STALLED_MS) this.#options.onUnavailable();
+      if (this.#unresponsiveMs >= (this.isRunning ? HUNG_MS : START_HUNG_MS)) {
+        logger.error({ worker, pid: process.pid }, 'a worker does not respond; killing it');
         process.kill();
         return;
       }
-      const answered = (health: Health): void => {
-        isAsked = false;
-        // While a worker starts, it knows nothing of its disks yet.
+      const onHealth = (health: Health): void => {
+        isPolling = false;
+        // Ignore the health of a starting worker, which does not know its disks yet.
         if (this.isRunning) this.health = health;
-        this.#silentMs = 0;
-        // Messages keep their order, so Node has dropped the offer: the worker had no descriptor.
+        this.#unresponsiveMs = 0;
+        // IPC is ordered, so Node has dropped the handover: the worker was out of descriptors.
         if (stuckId !== null) this.connections.abandon(stuckId);
       };
-      if (!isAsked) process.call('health').then(answered, () => undefined);
-      isAsked = true;
+      if (!isPolling) process.call('health').then(onHealth, () => undefined);
+      isPolling = true;
       schedule();
     };
     let cancel = (): void => undefined;
@@ -177,7 +177,7 @@ export class Worker implements Channel<WorkerCalls> {
         this.isRunning && this.health?.whyNotReady === null
           ? untilBeatMs(clock)
           : POLL_UNTIL_READY_MS;
-      // A pause until the next beat is a little shorter than a beat, but counts as one.
+      // Round up, so that the slightly shorter wait for the next beat counts as a full beat.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();

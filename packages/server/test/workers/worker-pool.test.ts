@@ -104,7 +104,7 @@ function connect(pool: WorkerPool, address: string, count = 1): Socket[] {
   return sockets;
 }
 
-it('spreads the connections of each address evenly, however the addresses take turns', async () => {
+it('spreads the connections of each address evenly, however the addresses interleave', async () => {
   const pool = await startPool('gateway', 2);
   const ofFirst = [0, 1, 2, 3].flatMap(() => (connect(pool, 'second'), connect(pool, 'first')));
   await pass(1);
@@ -185,11 +185,11 @@ it.each([
   launched[0]!.kill();
   await pass(60_000);
   expect(fatal).toHaveLength(count);
-  // The pauses grow.
+  // The restart backoff grows, which limits the number of launches.
   expect(launched.length).toBeLessThan(15);
 });
 
-it('leaves no process behind when a first start fails, or after a stop', async () => {
+it('leaves no process behind when a first startup fails, or after a stop', async () => {
   const pool = await startPool('gateway', 2);
   launched[0]!.kill();
   await pass(1);
@@ -200,7 +200,7 @@ it('leaves no process behind when a first start fails, or after a stop', async (
   expect(launched.map(({ isAlive }) => isAlive)).toEqual([false, false, false, false]);
 });
 
-it('adds up the counters, which do not fall when a worker is replaced or silent', async () => {
+it('adds up the counters, which do not fall when a worker is replaced or unresponsive', async () => {
   const pool = await startPool('gateway', 2);
   const total = async () => {
     const scraped = pool.registry.getMetricsAsJSON();
@@ -228,14 +228,14 @@ it('tells the disks of a recovery at once, and of no other step of the history',
   expect(storage.told).toEqual([['noteHistory', expect.objectContaining({ index: 3 })]]);
 });
 
-it('tells gateways of silent peers, until the metadata node that has noticed them is gone', async () => {
+it('tells gateways of unresponsive peers, until the metadata node that has noticed them is gone', async () => {
   await startPool('metadata', 1);
   launched[0]!.main.noteSilence('b', true);
   await startPool('gateway', 1);
   launched[0]!.main.noteSilence('c', true);
   launched[0]!.kill();
   await pass(1);
-  expect(launched[1]!.spec?.silentPeers).toEqual(['b']);
+  expect(launched[1]!.spec?.unresponsivePeers).toEqual(['b']);
   expect(launched[1]!.told.map((call) => call.slice(1).join())).toEqual([
     'c,true',
     'b,false',

@@ -64,7 +64,7 @@ export async function withFault<Target extends Deployment>(
   end();
 }
 
-/** Picks a server, a zone, all other zones or a whole region, without the servers that are stopped. */
+/** Picks the running servers of one scope: a server, a zone, all other zones or a region. */
 export function pickVictims({ deployment }: Run, random: Random): readonly Server[] {
   const { servers } = pick(random, deployment.regions);
   if (servers.length === 0) return [];

@@ -14,7 +14,7 @@ type SimulatedFault = Fault<SimulatedDeployment>;
 type SimulatedRun = Run<SimulatedDeployment>;
 
 const DAY_MS = 86_400_000;
-/** Steps that the cluster follows, jumps under which signatures are still valid, and larger ones. */
+/** Ranges of clock steps: tolerated by the cluster, tolerated by signatures, and larger. */
 const CLOCK_STEPS_MS = [
   [500, 60_000],
   [300_000, 900_000],
@@ -40,7 +40,7 @@ function diskFault(
   };
 }
 
-/** The pairs of a victim and a server that is none, in any region. Clients reach all servers. */
+/** The address pairs between victims and all other servers. Client links are never affected. */
 function linksOf(victims: readonly Server[], { deployment }: SimulatedRun): [string, string][] {
   const others = deployment.regions
     .flatMap(({ servers }) => servers)
@@ -53,7 +53,7 @@ function linksOf(victims: readonly Server[], { deployment }: SimulatedRun): [str
   );
 }
 
-/** Resolves just after a later write, which is then rarely durable yet; at the latest in 1 s. */
+/** Resolves just after an upcoming disk write, likely before it is durable; within 1 s. */
 function afterWrite(server: Server, run: SimulatedRun, random: Random): Promise<void> {
   const { machine, directories } = simulated(server);
   let left = random.below(4);
@@ -92,7 +92,7 @@ const FAULTS: readonly SimulatedFault[] = [
     name: 'repeated power loss',
     weight: 3,
     effect: 'down',
-    // Each loss but the first interrupts the recovery from the one before.
+    // Each further power loss interrupts the recovery from the previous one.
     async inject(victims, run, random) {
       for (let left = 1 + random.below(3); left > 0; left -= 1) {
         for (const boot of await cutPower(victims)) boot();

@@ -7,7 +7,7 @@ import { checkAvailability } from '../workload';
 import { actionOf, pickVictims, withFault } from './fault';
 import type { Fault, Heal } from './fault';
 
-/** Ends the processes of `victims`. Healing starts those that are still part of their region. */
+/** Stops `victims` with `end`. Healing restarts those that are still part of their region. */
 export async function takeDown(
   victims: readonly Server[],
   end: (server: Server) => Promise<void>,
@@ -40,8 +40,8 @@ const FAULTS: readonly Fault<Deployment>[] = [
 ];
 
 /**
- * Servers fail again and again, and another zone fails as soon as they count as recovered. The
- * cluster may still distrust the first ones then. This outlasts most schedules.
+ * Flaps some servers, then fails another zone as soon as they count as recovered, while the cluster
+ * may still hold them down. This outlasts most schedules.
  */
 const FLAPPING: Action = {
   name: 'flapping',

@@ -10,7 +10,7 @@ interface Backoff {
   readonly count: number;
 }
 
-/** The defaults of Linux (tcp(7)): a handshake fails after 127 s, and data after 15 minutes. */
+/** Linux's retransmission defaults (tcp(7)): a handshake fails after 127 s, data after 15 min. */
 const SYN_BACKOFF: Backoff = { timeoutMs: 1_000, count: 7 };
 const DATA_BACKOFF: Backoff = { timeoutMs: 200, count: 16 };
 const RETRANSMISSION_MS_MAX = 120_000;
@@ -22,7 +22,7 @@ export interface ConnectionHandler<Message> {
   onMessage(message: Message): void;
   /** A fault has made the connection impaired. Until then, a keep-alive needs no pings. */
   onImpaired?(): void;
-  /** The last event; null after the peer's `close`. The end that closes or resets gets none. */
+  /** The final event; `error` is null for a clean close. Not called on the end that closes. */
   onClose(error: NodeJS.ErrnoException | null): void;
 }
 
@@ -63,7 +63,7 @@ export class Connection<Message> {
   readonly #inbox: Packet[] = [];
   #lastArrivalMs = 0;
 
-  /** Use `TcpStack`. */
+  /** Internal: open connections with `TcpStack.connect` and `TcpStack.listen`. */
   constructor(process: SimulatedProcess, route: Route, table: Set<Connection<unknown>>) {
     this.process = process;
     this.local = route.local;
@@ -104,7 +104,7 @@ export class Connection<Message> {
     return true;
   }
 
-  // The kernel's side, for `TcpStack` and `Fabric`.
+  // The remaining methods are the kernel's side, for `TcpStack` and `Fabric`.
 
   /** Starts the handshake. `findPeer` returns the other end, or null when nothing listens. */
   dial(handler: ConnectionHandler<Message>, findPeer: () => Connection<unknown> | null): void {
@@ -164,7 +164,7 @@ export class Connection<Message> {
     if (this.#release() && this.#peer !== null) this.#transmit(last);
   }
 
-  /** Returns false when the kernel had already forgotten the connection. */
+  /** Removes the connection from the kernel's table. Returns false if it was already gone. */
   #release(): boolean {
     this.#handler = null;
     return this.#table.delete(this);
@@ -193,7 +193,7 @@ export class Connection<Message> {
     if (!this.#table.has(this)) this.#transmit(RESET);
   }
 
-  /** Returns false while the link is down. */
+  /** Transmits the queued packets. Returns false while the link is down. */
   #flush(): boolean {
     if (!this.#route.outbound.isUp) return false;
     const unsent = this.#unsent ?? [];
@@ -254,7 +254,7 @@ export class Connection<Message> {
   #adopt(accept: () => ConnectionHandler<unknown> | null): void {
     const handler = this.#table.has(this) ? accept() : null;
     if (handler === null) this.reset();
-    // The process may have closed it at once.
+    // Check the table again: `accept` may have closed the connection at once.
     else if (this.#table.has(this)) this.#handler = handler;
   }
 }

@@ -17,7 +17,7 @@ export class Fabric {
     this.random = random;
   }
 
-  /** Returns the sockets of a process on the machine with `address`, which gets power. */
+  /** Powers on the machine at `address`, and returns a TCP stack for one of its processes. */
   attach(process: SimulatedProcess, address: string): TcpStack {
     this.powerOn(address);
     return new TcpStack(this, process, address);
@@ -33,7 +33,7 @@ export class Fabric {
     return this.#addFault(from, this.link(from, to).latencies, { ...latency });
   }
 
-  /** Silences a machine. Call it before its processes are killed, or their peers get resets. */
+  /** Powers off a machine. Call it before its processes are killed, or their peers get resets. */
   powerOff(address: string): void {
     const machine = this.machine(address);
     machine.hasPower = false;

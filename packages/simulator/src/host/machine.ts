@@ -64,7 +64,7 @@ export class Machine {
     return { process, host };
   }
 
-  /** Ends all processes without a word to their peers. The next `spawn` boots the machine. */
+  /** Kills all processes without notifying their peers. The next `spawn` boots the machine. */
   losePower(): void {
     this.#world.fabric.powerOff(this.address);
     for (const process of this.#processes.values()) process.kill();

@@ -6,19 +6,19 @@ import type { Timed } from './event-queue';
 
 /** The true wall time at the start of every simulation: 2030-01-01T00:00:00Z. */
 export const EPOCH_MS = 1_893_456_000_000;
-/** One turn of an event loop. It is not zero, so that time passes for code that polls. */
+/** The virtual duration of an event loop turn. Nonzero, so that time passes for polling code. */
 const TURN_MS = 1 / 64;
 /** Node runs a timer after 1 ms if its delay is not between 1 and this. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /**
- * Node drains `nextTick` and promise callbacks between two immediates. So a batch of immediates
- * runs each event to completion, at the cost of one turn of the real event loop.
+ * Simulated events per turn of the real event loop. Each is an immediate, and so runs to
+ * completion: Node drains `nextTick` and promise callbacks between immediates.
  */
 const EVENTS_PER_TURN = 256;
 const FNV_PRIME = 0x01000193;
 
 interface Event extends Timed {
-  /** Null after the event was cancelled. */
+  /** The event's handler; null once cancelled. */
   callback: (() => void) | null;
   readonly process: SimulatedProcess | null;
   readonly isTimer: boolean;
@@ -49,7 +49,7 @@ export class Scheduler {
     return process;
   }
 
-  /** Ends a run. The HTTP parsers of a living process would keep all of the run in memory. */
+  /** Kills all processes after a run, or their HTTP parsers would keep the run in memory. */
   killAll(): void {
     for (const process of this.#processes) process.kill();
   }
@@ -138,7 +138,7 @@ export class SimulatedProcess {
   #overdue: Event[] | null = null;
   readonly #exitListeners = new Set<() => void>();
 
-  /** Use {@link Scheduler.spawn}. */
+  /** Internal: create processes with {@link Scheduler.spawn}. */
   constructor(scheduler: Scheduler, name: string, pid: number, wallOffsetMs: () => number) {
     this.scheduler = scheduler;
     this.name = name;

@@ -37,7 +37,7 @@ export class SimulatedHttpServer extends Server {
     super({ ...options, ServerResponse: Response as typeof ServerResponse });
     this.#process = process;
     this.#states = states;
-    // It stays a single listener, because the gateway calls it with a stream of its own.
+    // Keep a single connection listener, because the gateway calls it with its own stream.
     const [parse] = this.listeners('connection') as ((socket: Socket) => void)[];
     this.removeAllListeners('connection').on('connection', (socket: Socket) => {
       this.#track(socket);
@@ -46,7 +46,7 @@ export class SimulatedHttpServer extends Server {
   }
 
   override emit(event: string, ...args: unknown[]): boolean {
-    // A tunnel is no HTTP connection any more.
+    // After CONNECT the socket is a tunnel, so the HTTP headers timeout no longer applies.
     if (event === 'connect') this.#states.get(args[1] as Socket)?.cancelHeadersTimeout?.();
     return super.emit(event, ...args);
   }
@@ -94,7 +94,7 @@ export function freeParserAtExit(process: SimulatedProcess, socket: Socket): voi
     owner.parser?.close();
     owner.parser = null;
   };
-  // Later, because the process may exit within a callback of this parser.
+  // Free the parser in a later turn: the process may exit inside one of its callbacks.
   socket.once(
     'close',
     process.onExit(() => setImmediate(free)),

@@ -8,14 +8,14 @@ import { socketError } from './connection';
 import type { Connection, ConnectionHandler } from './connection';
 import type { TcpStack } from './tcp-stack';
 
-/** Bytes; null for the end of the stream (FIN); or how many bytes the peer has read. */
+/** A TCP segment: data, null for FIN, or a window update with the number of bytes read. */
 export type Segment = Buffer | null | number;
 
 type Callback = (error?: Error | null) => void;
 
 /** What libuv reads at a time. Also the high-water mark, whose default differs by Node version. */
 const READ_BYTES_MAX = 64 * 1024;
-/** The kernel buffers of a direction hold this, times 1, 2, 4, 8 or 16. */
+/** The smallest TCP window. Each socket multiplies it by 1, 2, 4, 8 or 16. */
 const WINDOW_BYTES_MIN = 256 * 1024;
 const WINDOW_SCALES = 5;
 /** The share of reads that return only a part of what has arrived. */
@@ -45,7 +45,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
   #windowBytes: number;
   /** The write in progress. Its chunks are still the caller's memory, as in libuv. */
   #write: { readonly chunks: Buffer[]; readonly callback: Callback } | null = null;
-  /** A write to a `closed` peer still succeeds, and provokes the reset. */
+  /** The state of the peer's end. A write to a `closed` peer succeeds, and provokes a reset. */
   #peerState: 'open' | 'closed' | 'reset' = 'open';
   #activeAtMs = 0;
   #cancelTimeout: (() => void) | undefined;
@@ -58,7 +58,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
     this.#connection = open(this);
   }
 
-  /** This class has the members of `net.Socket` that Node's HTTP code and our servers use. */
+  /** Casts to `net.Socket`. Only the members that Node's HTTP code and our servers use exist. */
   asSocket(): Socket {
     return this as unknown as Socket;
   }
@@ -95,7 +95,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
     return this;
   }
 
-  /** Fails the socket when two probes in a row are lost. Probes are rarer than in TCP, for speed. */
+  /** Fails the socket after two lost probes in a row. For speed, probes are rarer than in TCP. */
   setKeepAlive(isEnabled: boolean, idleMs = 0): this {
     const scheduleProbe = (wasLost: boolean): void => {
       const delayMs = KEEP_ALIVE_PROBING_MS + (wasLost ? 0 : idleMs);
@@ -231,7 +231,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
     this.#scheduleRead();
   }
 
-  /** Each read is an event of its own, so that promise callbacks run between two reads. */
+  /** Schedules the next read as its own event, so that promise callbacks run between reads. */
   #scheduleRead(): void {
     if (this.#isReadScheduled || !this.#isReading || this.#received.length === 0) return;
     this.#isReadScheduled = true;
@@ -258,7 +258,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
     }
   }
 
-  /** Returns whether to read on. */
+  /** Delivers one read to the consumer. Returns false for backpressure. */
   #readBytes(): boolean {
     const inPlace = this.#inPlace;
     if (inPlace === null) return this.push(Buffer.concat(this.#dequeue(READ_BYTES_MAX)));

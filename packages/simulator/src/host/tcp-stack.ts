@@ -21,7 +21,7 @@ export interface NetworkMachine extends Power {
 }
 
 interface Listener {
-  /** Null for all addresses of the machine. */
+  /** The bound address; null for all addresses of the machine. */
   readonly host: string | null;
   /** Returns the server's end of a new connection. */
   accept(route: Route): Connection<unknown>;
@@ -41,7 +41,7 @@ export class TcpStack {
   readonly #topology: Topology;
   readonly #machine: NetworkMachine;
 
-  /** Use `Fabric.attach`. */
+  /** Internal: create a stack with `Fabric.attach`. */
   constructor(topology: Topology, process: SimulatedProcess, address: string) {
     this.process = process;
     this.address = address;
@@ -92,7 +92,7 @@ export class TcpStack {
       forget();
     };
     const forget = process.onExit(close);
-    // The event in which a process exits still runs to its end.
+    // A dead process must not bind: the event in which it exits still runs to its end.
     if (process.isAlive) listeners.set(port, listener);
     return { port, close };
   }
@@ -136,7 +136,7 @@ export class TcpStack {
   }
 }
 
-/** There is no DNS. */
+/** Resolves `localhost`, and returns any other host unchanged. DNS is not simulated. */
 function resolve(host: string): string {
   return host === 'localhost' ? LOOPBACK : host;
 }

@@ -1,4 +1,4 @@
-/** Promise P3 of ARCHITECTURE.md, judged by what was done to the servers. */
+/** Checks the availability guarantee (P3 in ARCHITECTURE.md) against the injected disruptions. */
 import type { Server } from '../deployment';
 import { RECOVERY_MS } from '../disruptions';
 import type { Disruptions } from '../disruptions';

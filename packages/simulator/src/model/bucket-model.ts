@@ -21,7 +21,7 @@ export interface Listing extends Period {
 
 /** Keys below this prefix belong to probes. The model ignores them. */
 export const PROBE_PREFIX = 'probe/';
-/** Purged keys stay in the model for a while, so that late requests and restores are explained. */
+/** How many purged keys stay in the model, to explain late requests and restores. */
 const PURGED_KEYS_MAX = 300;
 
 /** What the clients know of one bucket in one region. */
@@ -69,7 +69,7 @@ export class BucketModel {
     return other?.buckets.find(({ name }) => name === this.name);
   }
 
-  /** Keeps clients away, and allows the bucket to be missing. Returns what resumes them. */
+  /** Suspends client requests, and allows the bucket to be missing. Returns the resume function. */
   suspend(): () => void {
     this.suspendedUntilMs = Infinity;
     return () => {

@@ -6,7 +6,7 @@ import { createCipheriv, hash } from 'node:crypto';
  */
 export type Content = string;
 
-/** Recurs in every body that is long enough. On a disk, it proves that plaintext was stored. */
+/** A marker that recurs in each body. Finding it on a disk proves that plaintext was stored. */
 export const PLAINTEXT_MARK = Buffer.from('~Pl41n7ex7~M4rk~');
 const MARK_OFFSET_BYTES = 16;
 const MARK_PERIOD_BYTES = 1_024;

@@ -1,4 +1,4 @@
-/** Promise P5 of ARCHITECTURE.md: what the two regions of a mirrored bucket must have in common. */
+/** Checks that the two regions of a mirrored bucket converge (P5 in ARCHITECTURE.md). */
 import { groupBy } from '@azimuth/common';
 import type { ListedVersion } from '@azimuth/s3-protocol';
 

@@ -18,7 +18,7 @@ export interface Operation {
   output: KeyOutput | null;
 }
 
-/** Bounds the time and memory of one check. */
+/** Bounds the time and memory of one linearizability check. */
 const CONFIGURATIONS_MAX = 100_000;
 
 /** All operations on one key. Its size depends on the mutations, and not on repeated queries. */
@@ -62,7 +62,7 @@ export class KeyHistory {
     return [...this.mutations].filter((each) => each.fromMs <= toMs && each.toMs >= fromMs);
   }
 
-  /** @param latestWallMs converts a time of the run, or Infinity for now, to the true time */
+  /** Checks linearizability. `latestWallMs` maps a run time, or Infinity for now, to wall time. */
   check(latestWallMs: (atMs: number) => number): LinearizabilityVerdict {
     const operations = this.#operations().map(({ input, output, fromMs, toMs }, serial) => ({
       input: { input, serial, latestWallMs: latestWallMs(toMs) },

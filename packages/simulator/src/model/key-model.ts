@@ -11,15 +11,15 @@ import type { KeyInput, KeyOutput, Observation, Query } from './key-specificatio
  */
 export type KeyRole = 'hot' | 'once' | 'shared' | 'expiring' | 'aging' | 'cooling';
 export type Encryption = 'SSE-S3' | 'SSE-KMS' | 'DSSE-KMS' | 'SSE-C';
-/** `rejected` certainly had no effect. `unknown` may take effect at any later time, or never. */
+/** A mutation's outcome. `rejected` had no effect. `unknown` may take effect later, or never. */
 export type Outcome = KeyOutput | 'rejected' | 'unknown';
 /** A version whose id a client has seen. It may have been deleted since. */
 export type KnownVersion = Observation & { readonly id: string };
 
 const MUTATIONS_MAX = 24;
-/** The check takes exponential time in the number of pending and indeterminate mutations. */
+/** Maximum pending or indeterminate mutations per key. Checking is exponential in them. */
 const UNSETTLED_MAX = 4;
-/** Lifecycle hides an object, deletes it, and deletes the marker. */
+/** Lifecycle steps to expire a versioned key: add a marker, delete the version, then the marker. */
 const EXPIRY_STEPS = 3;
 const OK: KeyOutput = { result: 'ok' };
 
@@ -30,13 +30,13 @@ export class KeyModel {
   readonly role: KeyRole;
   readonly encryption: Encryption;
   readonly history: KeyHistory;
-  /** By version id, in the order of their discovery. */
+  /** The versions that clients have seen, by version id, in discovery order. */
   readonly known = new Map<string, KnownVersion>();
   /** False after an event whose effect is unspecified. Reads must still return intact bodies. */
   isPredictable = true;
-  /** True when the operator has given up shards that it may need. */
+  /** True when the operator has accepted the loss of shards that this key may need. */
   mayBeUnreadable = false;
-  /** True once the deletion of all its versions has begun. */
+  /** True once the deletion of all the key's versions has begun. */
   isRetired = false;
   #mayExpire = false;
 
@@ -102,8 +102,9 @@ export class KeyModel {
   }
 
   /**
-   * Records a rewind that ran `during` one period, to some moment of the period `to`. A complete
-   * one must have acted, unless the key was written meanwhile or its old version may be gone.
+   * Records a bucket rewind that ran in the period `during`, to some moment in the period `to`. A
+   * complete rewind must have acted, unless the key was written meanwhile or its old version may be
+   * gone.
    */
   rewind(to: Period, during: Period, isComplete: boolean): void {
     const { history } = this;

@@ -35,7 +35,7 @@ export interface Observation {
 export interface Put {
   readonly kind: 'put';
   readonly content: Content;
-  /** Null when a client cannot compute it (E-5). */
+  /** The expected ETag; null when a client cannot compute it (E-5). */
   readonly etag: string | null;
   readonly lock: Lock;
   /** The ETag of `If-Match`, or null for `If-None-Match: *`. */
@@ -71,18 +71,18 @@ export interface KeyOutput {
   readonly versions?: readonly Observation[];
 }
 
-/** An input with its place in a history. */
+/** An operation's input, with its position in the key's history. */
 export interface KeyCall {
   readonly input: KeyInput;
-  /** Unique within the key. */
+  /** Identifies the call within its key. */
   readonly serial: number;
-  /** The latest true time at which it can have taken effect. */
+  /** The latest true wall time at which the call can have taken effect. */
   readonly latestWallMs: number;
 }
 
-/** `id` and `etag` are null until a response reveals them. A delete marker has no content. */
+/** A modelled version. `id` and `etag` are null until revealed. A delete marker has no content. */
 interface Version {
-  /** The serial of the call that created it. */
+  /** The serial of the call that created this version. */
   readonly serial: number;
   readonly id: string | null;
   readonly etag: string | null;
@@ -92,12 +92,12 @@ interface Version {
 
 interface State {
   readonly isVersioned: boolean;
-  /** Newest first. */
+  /** The key's versions, newest first. */
   readonly versions: readonly Version[];
   readonly snapshots: readonly { readonly label: number; readonly versions: readonly Version[] }[];
 }
 
-/** Undefined when the output is impossible. */
+/** The state after an operation; undefined when its output is impossible. */
 type Next = State | undefined;
 
 /** Returns the specification of a key in a bucket with or without versioning. */
@@ -177,7 +177,7 @@ function write(state: State, input: Write, serial: number, output: KeyOutput | n
   return observe(next, next.versions.slice(0, 1), output);
 }
 
-/** C-5, C-6, C-10. Null when that depends on an ETag which no response has revealed. */
+/** Evaluates a write's precondition (C-5, C-6, C-10). Null if the current ETag is unknown. */
 function conditionHolds({ kind, ifEtag }: Write, current: Version | undefined): boolean | null {
   if (ifEtag === undefined) return true;
   if (current === undefined) return ifEtag === null || kind === 'delete';
@@ -185,7 +185,7 @@ function conditionHolds({ kind, ifEtag }: Write, current: Version | undefined): 
   return current.etag === null ? null : current.etag === ifEtag;
 }
 
-/** A lock may end late, because the cluster's clock may lag. It must never end early. */
+/** Applies a version delete or lock change. A lock may expire late (clock lag), never early. */
 function change(state: State, input: VersionChange, wallMs: number, out: KeyOutput | null): Next {
   const result = out?.result ?? 'ok';
   const target = state.versions.find(({ id }) => id === input.id);
@@ -203,7 +203,7 @@ function change(state: State, input: VersionChange, wallMs: number, out: KeyOutp
   return { ...state, versions: state.versions.with(at, { ...target, lock }) };
 }
 
-/** O-11 to O-15. */
+/** True when Object Lock forbids this change of a version (O-11 to O-15). */
 function forbids({ retention, hasLegalHold }: Lock, input: VersionChange, wallMs: number): boolean {
   if (input.kind === 'hold') return false;
   if (input.kind === 'delete-version' && hasLegalHold) return true;
@@ -214,7 +214,7 @@ function forbids({ retention, hasLegalHold }: Lock, input: VersionChange, wallMs
   return mode !== retention.mode || untilWallMs < retention.untilWallMs;
 }
 
-/** L-15, O-24: hides the object, then deletes it once it is unlocked, and then its marker. */
+/** One lifecycle step (L-15, O-24): adds a marker, or deletes the oldest version if unlocked. */
 function expire(state: State, { serial, latestWallMs }: KeyCall): State {
   if (currentOf(state) !== undefined) return push(state, serial);
   const oldest = state.versions.at(-1);

@@ -23,9 +23,9 @@ export interface Rollback {
 const TICK_MS = 1e-6;
 /** How far the clock of a healthy server may be from the true time. */
 const CLOCK_ERROR_MS = 250;
-/** The cluster follows a step of most clocks up to this size: docs/operations/clocks.md. */
+/** The largest step of most clocks that the cluster follows at once: docs/operations/clocks.md. */
 const CLOCK_TOLERANCE_MS = 60_000;
-/** It follows any step of most clocks that lasts this long. */
+/** How long a larger step of most clocks must last before the cluster follows it. */
 const CLOCK_HOLD_MS = 3_600_000;
 /** A restored cluster may repeat a rewind that had ended this long before its state. */
 const REWIND_REPEAT_MS = 60_000;
@@ -40,7 +40,6 @@ export class RegionModel {
   mode: RegionMode = 'active';
   modeSinceMs = -Infinity;
   rolledBackAtMs = -Infinity;
-  hasAcceptedWrongClock = false;
   hasLostData = false;
 
   constructor(model: Model, region: Region, names: readonly BucketName[]) {
@@ -58,9 +57,8 @@ export class RegionModel {
     return this.modeSinceMs <= fromMs ? this.mode : 'unknown';
   }
 
-  /** How far the cluster's time may be ahead. Wrong clocks in one zone of three add nothing (P6). */
+  /** How far cluster time may be ahead. Wrong clocks in one zone of three add nothing (P6). */
   clockErrorMs(): number {
-    if (this.hasAcceptedWrongClock) return Infinity;
     const { disruptions, clock } = this.model.run;
     const nowMs = clock.monotonicMs();
     let [errorMs, wrongForMs] = [CLOCK_ERROR_MS, 0];
@@ -141,7 +139,7 @@ export class Model {
     }
   }
 
-  /** Declares a restore or a forced recovery. Call it while all servers of the region are stopped. */
+  /** Declares a restore or a forced recovery. All the region's servers must be stopped. */
   rollBack(region: Region, { fromMs, toMs = this.now(), mayLackShards = false }: Rollback): void {
     this.check();
     const home = this.of(region);
@@ -177,7 +175,7 @@ export class Model {
         key.rewind(to, during, outcome === 'done');
         key.isPredictable &&= hasTrueDates;
       }
-      // It also rewinds the replicas, and those writes replicate back.
+      // A rewind also changes replicated versions, and those writes replicate back to the mirror.
       for (const key of mirror?.keys.values() ?? []) key.isPredictable = false;
     };
   }
@@ -185,12 +183,6 @@ export class Model {
   /** Declares whether a region takes writes from now on. A passive one must refuse them. */
   setMode(region: Region, mode: RegionMode): void {
     Object.assign(this.of(region), { mode, modeSinceMs: this.now() });
-  }
-
-  /** Declares that the cluster is told to trust a wrong time, by which locks and objects expire. */
-  acceptWrongClock(region: Region): void {
-    this.check();
-    this.of(region).hasAcceptedWrongClock = true;
   }
 
   /** Declares that reads of the existing keys may fail. They must never return wrong bytes. */

@@ -6,7 +6,7 @@ import { PLAINTEXT_MARK } from './content';
 export function checkNoPlaintext(run: Run, server: Server): void {
   const directories = [server.dataDirectory, server.scratchDirectory, ...server.diskPaths];
   for (const file of directories.flatMap((directory) => server.filesBelow(directory))) {
-    // The reserve of a volume is hundreds of megabytes that the server never reads.
+    // Skip the reserve file: hundreds of megabytes that the server never reads.
     if (file.path.endsWith('/reserve') || !file.read().includes(PLAINTEXT_MARK)) continue;
     run.violate('safety', 'no plaintext reaches a disk', `${server.name}: ${file.path}`);
   }

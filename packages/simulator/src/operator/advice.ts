@@ -2,9 +2,9 @@
 
 /** A command that `status` has printed. */
 export interface Advice {
-  /** Without `azimuth`. */
+  /** The command's arguments, without `azimuth`. */
   readonly args: readonly string[];
-  /** The line in which it stands. */
+  /** The output line that contains the command. */
   readonly line: string;
 }
 

@@ -1,4 +1,4 @@
-/** See docs/operations/rewind.md, quotas.md, rate-limits.md and jobs.md. */
+/** Bucket actions. See docs/operations/rewind.md, quotas.md, rate-limits.md and jobs.md. */
 import type { InputOf, OperationName } from '@azimuth/admin';
 import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
@@ -12,7 +12,7 @@ import { MINUTE_MS } from './region-admin';
 import type { RegionAdmin } from './region-admin';
 import { OWN_BUCKET } from './stored-objects';
 
-/** Outlasts every run and every step of a clock, also with short lifecycle days. */
+/** A recovery window that outlasts every run and clock step, even with short lifecycle days. */
 const WINDOW_DAYS = 365;
 
 function pickBucket({ run, region }: RegionAdmin, random: Random, names?: string[]): BucketModel {
@@ -34,7 +34,7 @@ async function rewind(admin: RegionAdmin, target: BucketModel, toMs: number, can
   }
   if (cancels) await admin.change('CancelRewind', { bucket });
   await admin.eventually('a rewind ends', async () => {
-    const state = await admin.ask('GetRewind', { bucket });
+    const state = await admin.query('GetRewind', { bucket });
     return state !== undefined && state?.finishedMs !== null;
   });
   end(hasFailed || cancels ? 'unknown' : 'done');
@@ -57,7 +57,7 @@ const DELETE_AND_UNDELETE = procedure({
       await admin.pause(random.below(10_000));
       await admin.eventually('a deleted bucket can be undeleted', async () => {
         await admin.change('UndeleteBucket', { bucket });
-        return (await admin.ask('GetRewind', { bucket })) !== undefined;
+        return (await admin.query('GetRewind', { bucket })) !== undefined;
       });
     }
     resume();
@@ -65,7 +65,7 @@ const DELETE_AND_UNDELETE = procedure({
   },
 });
 
-/** Repeats the request until its outcome is known. Returns false when the bucket is not empty. */
+/** Deletes a bucket, retrying until the outcome is known. Returns false if it is not empty. */
 async function deleteBucket(admin: RegionAdmin, bucket: string): Promise<boolean> {
   let isDeleted = false;
   await admin.eventually('the deletion of a bucket ends', async () => {
@@ -82,7 +82,7 @@ type Inputs = {
   readonly [Name in OperationName]?: (bucket: string, random: Random) => InputOf<Name>;
 };
 
-/** Declares an action that calls one of some operations, which no client may notice. */
+/** Declares an action that calls one of several admin operations, all invisible to clients. */
 export function oneOf(name: string, weight: number, inputs: Inputs) {
   const operations = Object.keys(inputs) as OperationName[];
   return task({
@@ -105,7 +105,7 @@ export const BUCKET_ACTIONS = [
     operations: ['RewindBucket', 'CancelRewind'],
     run(admin, random) {
       const toMs = admin.nowMs - Math.floor(logUniform(random, 1_000, MINUTE_MS));
-      // The others are refused, unless they have a recovery window.
+      // Prefer versioned buckets. Others reject a rewind unless they have a recovery window.
       const names = chance(random, 0.6) ? ['versioned', 'locked'] : undefined;
       return rewind(admin, pickBucket(admin, random, names), toMs, chance(random, 0.15));
     },

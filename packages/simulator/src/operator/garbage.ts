@@ -10,9 +10,9 @@ import { untilReady, whileStopped } from './restart';
 import { takeCensus } from './shard-census';
 import { deleteCanaries, referencedBlobs, writeCanaries } from './stored-objects';
 
-/** The canaries that are older than every backup. */
+/** Key prefix of the canary objects that are written at setup, before any backup. */
 export const FIRST_CANARIES = 'first';
-/** Shards that were never committed wait for a day or a month. Without clients, this is as safe. */
+/** Settings that collect orphan shards without their grace periods. Safe without clients. */
 const EAGER_COLLECTION = { orphanAgeMinMs: 1_000, orphanIntervalMs: 60_000, garbageGraceMs: 0 };
 
 export const DELETE_DURING_OUTAGE = procedure({
@@ -35,7 +35,7 @@ export const DELETE_DURING_OUTAGE = procedure({
         if (await admin.poll(isFreed, () => admin.nowMs > endMs)) run.cover('freed in an outage');
         else run.violate('liveness', 'deletes free space during an outage', admin.lastError);
       });
-      await admin.insist('ConfigureBackups', { deletedPercentMax: 5 });
+      await admin.ensure('ConfigureBackups', { deletedPercentMax: 5 });
     });
   },
 });
@@ -43,12 +43,12 @@ export const DELETE_DURING_OUTAGE = procedure({
 /** Checks that the disks end up with no shard but those of the versions that S3 lists. */
 export async function checkNoLeak(admin: RegionAdmin): Promise<void> {
   const { servers } = admin.region;
-  await admin.insist('ConfigureBackups', { everyMinutes: 0 });
+  await admin.ensure('ConfigureBackups', { everyMinutes: 0 });
   await releaseGarbage(admin);
   await closeWindows(admin);
   await deleteCanaries(admin, FIRST_CANARIES);
   await admin.eventually('garbage collection ends', async () => {
-    const count = (await admin.ask('GetStatus', {}))?.backlog.garbageEntries;
+    const count = (await admin.query('GetStatus', {}))?.backlog.garbageEntries;
     admin.lastError = `${String(count)} blobs wait for their deletion`;
     return count === 0;
   });
@@ -66,15 +66,15 @@ export async function checkNoLeak(admin: RegionAdmin): Promise<void> {
   if (await admin.eventually('no shard leaks', isClean)) admin.run.cover('orphans collected');
 }
 
-/** See "Deleted objects" in docs/operations/backup.md. */
+/** Stops backups from retaining deleted shards, and resumes garbage collection. */
 async function releaseGarbage(admin: RegionAdmin): Promise<void> {
-  await admin.insist('ConfigureBackups', { deletedPercentMax: 0 });
-  await admin.insist('ResumeJob', { name: 'garbage' });
+  await admin.ensure('ConfigureBackups', { deletedPercentMax: 0 });
+  await admin.ensure('ResumeJob', { name: 'garbage' });
 }
 
 async function closeWindows(admin: RegionAdmin): Promise<void> {
   await admin.eventually('closed recovery windows keep nothing', async () => {
-    const windows = await admin.ask('ListRecoveryWindows', {});
+    const windows = await admin.query('ListRecoveryWindows', {});
     const open = windows?.buckets.filter(({ days }) => days > 0) ?? [];
     for (const { bucket, id } of open) {
       const args = ['recovery-window', 'set', bucket, '--id', id, '--days', '0', '--yes'];

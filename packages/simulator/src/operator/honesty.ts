@@ -6,13 +6,13 @@ import type { RegionAdmin, Status } from './region-admin';
 import { takeCensus } from './shard-census';
 import { referencedBlobs } from './stored-objects';
 
-/** A server may serve for 6 s after SIGTERM, and is marked down after 3 s of silence. */
+/** Time allowed to notice a down server: 6 s of serving after SIGTERM, then a 3 s timeout. */
 const DETECTION_MS = 12_000;
 
-/** Asks for the status, and compares it with the ground truth. Undefined without a response. */
+/** Fetches the status, and checks it against the ground truth. Undefined without a response. */
 export async function readStatus(admin: RegionAdmin): Promise<Status | undefined> {
-  const { run, region, nowMs: askedMs } = admin;
-  const status = await admin.ask('GetStatus', {});
+  const { run, region, nowMs: queriedMs } = admin;
+  const status = await admin.query('GetStatus', {});
   if (status === undefined) return undefined;
   const { level, problems } = status.health;
   run.cover(`status ${level}`);
@@ -21,12 +21,12 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
     disks.some(({ intent }) => intent !== null && intent !== 'drained'),
   );
   admin.lastError = [level, ...problems.map((each) => `${each.reason}; ${each.advice}`)].join('\n');
-  // A single server that is isolated is as good as before.
+  // Skip a single-server cluster, which stays healthy when it is isolated.
   if (level !== 'healthy' || status.storage.length === 1) return status;
   for (const { cause, effect, servers, fromMs } of run.disruptions.during(region)) {
     // A server that has never joined is no part of the cluster.
     const down = servers.find(({ name }) => status.storage.some(({ nodeId }) => nodeId === name));
-    if (effect === 'down' && down !== undefined && fromMs < askedMs - DETECTION_MS)
+    if (effect === 'down' && down !== undefined && fromMs < queriedMs - DETECTION_MS)
       run.violate('honesty', 'a healthy cluster has no server down', `${down.name}: ${cause}`);
   }
   return status;
@@ -80,8 +80,8 @@ async function unprotectedBlobs(admin: RegionAdmin): Promise<ReadonlyMap<string,
     if (hasLostData && countOutside(null) < k) continue;
     const zones = claimsZone && onlyZone === null ? status.zones : [];
     if (countOutside(null) >= k + m && zones.every(({ zone }) => countOutside(zone) >= k)) continue;
-    const places = shards.map(({ shardIndex, server }) => `${shardIndex}@${server.name}`);
-    unprotected.set(blobId, `${object}, blob ${blobId} of ${profile}: [${places.join()}]`);
+    const locations = shards.map(({ shardIndex, server }) => `${shardIndex}@${server.name}`);
+    unprotected.set(blobId, `${object}, blob ${blobId} of ${profile}: [${locations.join()}]`);
   }
   admin.run.cover('protection checked on the disks');
   return unprotected;

@@ -13,7 +13,7 @@ import { REGION_ACTIONS } from './region-actions';
 import { MINUTE_MS, RegionAdmin } from './region-admin';
 import { followStatus, isRepaired, untilHealthy, untilSpread } from './repair';
 import { untilReady } from './restart';
-import { insistOn, OWN_BUCKET, writeCanaries } from './stored-objects';
+import { retryS3, OWN_BUCKET, writeCanaries } from './stored-objects';
 import { TENANT_ACTIONS } from './tenant-actions';
 import { TOPOLOGY_ACTIONS } from './topology-actions';
 
@@ -25,7 +25,7 @@ const PAUSE_JOB = task({
     const name = pick(random, Object.keys(PAUSABLE_JOBS));
     await admin.change('PauseJob', { name, minutes: 1 });
     await admin.pause(random.below(2 * MINUTE_MS));
-    await admin.insist('ResumeJob', { name });
+    await admin.ensure('ResumeJob', { name });
   },
 });
 
@@ -54,8 +54,8 @@ export const operator: Participant = {
   ],
   setUp: inEachRegion(async (admin) => {
     await untilSpread(admin);
-    await insistOn(admin, { method: 'PUT', path: `/${OWN_BUCKET}` });
-    await admin.insist('SetRecoveryWindow', { bucket: OWN_BUCKET, days: 0 });
+    await retryS3(admin, { method: 'PUT', path: `/${OWN_BUCKET}` });
+    await admin.ensure('SetRecoveryWindow', { bucket: OWN_BUCKET, days: 0 });
     await writeCanaries(admin, FIRST_CANARIES);
   }),
   recover: inEachRegion(async (admin) => {

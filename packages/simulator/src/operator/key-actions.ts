@@ -1,4 +1,4 @@
-/** See "Rotate" in docs/operations/encryption.md and server.md. */
+/** Key rotation actions. See "Rotate" in docs/operations/encryption.md and server.md. */
 import { pick } from '../choice';
 import type { Settings } from '../deployment';
 import { Model } from '../model/model';
@@ -10,7 +10,7 @@ import { untilReady, whileStopped } from './restart';
 
 const KEY_BYTES = 32;
 
-/** Restarts one server after the other with new settings. */
+/** Applies new settings with a rolling restart. */
 async function roll(admin: RegionAdmin, settings: Settings): Promise<void> {
   for (const server of admin.region.servers) {
     await whileStopped(admin, `new ${Object.keys(settings).join()}`, [server], () => {
@@ -23,9 +23,9 @@ async function roll(admin: RegionAdmin, settings: Settings): Promise<void> {
 
 async function rotate(admin: RegionAdmin, setting: string, fresh: string, old: string) {
   await roll(admin, { [setting]: `${fresh},${old}` });
-  await admin.insist('ResealSecrets', {});
+  await admin.ensure('ResealSecrets', {});
   await roll(admin, { [setting]: fresh });
-  // The operator has not kept the key of the earlier backups.
+  // Forget the last backup: the operator has discarded the key that encrypts it.
   admin.run.shared(Backups).last.delete(admin.region);
   admin.run.cover(`rotated ${setting}`);
 }

@@ -27,7 +27,7 @@ export function task(declared: Task): Action {
   };
 }
 
-/** Declares an action that waits briefly for the procedure under way in its region, or is skipped. */
+/** Declares an action that is exclusive in its region. It queues briefly, or is skipped. */
 export function procedure(declared: Task): Action {
   return task({
     ...declared,

@@ -1,4 +1,4 @@
-/** See docs/operations/backup.md, recovery.md and data-loss.md. */
+/** Disaster recovery actions. See docs/operations/backup.md, recovery.md and data-loss.md. */
 import type { Random } from '@azimuth/common';
 
 import { chance, pick } from '../choice';
@@ -13,7 +13,7 @@ import type { RegionAdmin } from './region-admin';
 import { untilHealthy, untilRepaired, untilSpread } from './repair';
 import { diskIdAt, replaceDirectories, untilReady, whileStopped } from './restart';
 
-/** A running follower lacks at most the changes of this time. */
+/** The most that a healthy Raft follower lags behind its leader. */
 const FOLLOWER_LAG_MS = 3_000;
 
 /** A backup that the operator has taken. Its state is from between the two times. */
@@ -21,7 +21,7 @@ interface Backup {
   readonly id: string;
   readonly fromMs: number;
   readonly toMs: number;
-  /** The server that has it in its scratch directory; null on the storage disks. */
+  /** The server whose scratch directory has the backup; null if it is on the storage disks. */
   readonly holder: Server | null;
   readonly disks: ReturnType<typeof disksOf>;
 }
@@ -44,8 +44,8 @@ async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   const server = admin.nextServer();
   const disks = disksOf(admin.region);
   const holder = random.below(3) === 0 ? server : null;
-  const place = holder === null ? ['--time-limit', '60'] : ['--to', directoryOf(holder)];
-  const { stdout } = await admin.command(server, 'backup', 'create', ...place);
+  const target = holder === null ? ['--time-limit', '60'] : ['--to', directoryOf(holder)];
+  const { stdout } = await admin.command(server, 'backup', 'create', ...target);
   const id = /^(?:took and verified|nothing has changed since) the backup (\S+)/.exec(stdout)?.[1];
   if (id === undefined) return;
   const { last } = admin.run.shared(Backups);
@@ -75,7 +75,7 @@ const RESTORE = procedure({
     const { last } = run.shared(Backups);
     if (!last.has(region) || chance(random, 0.3)) {
       await backUp(admin, random);
-      // Garbage collection then gets its turn between the two.
+      // Pause, so that garbage collection can run between the backup and the restore.
       await admin.pause(random.below(run.canWaitHours ? 30 * MINUTE_MS : 20_000));
     }
     await whenHealthy(admin, ['down', region.servers], async () => {
@@ -94,7 +94,7 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   if (first === undefined || !region.servers.includes(first)) return;
   const source = ['--id', id, ...(holder === null ? [] : ['--from', directoryOf(holder)])];
   const { stdout } = await admin.command(first, 'backup', 'verify', ...source);
-  const entry = (await admin.ask('ListBackups', {}))?.backups.find((each) => each.id === id);
+  const entry = (await admin.query('ListBackups', {}))?.backups.find((each) => each.id === id);
   if (!stdout.includes('can be restored')) return;
   const present = disksOf(region).map((disk) => disk.id);
   const gone = backup.disks.filter((disk) => !present.includes(disk.id));
@@ -118,7 +118,7 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
 
 /** The servers that have an intact copy of a backup, according to `backup verify`. */
 async function intactHolders(admin: RegionAdmin, id: string): Promise<Server[]> {
-  const { copies = [] } = (await admin.ask('VerifyBackup', { id })) ?? {};
+  const { copies = [] } = (await admin.query('VerifyBackup', { id })) ?? {};
   const intact = copies.flatMap(({ place, damagedObjects }) => (damagedObjects > 0 ? [] : place));
   return disksOf(admin.region).flatMap((disk) => (intact.includes(disk.id) ? disk.server : []));
 }
@@ -137,10 +137,10 @@ const RECOVER = procedure({
       await run.clock.sleep(
         admin.isCalmSince(fromMs - RECOVERY_MS) ? FOLLOWER_LAG_MS : RECOVERY_MS,
       );
-      const groups = (await admin.ask('GetStatus', {}))?.raftGroups;
+      const groups = (await admin.query('GetStatus', {}))?.raftGroups;
       const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
       if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
-      // The others go on for a while, so the recovery loses acknowledged changes.
+      // Kill the survivor first, so that the recovery loses changes that the others acknowledge.
       const end = run.disruptions.begin('lagging survivor', 'impaired', [survivor]);
       await survivor.kill();
       await admin.pause(pick(random, [0, 2_000, 20_000]));
@@ -175,7 +175,7 @@ async function loseMetadata(
   for (const server of servers.filter((each) => each !== first)) {
     const { dataDirectory: data } = server;
     await replaceDirectories(admin, server, pick(random, [[], [data], [`${data}/metadata`]]));
-    await admin.insist('AddZone', { zone: server.zone });
+    await admin.ensure('AddZone', { zone: server.zone });
     server.start();
   }
   await untilReady(admin, servers);
@@ -202,7 +202,7 @@ const ROLL_BACK = procedure({
     let rollBack = (): void => undefined;
     await whileStopped(admin, 'snapshot', [server], () => (rollBack = server.snapshot(paths)));
     await admin.pause(random.below(MINUTE_MS));
-    // "Restore a server only while the others run."
+    // The documented procedure restores a server only while the others run.
     await whenHealthy(admin, ['damaged', [server]], async () => {
       const end = run.disruptions.begin('rollback', 'damaged', [server]);
       await whileStopped(admin, `roll back ${paths.join(', ')}`, [server], rollBack);

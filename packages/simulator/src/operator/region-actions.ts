@@ -1,4 +1,4 @@
-/** See docs/operations/region-failover.md and replication.md. */
+/** Multi-region actions. See docs/operations/region-failover.md and replication.md. */
 import type { SwitchReport } from '@azimuth/admin';
 import type { Random } from '@azimuth/common';
 
@@ -30,10 +30,10 @@ const FAIL_OVER = procedure({
     await first.pause(random.below(PHASE_MS_MAX));
     await switchRegions('failback', second, first);
     await first.pause(random.below(PHASE_MS_MAX));
-    // The clients of a run write to both regions.
+    // Make both regions active again, because the clients write to both.
     for (const admin of [first, second]) {
       run.shared(Model).setMode(admin.region, 'unknown');
-      await admin.insist('SetRegionMode', { mode: 'active' });
+      await admin.ensure('SetRegionMode', { mode: 'active' });
       run.shared(Model).setMode(admin.region, 'active');
     }
     second.isBusy = false;
@@ -70,7 +70,7 @@ async function switchRegions(verb: string, from: RegionAdmin, to: RegionAdmin): 
   if (point !== undefined) await checkRecoveryPoint(run, from.region, to.region, point.completeMs);
 }
 
-/** A failover after the loss of a region would report what this finds. */
+/** Checks the recovery points that a failover would report if the other region were lost now. */
 const CHECK_RECOVERY_POINT = task({
   name: 'check-recovery-point',
   weight: 8,
@@ -80,7 +80,7 @@ const CHECK_RECOVERY_POINT = task({
     const from = admin.peer.region;
     for (let left = 5; left > 0; left -= 1) {
       await admin.pause(random.below(2_000));
-      const points = await admin.ask('ListRecoveryPoints', { from: from.name });
+      const points = await admin.query('ListRecoveryPoints', { from: from.name });
       const point = points?.find(({ bucket }) => bucket === MIRRORED);
       if (point !== undefined) await checkRecoveryPoint(run, from, region, point.completeMs);
     }

@@ -2,7 +2,7 @@ import { AdminClient } from '@azimuth/admin';
 import type { InputOf, OperationName, ResultOf } from '@azimuth/admin';
 import { assert, getOrAdd, seededRandom, StoreError } from '@azimuth/common';
 import { S3Session } from '@azimuth/s3-protocol';
-import type { S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
+import type { S3ClientResponse, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import { pick } from '../choice';
@@ -10,15 +10,15 @@ import type { CommandResult, Region, Server } from '../deployment';
 import type { Disruption } from '../disruptions';
 
 export const MINUTE_MS = 60_000;
-/** Longer than the grace periods of nodes (15 minutes) and of garbage (10), and a backup's retry. */
+/** Liveness deadline. Exceeds node and garbage grace periods (15, 10 min) and a backup retry. */
 export const LIVENESS_MS = 20 * MINUTE_MS;
-/** The same for a run that waits for no grace period. A failed backup is retried after 5 minutes. */
+/** The liveness deadline of a short run. Exceeds the 5 minutes until a backup is retried. */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
-/** A leaving disk waits for an uncommitted write that a wrong clock has dated this far ahead. */
+/** Extra drain time after a clock step: a disk waits for future-dated uncommitted writes. */
 const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
-/** A poll waits for this share of the time so far, so that a long wait costs few requests. */
+/** Poll backoff, as a fraction of the time waited so far. */
 const POLL_SHARE = 0.2;
 
 export type Status = ResultOf<'GetStatus'>;
@@ -99,13 +99,13 @@ export class RegionAdmin {
     }
   }
 
-  /** As `attempt`. Returns undefined for an error. */
-  async ask<Name extends OperationName>(name: Name, input: InputOf<Name>) {
+  /** Calls an admin operation once. Returns undefined for an error. */
+  async query<Name extends OperationName>(name: Name, input: InputOf<Name>) {
     const result = await this.attempt(name, input);
     return result instanceof StoreError ? undefined : result;
   }
 
-  /** As `attempt`, with a line in the timeline. Returns true when the change was acknowledged. */
+  /** Calls a mutating operation once, and logs it. Returns true when it was acknowledged. */
   async change<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
     const result = await this.attempt(name, input);
     const isDone = !(result instanceof StoreError);
@@ -115,7 +115,7 @@ export class RegionAdmin {
   }
 
   /** Repeats an idempotent change until it is acknowledged. */
-  insist<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
+  ensure<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
     return this.eventually(`${name} succeeds`, () => this.change(name, input));
   }
 
@@ -135,9 +135,9 @@ export class RegionAdmin {
   }
 
   /** Sends an S3 or IAM request. Returns undefined when there is no response. */
-  async s3(call: S3Call, service?: 'iam'): Promise<S3Answer | undefined> {
+  async s3(call: S3Call, service?: 'iam'): Promise<S3ClientResponse | undefined> {
     const { client, caPem: ca } = this.run.deployment;
-    const limits = { silentMsMax: MINUTE_MS, ca };
+    const limits = { idleTimeoutMs: MINUTE_MS, ca };
     const scope = service && { service, region: 'us-east-1' };
     const session = new S3Session(
       { ...this.#endpointOf(this.nextServer()), ...scope },
@@ -173,7 +173,7 @@ export class RegionAdmin {
     return this.poll(isDone, () => this.run.ending.aborted || this.nowMs > endMs);
   }
 
-  /** Checks liveness: `isDone` must hold at the latest after {@link LIVENESS_MS} without a fault. */
+  /** Checks liveness: `isDone` must hold within {@link LIVENESS_MS} of the last fault. */
   async eventually(rule: string, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
     const { ending, canWaitHours } = this.run;
     let sinceMs = this.nowMs;

@@ -30,10 +30,10 @@ export async function untilSpread(admin: RegionAdmin): Promise<void> {
   });
 }
 
-/** `status` cannot know of corrupt shards that nobody has read, so this has all of them read. */
+/** True when the cluster is healthy and a full verification finds no missing or corrupt shard. */
 export async function isRepaired(admin: RegionAdmin): Promise<boolean> {
   if (!(await followStatus(admin))) return false;
-  const result = await admin.ask('VerifyAllShards', { wait: true, timeLimitSeconds: 100 });
+  const result = await admin.query('VerifyAllShards', { wait: true, timeLimitSeconds: 100 });
   admin.lastError = `repair verify: ${JSON.stringify(result ?? admin.lastError)}`;
   return result?.shardsMissing === 0 && followStatus(admin);
 }
@@ -44,7 +44,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
   if (status === undefined) return false;
   const removed = admin.removedServers.map(({ name }) => name);
   const verdict = admin.lastError;
-  // The command line costs a process, so it runs only when it may have something to add.
+  // Running the CLI costs a process, so do it only when it may print advice to follow.
   const isDue = ({ line }: Advice) =>
     status.slots.moving === 0 || !line.includes('wait for the rebuild');
   if (
@@ -67,7 +67,7 @@ async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice
   // Until the schedule is over, a clock may be wrong by the time that the command arrives.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
   const target = line.endsWith('in that region') ? admin.peer : admin;
-  // The operator watches `status` instead, which may have more advice meanwhile.
+  // Drop `--wait`: the operator polls `status` instead, which may have more advice meanwhile.
   const unblocked = args.filter((each) => each !== '--wait');
   const { exitCode } = await target.command(target.nextServer(), ...unblocked);
   if (exitCode === 0) run.cover(`advice ${command}`);
@@ -102,7 +102,7 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {
         server.removeDisk(path);
-        // A server that has stopped right after its start still expects the disk, and advises this.
+        // A server that stopped right after startup still expects the disk, so declare it lost.
         await admin.command(server, 'server', 'declare-lost', path);
       });
     }

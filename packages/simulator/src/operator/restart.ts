@@ -27,14 +27,14 @@ export async function untilReady(admin: RegionAdmin, servers: readonly Server[])
   }
 }
 
-/** Puts empty directories in the place of some of a stopped server. */
+/** Wipes some directories of a stopped server, and declares them lost. */
 export async function replaceDirectories(
   admin: RegionAdmin,
   server: Server,
   paths: readonly string[],
 ): Promise<void> {
   server.wipe(paths);
-  // This fails for a disk that the server has already given up. Its start shows any other failure.
+  // Ignore failures: the server may have dropped the disk already. Startup shows any other.
   for (const path of paths) await admin.command(server, 'server', 'declare-lost', path);
 }
 

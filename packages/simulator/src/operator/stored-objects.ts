@@ -6,13 +6,13 @@ import type { S3Call } from '@azimuth/s3-protocol';
 
 import type { RegionAdmin } from './region-admin';
 
-/** The workload does not use this bucket. */
+/** The bucket for the operator's canary objects. The workload does not use it. */
 export const OWN_BUCKET = 'operator-canaries';
 /** One body that is replicated, and one that is erasure-coded. */
 const CANARY_SIZES_BYTES = [9_000, 140_000];
 
 /** Repeats an idempotent S3 request until it succeeds. Returns the body of the response. */
-export async function insistOn(admin: RegionAdmin, call: S3Call): Promise<Buffer> {
+export async function retryS3(admin: RegionAdmin, call: S3Call): Promise<Buffer> {
   let body: Buffer = Buffer.alloc(0);
   await admin.eventually(`${call.method} succeeds`, async () => {
     const response = await admin.s3(call);
@@ -25,16 +25,16 @@ export async function insistOn(admin: RegionAdmin, call: S3Call): Promise<Buffer
 export async function writeCanaries(admin: RegionAdmin, prefix: string): Promise<void> {
   for (const sizeBytes of CANARY_SIZES_BYTES) {
     const path = `/${OWN_BUCKET}/${prefix}-${sizeBytes}`;
-    await insistOn(admin, { method: 'PUT', path, body: Buffer.alloc(sizeBytes, path) });
+    await retryS3(admin, { method: 'PUT', path, body: Buffer.alloc(sizeBytes, path) });
   }
 }
 
-/** Returns the ids of the blobs that have become garbage. */
+/** Deletes the canary objects, and returns the ids of their blobs, which are now garbage. */
 export async function deleteCanaries(admin: RegionAdmin, prefix: string): Promise<string[]> {
   const blobIds: string[] = [];
   for (const key of CANARY_SIZES_BYTES.map((sizeBytes) => `${prefix}-${sizeBytes}`)) {
     blobIds.push(...(await blobsOf(admin, OWN_BUCKET, key)).map(({ blobId }) => blobId));
-    await insistOn(admin, { method: 'DELETE', path: `/${OWN_BUCKET}/${key}` });
+    await retryS3(admin, { method: 'DELETE', path: `/${OWN_BUCKET}/${key}` });
   }
   return blobIds;
 }
@@ -42,8 +42,8 @@ export async function deleteCanaries(admin: RegionAdmin, prefix: string): Promis
 /** The blobs of all versions that S3 lists. */
 export async function referencedBlobs(admin: RegionAdmin) {
   const found: (BlobExplanation & { readonly object: string })[] = [];
-  for (const bucket of parseBucketNames(await insistOn(admin, { method: 'GET', path: '/' }))) {
-    const get = (query: string) => insistOn(admin, { method: 'GET', path: `/${bucket}`, query });
+  for (const bucket of parseBucketNames(await retryS3(admin, { method: 'GET', path: '/' }))) {
+    const get = (query: string) => retryS3(admin, { method: 'GET', path: `/${bucket}`, query });
     for await (const { entries } of listBucket({ operation: 'ListObjectVersions' }, get)) {
       for (const { key, versionId } of entries.filter(({ sizeBytes }) => sizeBytes > 0)) {
         const object = `${admin.region.name} ${bucket}/${key} ${versionId}`;

@@ -1,10 +1,10 @@
-/** Operations that need a tenant's cooperation. The operator plays that tenant in its own bucket. */
+/** Actions that need a tenant's cooperation. The operator plays the tenant in its own bucket. */
 import { hash } from 'node:crypto';
 
 import { textOf } from '@azimuth/s3-protocol';
 
 import { procedure, task } from './procedure';
-import { insistOn, OWN_BUCKET } from './stored-objects';
+import { retryS3, OWN_BUCKET } from './stored-objects';
 
 const WINDOW_BUCKET = 'operator-window';
 const INVENTORY = `<InventoryConfiguration><Id>all</Id><IsEnabled>true</IsEnabled>
@@ -19,7 +19,7 @@ export const TENANT_ACTIONS = [
     operations: ['PurgeKey'],
     async run(admin) {
       const [bucket, path] = [WINDOW_BUCKET, `/${WINDOW_BUCKET}/personal`];
-      await insistOn(admin, { method: 'PUT', path: `/${bucket}` });
+      await retryS3(admin, { method: 'PUT', path: `/${bucket}` });
       await admin.change('SetRecoveryWindow', { bucket, days: 1 });
       await admin.s3({ method: 'PUT', path, body: Buffer.alloc(10_000) });
       await admin.s3({ method: 'DELETE', path });

@@ -1,4 +1,4 @@
-/** See docs/operations/topology.md, metadata-nodes.md and server.md. */
+/** Topology actions. See docs/operations/topology.md, metadata-nodes.md and server.md. */
 import { RECOVERY_MS } from '../disruptions';
 import { pick } from '../choice';
 import { hasThreeZones } from '../deployment';
@@ -57,13 +57,13 @@ const DRAIN_SERVER = procedure({
     const spare = servers.filter((each) => each !== servers.find(({ zone }) => zone === each.zone));
     if (spare.length === 0) return;
     const server = pick(random, spare);
-    const place = { scope: 'node', name: server.name } as const;
+    const target = { scope: 'node', name: server.name } as const;
     const diskIds = server.diskPaths.map((path) => diskIdAt(server, path));
-    const isDraining = await admin.change('ChangeTopology', { ...place, kind: 'drain' });
+    const isDraining = await admin.change('ChangeTopology', { ...target, kind: 'drain' });
     if (isDraining && (await untilDrained(admin, diskIds)))
       await whenHealthy(admin, ['down', [server]], () => removeServer(admin, server));
     if (admin.region.servers.includes(server))
-      await admin.insist('ChangeTopology', { ...place, kind: null });
+      await admin.ensure('ChangeTopology', { ...target, kind: null });
   },
 });
 
@@ -79,7 +79,7 @@ function untilDrained(admin: RegionAdmin, diskIds: readonly (string | undefined)
 
 async function removeServer(admin: RegionAdmin, server: Server): Promise<void> {
   const { run, region } = admin;
-  const nodes = await admin.ask('ListMetadataNodes', {});
+  const nodes = await admin.query('ListMetadataNodes', {});
   const own = nodes?.filter(({ nodeId }) => nodeId.startsWith(`${server.name}-`));
   if (own === undefined) return;
   const end = run.disruptions.begin('removal', 'impaired', [server]);
@@ -88,7 +88,7 @@ async function removeServer(admin: RegionAdmin, server: Server): Promise<void> {
     await server.stop();
     await region.removeServer(server);
     admin.removedServers.push(server);
-    await admin.insist('RemoveFromTopology', { scope: 'node', name: server.name });
+    await admin.ensure('RemoveFromTopology', { scope: 'node', name: server.name });
     run.cover('server removed');
   }
   await untilHealthy(admin);
@@ -144,12 +144,12 @@ const MAINTAIN_ZONE = procedure({
     const servers = admin.region.servers.filter((server) => server.zone === zone);
     if (!disruptions.allows('impaired', servers)) return;
     const end = disruptions.begin('maintenance', 'impaired', servers);
-    const isVacated = async () => (await admin.ask('GetRolloutState', {}))?.isVacated === true;
+    const isVacated = async () => (await admin.query('GetRolloutState', {}))?.isVacated === true;
     const isReady =
       (await admin.change('VacateZone', { zone })) && (await admin.within(MINUTE_MS, isVacated));
     if (isReady && disruptions.allows('down', servers))
       await whileStopped(admin, 'maintenance', servers, () => admin.pause(random.below(MINUTE_MS)));
-    await admin.insist('ResumeZone', { zone });
+    await admin.ensure('ResumeZone', { zone });
     end();
   },
 });

@@ -1,4 +1,4 @@
-/** The program behind `npm run simulate`. It runs only as the bundle that `scripts/simulate.ts` builds. */
+/** The `npm run simulate` program. It runs only as the bundle that `scripts/simulate.ts` builds. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';

@@ -4,7 +4,7 @@ import type { TimedOutcome } from './worker';
 
 const TIMELINE_TAIL = 40;
 const SHOWN_STEPS_MAX = 40;
-/** The actors whose lines explain a failure, however early they are. */
+/** Matches the timeline lines that help explain a failure, however early they are. */
 const STORY = /^\S+ (fault|operator|phase) /;
 
 /** One line about a run. */

@@ -32,7 +32,7 @@ export interface Outcome {
   readonly timeline: readonly string[];
 }
 
-/** Runs a plan in virtual time. It takes the uncaught errors of this process, so runs must not overlap. */
+/** Runs a plan in virtual time. It captures uncaught errors, so runs must not overlap. */
 export async function simulate(plan: Plan): Promise<Outcome> {
   seedSecureBytes(plan.seed);
   const scheduler = new Scheduler();

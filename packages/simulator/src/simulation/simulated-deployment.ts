@@ -7,7 +7,7 @@ import { SimulatedServer } from './simulated-server';
 
 const CLIENT_ADDRESS = '10.0.0.1';
 const MIB = 1024 * 1024;
-/** Small bodies then reach backpressure, and a start does not force a full garbage collection. */
+/** Small buffer pools, so that small bodies reach backpressure and startup forces no full GC. */
 const SMALL_ARENAS = {
   bodyMemoryBytes: 16 * MIB,
   arenaBytes: 16 * MIB,
@@ -38,7 +38,7 @@ export function simulated(server: Server): SimulatedServer {
 
 class SimulatedRegion implements Region {
   readonly name: string;
-  /** The same in both regions, so that one command line can address both. */
+  /** The root credentials. Equal in both regions, so that one command can address both. */
   readonly accessKey = 'SIMULATEDROOTKEY0001';
   readonly secretKey = 'q7Hn2vXc9LmR4tYb8KdW3sZf6GpJ1aUe5oNi0xCy';
   servers: readonly SimulatedServer[] = [];
@@ -74,7 +74,7 @@ class SimulatedRegion implements Region {
   addServer(zone: string): Server {
     const join = this.servers.map(({ machine }) => machine.address);
     const added = this.#provision(zone, { ...this.servers[0]?.settings, join });
-    // Without it, a first server that has lost its directory would bootstrap a second cluster.
+    // Update all join lists, or a wiped first server would bootstrap a second cluster.
     for (const server of this.servers.filter((each) => each !== added))
       server.settings = { ...server.settings, join: [...join, simulated(added).machine.address] };
     return added;

@@ -18,7 +18,7 @@ export interface ServerSpec {
 }
 
 const RESTART_DELAY_MS = 2_000;
-/** After this, a real server gives up its shutdown too. */
+/** The shutdown timeout, the same as a real server's. */
 const STOP_TIMEOUT_MS = 60_000;
 /** The variables through which a shell on the machine knows the settings of its server. */
 const VARIABLES = {
@@ -44,7 +44,7 @@ export class SimulatedServer implements Server {
   readonly machine: Machine;
   settings: Settings;
   isStarted = false;
-  /** Null while no server process exists. */
+  /** The running server process, or null. */
   process: SimulatedProcess | null = null;
   #service: Awaited<ReturnType<typeof runServer>> | null = null;
   #mountedDiskCount = 0;
@@ -183,14 +183,14 @@ export class SimulatedServer implements Server {
     }));
   }
 
-  /** Resolves in an event of its own, so that the waiter is not mistaken for the dead process. */
+  /** Resolves after the exit, in a new event, so the waiter is not taken for the dead process. */
   #exitOf(process: SimulatedProcess): Promise<void> {
     const { scheduler } = this.#world;
     return new Promise((resolve) => process.onExit(() => scheduler.at(scheduler.nowMs, resolve)));
   }
 }
 
-/** Ends a process for a fatal error, as `azimuth server` does. A programming error fails the run. */
+/** Kills a process for a fatal error, as `azimuth server` exits. A bug fails the run. */
 function endProcess(
   { recorder }: World,
   process: SimulatedProcess,

@@ -15,14 +15,14 @@ export interface TimedOutcome extends Outcome {
 
 /** The argument that makes the simulator's program a worker. */
 export const WORKER_FLAG = '--worker';
-/** Only a loop that never yields, or in which virtual time stands still, takes this long. */
+/** Real time after which a simulation counts as hung in a loop, and is killed. */
 const HANG_MS = 20 * 60_000;
 const V8_FLAGS = [
-  // Each core has a worker, so helper threads of the garbage collector would only take turns.
+  // Every core runs a worker, so GC helper threads would only compete with them.
   '--single-threaded-gc',
   '--min-semi-space-size=32',
   '--max-semi-space-size=32',
-  // Each seed needs the code of a server's startup again.
+  // Keep bytecode, because each seed runs the server startup code again.
   '--no-flush-bytecode',
   // Simulated disks and bodies are buffers, which would cause a full collection every two seconds.
   ...(parseInt(process.versions.node) === 26
@@ -34,7 +34,7 @@ const V8_FLAGS = [
 export class Worker {
   #child: ChildProcess | null = null;
 
-  /** Never rejects: the end of the process is a violation. */
+  /** Simulates a plan in the child process. Never rejects: a crash is reported as a violation. */
   run(plan: Plan): Promise<TimedOutcome> {
     const child = (this.#child ??= fork(__filename, [WORKER_FLAG], {
       execArgv: [...process.execArgv, ...V8_FLAGS],
@@ -49,7 +49,7 @@ export class Worker {
       };
       child.on('message', finish).on('exit', (code, signal) => {
         this.#child = null;
-        finish(aborted(`the worker ended with ${signal ?? String(code)}`));
+        finish(aborted(`the worker exited with ${signal ?? String(code)}`));
       });
       child.send(plan);
     });
@@ -61,9 +61,9 @@ export class Worker {
   }
 }
 
-/** The other end of a {@link Worker}. */
+/** The child side of a {@link Worker}: simulates each plan that it receives. */
 export function serveWorker(): void {
-  // The first use of these compiles WebAssembly in real time, which must not happen within a run.
+  // Warm up the digests: compiling their WebAssembly takes real time, which a run must not see.
   const warm = BodyDigests.open(['XXHASH64', 'XXHASH3', 'XXHASH128']);
   process.on('disconnect', () => process.exit(0));
   process.on('message', (plan: Plan) => {

@@ -54,7 +54,7 @@ function readProc(pid: number, name: string): string {
   return unlessGone(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), '');
 }
 
-/** The entries of an exiting process belong to root, hence EACCES. */
+/** Runs `read`, or returns `fallback` if its target is gone. An exiting process gives EACCES. */
 function unlessGone<Result>(read: () => Result, fallback: Result): Result {
   try {
     return read();

@@ -11,7 +11,7 @@ import { LOOPBACK, PORTS_PER_SERVER, ProcessServer } from './process-server';
 import type { ProcessServerOptions } from './process-server';
 import { StarvationMeter } from './starvation-meter';
 
-/** Their ports fit into one contiguous block of `findFreePorts`. */
+/** The most servers whose ports fit into one contiguous block of `findFreePorts`. */
 const SERVERS_PER_REGION_MAX = 14;
 const STARVATION_SAMPLE_MS = 200;
 const PROCESS_LISTING_MS = 3_000;

@@ -15,7 +15,7 @@ export const PORTS_PER_SERVER = 7;
 const ADMIN_PORT_OFFSET = 4;
 const HTTPS_PORT_OFFSET = 6;
 const RESTART_DELAY_MS = 1_000;
-/** A server ends itself 65 s after SIGTERM at the latest. */
+/** Time from SIGTERM to SIGKILL. A server exits by itself within 65 s. */
 const STOP_GRACE_MS = 70_000;
 const PROBE_TIMEOUT_MS = 5_000;
 const COMMAND_TIMEOUT_MS = 600_000;
@@ -27,7 +27,7 @@ export interface ProcessServerOptions {
   readonly region: Region & { readonly addresses: readonly string[] };
   /** The path of the `azimuth` script. It runs on the Node.js of this process. */
   readonly program: string;
-  /** Holds all files of the machine, and `server.log`. */
+  /** The directory for all files of the machine, including `server.log`. */
   readonly directory: string;
   readonly port: number;
   readonly diskCount: number;
@@ -37,7 +37,7 @@ export interface ProcessServerOptions {
   readonly onCrash: (server: ProcessServer, status: string) => void;
 }
 
-/** A real `azimuth server` on loopback. It has a process group, so that signals reach its workers. */
+/** A real `azimuth server` on loopback, in a process group so that signals reach its workers. */
 export class ProcessServer implements Server {
   readonly name: string;
   readonly zone: string;
@@ -50,7 +50,7 @@ export class ProcessServer implements Server {
   readonly logFile: string;
   settings: Settings;
   isStarted = false;
-  /** The id of the main process and of its group; null while none runs. */
+  /** The main process's id, which is also the process group id; null while stopped. */
   pid: number | null = null;
   readonly #options: ProcessServerOptions;
   #exited: Promise<void> = Promise.resolve();

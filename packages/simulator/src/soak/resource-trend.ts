@@ -1,4 +1,4 @@
-/** The trend of what the servers of a soak use. */
+/** Tracks the resource usage of a soak's servers, to reveal leaks. */
 import { groupBy, sumOf } from '@azimuth/common';
 
 import { descriptorCountOf, filesBelow, memoryBytesOf, processesOfGroup } from './operating-system';
@@ -6,7 +6,7 @@ import type { ProcessServer } from './process-server';
 
 const MIB = 1024 * 1024;
 const HOUR_MS = 3_600_000;
-/** Heaps, pools and caches grow after every start. That is no trend. */
+/** Time after each startup that the trend ignores, because heaps, pools and caches still grow. */
 const WARM_UP_MS = 60_000;
 const TREND_SAMPLES_MIN = 12;
 const RESOURCES = ['memory MiB', 'descriptors', 'metadata MiB', 'disks MiB'] as const;
@@ -18,7 +18,7 @@ type Resource = (typeof RESOURCES)[number];
 export interface Sample extends Readonly<Record<Resource, number>> {
   readonly server: string;
   readonly atMs: number;
-  /** Identifies the set of its processes: it changes with each restart of one of them. */
+  /** The server's process ids, which change whenever one of them restarts. */
   readonly processes: string;
 }
 
@@ -35,7 +35,7 @@ export function sampleOf(server: ProcessServer, atMs: number): Sample {
   };
 }
 
-/** Snapshots are hard links, so each inode counts once. */
+/** The disk space that a directory uses. Hard links, as in snapshots, count once. */
 function allocatedBytesOf(directory: string): number {
   const files = new Map(filesBelow(directory).map((file) => [file.inode, file.allocatedBytes]));
   return sumOf([...files.values()]);

@@ -23,11 +23,11 @@ import { renderTrend, sampleOf } from './resource-trend';
 import type { Sample } from './resource-trend';
 
 const SAMPLE_INTERVAL_MS = 5_000;
-/** Each period has a swarm of its own, so that one soak meets all actions. */
+/** How often the soak draws a new subset of actions, so that it covers all of them. */
 const PERIOD_MS = 10_000;
 /** Faults pause in every other window, so that processes live long enough to show a trend. */
 const FAULT_WINDOW_MS = 5 * 60_000;
-/** These take minutes. They do not begin shortly before the end, which they would delay. */
+/** Matches the actions that take minutes, and so are not started near the end of a soak. */
 const LENGTHY_ACTIONS =
   /^(add|drain)-server$|^rotate-(root|cluster)|^replace-|^roll-back|^flapping/;
 const LENGTHY_MS = 3 * 60_000;
@@ -40,7 +40,7 @@ const WORKER_CRASH = actionOf({
     for (const server of victims.filter((each) => each instanceof ProcessServer)) {
       const { pid } = server;
       const workers = processesOfGroup(pid).filter((each) => each !== pid);
-      // A server that loses a worker during its start exits, and its supervisor tries again.
+      // Spare a server that is starting: it would exit if it lost a worker then.
       if (!(await server.isReady())) continue;
       if (workers.length > 0) signal(pick(random, workers), 'SIGKILL');
     }
@@ -49,8 +49,8 @@ const WORKER_CRASH = actionOf({
 });
 const FAULTS = { ...PROCESS_FAULTS, actions: [...PROCESS_FAULTS.actions, WORKER_CRASH] };
 /**
- * Sessions begin whether or not earlier ones have ended. At three times this rate, two cores cannot
- * also repair and verify the data of an hour.
+ * The soak's client workload. Sessions begin whether or not earlier ones have ended. At three times
+ * this rate, two cores cannot also repair and verify an hour's data.
  */
 const CLIENTS = { ...workload, meanGapMs: 1_500 };
 const PARTICIPANTS: readonly Participant[] = [CLIENTS, operator, FAULTS];
@@ -59,7 +59,7 @@ export interface SoakOptions {
   readonly seed: number;
   readonly durationMs: number;
   readonly regionCount: number;
-  /** False also disrupts several zones at once, and restores and recovers the metadata. */
+  /** True disrupts one zone at a time. False adds multi-zone faults, restores and recoveries. */
   readonly staysWithinPromise: boolean;
   /** The path of the `azimuth` script. */
   readonly program: string;
@@ -67,7 +67,7 @@ export interface SoakOptions {
   readonly directory: string;
 }
 
-/** Resolves when all servers have exited. `violation` is null when the soak has passed. */
+/** Runs a soak test, and then kills all servers. `violation` is null when it has passed. */
 export async function soak(options: SoakOptions) {
   const { clock } = systemHost;
   const plan = planSoak(options);
@@ -83,7 +83,7 @@ export async function soak(options: SoakOptions) {
     writeFileSync(join(options.directory, 'timeline.log'), recorder.timeline.join('\n'));
     return exited;
   };
-  // A stalled server would not notice that its parent has exited.
+  // Kill the servers at exit: a stalled one would not notice that its parent is gone.
   const onExit = () => void finish();
   process.once('exit', onExit);
   const samples: Sample[] = [];

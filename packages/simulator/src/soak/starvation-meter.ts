@@ -1,4 +1,4 @@
-/** A shorter gap between two samples is ordinary load. */
+/** The shortest gap between two samples that counts as a stall of the sampling process. */
 const STALL_MS_MIN = 1_000;
 
 /**

@@ -7,9 +7,9 @@ import type { Client } from './client';
 import type { CopySource } from './writes';
 
 export const KIB = 1_024;
-/** The largest inline body, an encryption chunk, the largest replicated body, blocks and stripes. */
+/** Boundary body sizes: inline limit, encryption chunk, replica limit, blocks and stripes. */
 const BOUNDARIES_KIB = [8, 8, 8, 64, 128, 128, 256, 512, 768, 1_024];
-/** Encryption adds a tag of 16 bytes to each chunk. */
+/** Byte offsets to try around a boundary size. Encryption adds a 16-byte tag to each chunk. */
 const BOUNDARY_OFFSETS = [-33, -32, -17, -16, -15, -1, 0, 0, 1];
 const HOT_KEYS = 3;
 
@@ -50,7 +50,7 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
   };
 }
 
-/** COMPLIANCE is short, because the run has to outlast it before it can delete everything. */
+/** Chooses a retention. COMPLIANCE is short, since the run must outlast it to delete everything. */
 export function chooseRetention(client: Client, { bucket }: KeyModel): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
@@ -66,7 +66,7 @@ export function newKey(client: Client, bucket: BucketModel, role: KeyRole = 'onc
 }
 
 function chooseEncryption(client: Client, bucket: BucketModel): Encryption {
-  // The other modes replicate only over HTTPS.
+  // Mirrored buckets use SSE-S3, because the other modes replicate only over HTTPS.
   if (bucket.name === 'mirrored' || client.chance(0.6)) return 'SSE-S3';
   return client.pick(['SSE-C', 'SSE-C', 'SSE-KMS', 'SSE-KMS', 'DSSE-KMS']);
 }

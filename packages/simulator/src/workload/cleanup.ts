@@ -10,7 +10,7 @@ import { changeVersion, deleteObjects } from './writes';
 
 const LIVE_KEYS_MAX = 300;
 const TRIMMED_KEYS_MAX = 20;
-/** A write that is still under way could bring back a key that the model is about to forget. */
+/** How long a key must be idle before it is purged, so that no write in flight revives it. */
 const IDLE_MS_MIN = 180_000;
 const BATCH_KEYS_MAX = 50;
 
@@ -51,7 +51,7 @@ export async function purge(client: Client, bucket: BucketModel, prefix: string)
   const left = await list(client, bucket, { prefix });
   for (const { key: name, versionId: id, isDeleteMarker } of left ?? []) {
     if (!bucket.hasObjectLock || isDeleteMarker) continue;
-    // The next purge gets these versions.
+    // Release legal holds, so that the next purge can delete these versions.
     await changeVersion(client, bucket.keyNamed(name), { kind: 'hold', id, isOn: false });
   }
   return left?.length === 0;

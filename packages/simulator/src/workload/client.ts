@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { isBug } from '@azimuth/common';
 import type { ByteSink, Random, StreamedBody } from '@azimuth/common';
 import { encodeKey, encodeQuery, textOf } from '@azimuth/s3-protocol';
-import type { QueryParameters, S3Answer, S3Call } from '@azimuth/s3-protocol';
+import type { QueryParameters, S3ClientResponse, S3Call } from '@azimuth/s3-protocol';
 
 import type { Run } from '../action';
 import { chance, pick } from '../choice';
@@ -27,31 +27,31 @@ export interface Request {
   readonly query?: QueryParameters;
   readonly headers?: Headers;
   readonly body?: Buffer;
-  /** Default: `writer`. */
+  /** Who signs the request. Default: `writer`. */
   readonly principal?: Principal;
   /** The error codes that the caller judges. Without a body, the status is the code. */
   readonly expected?: readonly string[];
-  /** The key whose body it reads. */
+  /** The key whose body the request reads. */
   readonly reads?: KeyModel;
   /** Called before each attempt. Returns the function that gets its result. */
   readonly onAttempt?: () => (result: Response | Failure) => void;
 }
 
 /** A success, whose `code` is empty, or an expected error. */
-export interface Response extends S3Answer, Period {
+export interface Response extends S3ClientResponse, Period {
   readonly code: string;
 }
 
-/** `rejected` certainly had no effect. */
+/** How an attempt failed: `rejected` certainly had no effect, and `unknown` may have had one. */
 export type Failure = 'rejected' | 'unknown';
 
 /**
- * - `slow` pauses within bodies, and `vanishing` closes its connections in mid-request.
- * - `probing` tries each gateway once, and leaves it to its caller to judge a failure.
+ * How a client behaves. `slow` pauses within bodies, and `vanishing` disconnects in mid-request.
+ * `probing` tries each gateway once, and lets its caller judge a failure.
  */
-export type Manner = 'normal' | 'slow' | 'vanishing' | 'probing';
+export type Behavior = 'normal' | 'slow' | 'vanishing' | 'probing';
 
-/** Client errors that faults cause. */
+/** The S3 client error codes that injected faults may legitimately cause. */
 const TRANSIENT_CODES = ['RequestTimeTooSkewed', 'RequestTimeout', 'IncompleteBody'];
 const SLOW_CHUNKS = 6;
 const PAUSE_MS_MAX = 4_000;
@@ -63,14 +63,14 @@ export class Client {
   readonly model: Model;
   /** Describes the last attempt that failed. */
   lastFailure = '';
-  readonly #manner: Manner;
+  readonly #behavior: Behavior;
   readonly #gateways: Gateways;
 
-  constructor(run: Run, random: Random, manner: Manner = 'normal') {
+  constructor(run: Run, random: Random, behavior: Behavior = 'normal') {
     this.run = run;
     this.random = random;
     this.model = run.shared(Model);
-    this.#manner = manner;
+    this.#behavior = behavior;
     this.#gateways = run.shared(Gateways);
   }
 
@@ -96,7 +96,7 @@ export class Client {
       return null;
     }
     let response = await this.#attempt(request, gateway);
-    if (this.#manner !== 'probing') return response ?? this.#retry(request, fromMs, starvedMs);
+    if (this.#behavior !== 'probing') return response ?? this.#retry(request, fromMs, starvedMs);
     for (const other of readsLostData(request) ? [] : started)
       response ??= await this.#attempt(request, other);
     return response;
@@ -140,7 +140,7 @@ export class Client {
     }
   }
 
-  /** Returns a stopwatch for the time that does not count against the servers. */
+  /** Returns a stopwatch for CPU starvation, which does not count against the servers. */
   #starvationFromNow(): () => number {
     const totalMs = (): number => this.run.deployment.starvedMs?.() ?? 0;
     const beforeMs = totalMs();
@@ -151,7 +151,7 @@ export class Client {
   #isOwed(request: Request, gateway: Server, fromMs: number): boolean {
     const { bucket } = request;
     if (readsLostData(request)) return false;
-    if (this.#manner === 'vanishing' || bucket.suspendedUntilMs > fromMs) return false;
+    if (this.#behavior === 'vanishing' || bucket.suspendedUntilMs > fromMs) return false;
     if (kindOf(request) === 'write' && bucket.home.modeSince(fromMs) !== 'active') return false;
     return gateway.isStarted && this.#gateways.joined.has(gateway);
   }
@@ -161,24 +161,24 @@ export class Client {
     if (kindOf(request) === 'write') run.shared(WriteTrigger).fire();
     const settle = request.onAttempt?.();
     const [fromMs, starvedMs] = [model.now(), this.#starvationFromNow()];
-    const answer = await this.#exchange(request, gateway).catch((error: unknown) => {
+    const response = await this.#exchange(request, gateway).catch((error: unknown) => {
       if (isBug(error) || !(error instanceof Error)) throw error;
       return error;
     });
     const period = { fromMs, toMs: model.now() };
     const describe = (): string =>
-      `${describeRequest(request)} via ${gateway.name}: ${describeAnswer(answer)} ` +
+      `${describeRequest(request)} via ${gateway.name}: ${describeResponse(response)} ` +
       `after ${Math.round(period.toMs - fromMs)} ms`;
     const result =
-      answer instanceof Error
-        ? failureOf(answer)
+      response instanceof Error
+        ? failureOf(response)
         : this.#classify(
             request,
-            { ...answer, ...period, code: codeOf(request, answer) },
+            { ...response, ...period, code: codeOf(request, response) },
             describe,
           );
     settle?.(result);
-    const isTimed = this.#manner === 'normal' && this.#isOwed(request, gateway, fromMs);
+    const isTimed = this.#behavior === 'normal' && this.#isOwed(request, gateway, fromMs);
     const kind = kindOf(request);
     if (isTimed && isLate(run.disruptions, gateway, kind, period)) {
       const serversMs = period.toMs - fromMs - starvedMs();
@@ -191,7 +191,7 @@ export class Client {
       return result;
     }
     // One line for each client keeps the timeline of an outage readable.
-    if (this.lastFailure === '' && this.#manner !== 'vanishing') run.note('client', describe());
+    if (this.lastFailure === '' && this.#behavior !== 'vanishing') run.note('client', describe());
     this.lastFailure = describe();
     run.cover(`client: ${kind} ${result}`);
     return null;
@@ -213,27 +213,27 @@ export class Client {
     return 'rejected';
   }
 
-  async #exchange(request: Request, gateway: Server): Promise<S3Answer> {
+  async #exchange(request: Request, gateway: Server): Promise<S3ClientResponse> {
     const { body, principal = 'writer' } = request;
     const session = this.#gateways.sessionOf(gateway, principal);
     const call = callOf(request);
-    if (this.#manner === 'normal' || this.#manner === 'probing') return session.send(call);
+    if (this.#behavior === 'normal' || this.#behavior === 'probing') return session.send(call);
     const { clock } = this.run;
-    const isSlow = this.#manner === 'slow';
+    const isSlow = this.#behavior === 'slow';
     const pause = (): Promise<void> => clock.sleep(this.random.below(isSlow ? PAUSE_MS_MAX : 4));
     const chunks: Buffer[] = [];
-    const answerSink: ByteSink = (chunk) =>
+    const responseSink: ByteSink = (chunk) =>
       chunks.push(Buffer.from(chunk)) <= SLOW_CHUNKS ? pause() : undefined;
     const leaving = new AbortController();
     if (!isSlow) clock.schedule(this.random.next() * 20, () => leaving.abort());
-    const paced = { ...call, answerSink, ...(body && { body: trickle(body, pause) }) };
-    const answer = await session.send(paced, leaving.signal);
-    return { ...answer, body: Buffer.concat([answer.body, ...chunks]) };
+    const throttled = { ...call, responseSink, ...(body && { body: trickle(body, pause) }) };
+    const response = await session.send(throttled, leaving.signal);
+    return { ...response, body: Buffer.concat([response.body, ...chunks]) };
   }
 }
 
 /** The value of a response header; empty when it is absent. */
-export function headerOf({ headers }: S3Answer, name: string): string {
+export function headerOf({ headers }: S3ClientResponse, name: string): string {
   return String(headers[name] ?? '');
 }
 
@@ -277,7 +277,7 @@ function trickle(body: Buffer, pause: () => Promise<void>): StreamedBody {
 }
 
 /** A copy, a completion and a batch delete can report an error in the body of a 200 (M-5, V-18). */
-function codeOf(request: Request, { status, body }: S3Answer): string {
+function codeOf(request: Request, { status, body }: S3ClientResponse): string {
   if (status >= 300) return textOf(body.toString(), 'Code') || String(status);
   return kindOf(request) === 'write' ? textOf(body.toString(), 'Code') : '';
 }
@@ -292,8 +292,8 @@ function describeRequest({ method, bucket, key = '', query = {}, body }: Request
   return `${method} ${target}${body === undefined ? '' : ` (${body.length} bytes)`}`;
 }
 
-function describeAnswer(answer: S3Answer | Error): string {
-  if (answer instanceof Error) return answer.message;
-  const text = answer.body.toString('utf8', 0, 2_000);
-  return `${answer.status} ${textOf(text, 'Code')} ${textOf(text, 'Message')}`.trim();
+function describeResponse(response: S3ClientResponse | Error): string {
+  if (response instanceof Error) return response.message;
+  const text = response.body.toString('utf8', 0, 2_000);
+  return `${response.status} ${textOf(text, 'Code')} ${textOf(text, 'Message')}`.trim();
 }

@@ -13,7 +13,7 @@ export type Principal = 'root' | 'writer' | 'clerk' | 'reader' | 'stranger' | 'f
 export type AccessKey = Pick<S3Endpoint, 'accessKey' | 'secretKey'>;
 
 const SILENT_MS_MAX = 30_000;
-/** More than the clients use at once, so that no request waits for a connection. */
+/** The connection pool size: more than the clients use at once, so that no request queues. */
 const SOCKETS_MAX = 1_024;
 
 /** The credentials and connection pools of all clients. */
@@ -44,7 +44,7 @@ export class Gateways {
     if (service === 'iam') endpoint.region = 'us-east-1';
     return getOrAdd(this.#sessions, Object.values(endpoint).join(), () => {
       const { client, caPem: ca } = this.#run.deployment;
-      const limits = { silentMsMax: SILENT_MS_MAX, socketsMax: SOCKETS_MAX, ca };
+      const limits = { idleTimeoutMs: SILENT_MS_MAX, socketsMax: SOCKETS_MAX, ca };
       return new S3Session(endpoint, client, limits);
     });
   }

@@ -35,7 +35,7 @@ export class MultipartUpload {
     this.#fromMs = client.model.now();
   }
 
-  /** @param source the version to copy the parts from, instead of sending them */
+  /** Runs the upload. With `source`, copies the parts from that version instead of sending them. */
   async run(source?: CopySource): Promise<void> {
     const client = this.#client;
     const headers = creationHeaders(this.#key, this.#put);
@@ -74,7 +74,7 @@ export class MultipartUpload {
     return { headers, expected: Object.keys(SOURCE_ERRORS), reads: source.key };
   }
 
-  /** Returns the part's element for the completion, or null when it has failed. */
+  /** Uploads a part. Returns its XML element for the completion, or null on failure. */
   async #sendPart(number: number, request: Partial<Request>): Promise<string | null> {
     const response = await this.#send({
       ...request,
@@ -87,7 +87,7 @@ export class MultipartUpload {
     return `<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`;
   }
 
-  /** A completion is idempotent (M-6), so all its attempts are one operation. */
+  /** Completes the upload. That is idempotent (M-6), so all attempts are one model operation. */
   async #complete(parts: string): Promise<boolean> {
     const settle = this.#key.begin(this.#put);
     const attempts: unknown[] = [];

@@ -15,7 +15,7 @@ const LOCK_MODE = 'x-amz-object-lock-mode';
 const LOCK_DATE = 'x-amz-object-lock-retain-until-date';
 const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 
-/** For a request that creates an object or an upload. */
+/** The headers of a request that creates an object or an upload. */
 export function creationHeaders(key: KeyModel, { content, lock }: Put): Headers {
   const { retention, hasLegalHold } = lock;
   return {
@@ -38,7 +38,7 @@ export function conditionHeaders({ ifEtag }: Pick<Put, 'ifEtag'>): Headers {
   return ifEtag === null ? { 'if-none-match': '*' } : { 'if-match': `"${ifEtag}"` };
 }
 
-/** The SSE-C key derives from the name. Without TLS, the client poses as a proxy that ended it. */
+/** The SSE-C headers, with a key derived from the name. Poses as a TLS-terminating proxy. */
 export function customerKeyHeaders(
   { name, encryption }: Pick<KeyModel, 'name' | 'encryption'>,
   prefix = SSE,

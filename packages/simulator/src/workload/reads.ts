@@ -13,16 +13,16 @@ import { CONTENT_HEADER, customerKeyHeaders, parseLock } from './object-headers'
 
 export interface ReadOptions {
   readonly method?: 'GET' | 'HEAD';
-  /** Default: the current version. */
+  /** The version id to read. Default: the current version. */
   readonly id?: string | undefined;
-  /** Half-open, in bytes. */
+  /** The half-open byte range to read. */
   readonly range?: readonly [start: number, end: number] | undefined;
   /** Reads the replica in this bucket. It may lag, so only its bytes are verified. */
   readonly from?: BucketModel | undefined;
 }
 
 const MISSING_CODES = ['NoSuchKey', 'NoSuchVersion', '404'];
-/** V-11 */
+/** The error codes for reading a delete marker by its version id (V-11). */
 const MARKER_CODES = ['MethodNotAllowed', '405'];
 
 /** Sends GetObject or HeadObject. Returns false when it has failed. */

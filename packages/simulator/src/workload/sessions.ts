@@ -5,7 +5,7 @@ import type { BucketName } from '../model/bucket-model';
 import { chooseBucket } from './choices';
 import { trimBucket } from './cleanup';
 import { Client } from './client';
-import type { Manner } from './client';
+import type { Behavior } from './client';
 import { LIFECYCLE_BUCKETS } from './setup';
 import * as task from './tasks';
 
@@ -13,18 +13,18 @@ import * as task from './tasks';
 interface Session {
   readonly name: string;
   readonly weight: number;
-  /** Each turn runs one of these. */
+  /** The tasks that each iteration of the session picks from. */
   readonly tasks: readonly task.Task[];
-  /** Default: all. */
+  /** The buckets that the session may use. Default: all. */
   readonly buckets?: readonly BucketName[];
-  readonly manner?: Manner;
-  readonly turnsMax?: number;
-  /** The longest time between the starts of two turns. Default: each session chooses. */
+  readonly behavior?: Behavior;
+  readonly iterationsMax?: number;
+  /** The longest time between the starts of two iterations. Default: random per session. */
   readonly gapMsMax?: number;
 }
 
-const TURNS_MAX = 16;
-const ROOMY: readonly BucketName[] = ['plain', 'versioned', 'locked', 'mirrored'];
+const ITERATIONS_MAX = 16;
+const WITHOUT_QUOTA: readonly BucketName[] = ['plain', 'versioned', 'locked', 'mirrored'];
 const CONTENTION = [task.overwrite, task.overwrite, task.deleteCurrent, task.readHot];
 const TRANSFERS = [task.writeOnce, task.overwrite, task.uploadParts, task.readOld];
 
@@ -36,8 +36,14 @@ const SESSIONS: readonly Session[] = [
   { name: 'list', weight: 2, tasks: [task.listFolder, task.writeOnce, task.deleteCurrent] },
   { name: 'batch-delete', weight: 1, tasks: [task.deleteBatch, task.overwrite, task.readOld] },
   { name: 'copy', weight: 2, tasks: [task.copy, task.copy, ...CONTENTION] },
-  { name: 'multipart', weight: 2, tasks: [task.uploadParts, task.readOld], turnsMax: 6 },
-  { name: 'large-body', weight: 1, tasks: [task.writeLarge], buckets: ROOMY, turnsMax: 1 },
+  { name: 'multipart', weight: 2, tasks: [task.uploadParts, task.readOld], iterationsMax: 6 },
+  {
+    name: 'large-body',
+    weight: 1,
+    tasks: [task.writeLarge],
+    buckets: WITHOUT_QUOTA,
+    iterationsMax: 1,
+  },
   {
     name: 'versions',
     weight: 3,
@@ -75,17 +81,29 @@ const SESSIONS: readonly Session[] = [
     buckets: ['mirrored'],
   },
   { name: 'trespass', weight: 1, tasks: [task.trespass] },
-  { name: 'slow-client', weight: 2, tasks: TRANSFERS, manner: 'slow', turnsMax: 4 },
+  { name: 'slow-client', weight: 2, tasks: TRANSFERS, behavior: 'slow', iterationsMax: 4 },
   {
     name: 'slow-large-body',
     weight: 1,
     tasks: [task.writeLarge],
-    buckets: ROOMY,
-    manner: 'slow',
-    turnsMax: 1,
+    buckets: WITHOUT_QUOTA,
+    behavior: 'slow',
+    iterationsMax: 1,
   },
-  { name: 'vanishing-client', weight: 1, tasks: TRANSFERS, manner: 'vanishing', turnsMax: 6 },
-  { name: 'burst', weight: 1, tasks: [task.writeOnce, ...CONTENTION], turnsMax: 60, gapMsMax: 1 },
+  {
+    name: 'vanishing-client',
+    weight: 1,
+    tasks: TRANSFERS,
+    behavior: 'vanishing',
+    iterationsMax: 6,
+  },
+  {
+    name: 'burst',
+    weight: 1,
+    tasks: [task.writeOnce, ...CONTENTION],
+    iterationsMax: 60,
+    gapMsMax: 1,
+  },
 ];
 
 /** One action for each kind of client. */
@@ -96,19 +114,23 @@ export const SESSION_ACTIONS: readonly Action[] = SESSIONS.map((session) => ({
   run: (run, random) => runSession(run, random, session),
 }));
 
-/** The load is open-loop: a turn that hangs does not keep the next from meeting the same fault. */
+/** Runs a session open-loop, so that a hung task does not keep the next from meeting the fault. */
 async function runSession(run: Run, random: Random, session: Session): Promise<void> {
-  const client = new Client(run, random, session.manner);
+  const client = new Client(run, random, session.behavior);
   const bucket = chooseBucket(client, session.buckets);
   if (bucket === undefined) return;
-  const { tasks, turnsMax = TURNS_MAX, gapMsMax = client.pick([5, 200, 1_000, 2_000]) } = session;
+  const {
+    tasks,
+    iterationsMax = ITERATIONS_MAX,
+    gapMsMax = client.pick([5, 200, 1_000, 2_000]),
+  } = session;
   let startMs = 0;
-  const turns = Array.from({ length: 1 + random.below(turnsMax) }, async () => {
+  const iterations = Array.from({ length: 1 + random.below(iterationsMax) }, async () => {
     startMs += random.below(gapMsMax);
     await run.clock.sleep(startMs);
     if (!run.ending.aborted && !bucket.isSuspended) await client.pick(tasks)(client, bucket);
   });
-  await Promise.all(turns);
+  await Promise.all(iterations);
   await trimBucket(new Client(run, random), bucket);
   client.model.check();
 }

@@ -16,7 +16,7 @@ import type { AccessKey } from './gateways';
 export const QUOTA_BYTES = 400_000;
 export const LIFECYCLE_BUCKETS: readonly BucketName[] = ['plain', 'versioned', 'locked'];
 const AGING_DAYS = 2;
-/** Lets all gateways and replicas learn of the setup, so that no later rollback undoes it. */
+/** How long to let the setup reach all gateways and replicas, so that no rollback undoes it. */
 const SETTLE_MS = 2_000;
 
 const allow = (...Action: string[]): object => ({ Effect: 'Allow', Action, Resource: '*' });
@@ -62,7 +62,7 @@ export async function setUp(run: Run, random: Random): Promise<void> {
   await run.clock.sleep(SETTLE_MS);
 }
 
-/** The age before which lifecycle must not expire an `aging` key. Dates have whole seconds (V-22). */
+/** The minimum age at which lifecycle may expire an `aging` key, less date rounding (V-22). */
 export function agingMs({ topology }: Run): number {
   return (AGING_DAYS * Number(topology.settings['lifecycleDaySeconds'] ?? 86_400) - 1) * 1_000;
 }

@@ -1,4 +1,4 @@
-/** What a client does in one turn of a session: one request, or a few that belong together. */
+/** What a client does in one iteration of a session: one request, or a few related ones. */
 import { sumOf } from '@azimuth/common';
 
 import type { BucketModel } from '../model/bucket-model';
@@ -30,7 +30,7 @@ export const writeOnce: Task = async (client, bucket) => {
   if (client.chance(0.3)) await readObject(client, key);
 };
 
-/** Several stripes, or several parts. */
+/** Writes and reads back an object of several stripes or several parts. */
 export const writeLarge: Task = async (client, bucket) => {
   const key = newKey(client, bucket);
   const extraBytes = client.random.below(1_500 * KIB);
@@ -68,7 +68,7 @@ export const deleteVersion: Task = async (client, bucket) => {
 export const deleteBatch: Task = (client, bucket) => {
   const keys = new Set(Array.from({ length: 4 }, () => chooseMutableKey(client, bucket)));
   const targets = [...keys].map((key) => {
-    // Such deletes are not replicated, so the regions would differ.
+    // Deletes by version id are not replicated, so they would make the regions differ.
     const byId = bucket.name !== 'mirrored' && client.chance(0.5);
     return { key: key.name, versionId: byId ? chooseVersion(client, key)?.id : undefined };
   });
@@ -139,7 +139,7 @@ export const writeForLifecycle: Task = async (client, bucket) => {
   if (client.chance(0.2)) await putLifecycle(client, bucket);
 };
 
-/** Objects that two listings in a row have in common existed together, so they fit the quota. */
+/** Checks that objects common to two consecutive listings, which coexisted, fit the quota. */
 export const checkQuota: Task = async (client, bucket) => {
   const before = new Map((await list(client, bucket))?.map(({ key, etag }) => [key, etag]));
   const stable = (await list(client, bucket))?.filter(({ key, etag }) => before.get(key) === etag);
@@ -148,7 +148,7 @@ export const checkQuota: Task = async (client, bucket) => {
     client.run.violate('safety', 'a quota is never exceeded', `${bucket.label}: ${usedBytes}`);
 };
 
-/** The model does not record these requests, so any effect of theirs breaks the key's history. */
+/** Sends an unauthorized request. The model omits it, so any effect breaks the key's history. */
 export const trespass: Task = async (client, bucket) => {
   const key = chooseOldKey(client, bucket);
   if (key === undefined) return;
@@ -170,7 +170,7 @@ export const trespass: Task = async (client, bucket) => {
   client.run.violate('safety', 'unauthorized requests are denied', detail);
 };
 
-/** Mostly a hot key, and otherwise an old one, whose shards a backup or a repair may be using. */
+/** Picks a hot key, or sometimes an old one, whose shards a backup or a repair may be using. */
 function chooseMutableKey(client: Client, bucket: BucketModel): KeyModel {
   const old = client.chance(0.4) ? chooseOldKey(client, bucket) : undefined;
   const isMutable = old?.takesMutations === true && ['once', 'hot', 'cooling'].includes(old.role);

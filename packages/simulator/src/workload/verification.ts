@@ -1,4 +1,4 @@
-/** Checks of a whole region: at any time for the operator, and of everything at the end of a run. */
+/** Region-wide checks: probes that the operator can run at any time, and the final verification. */
 import { mapLimited, required, seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
@@ -51,7 +51,7 @@ export async function probe(run: Run, region: Region): Promise<Problem> {
   return null;
 }
 
-/** Writes and reads each kind of body as an ordinary client, which insists on promise P3. */
+/** Writes and reads each kind of body as a client that enforces the availability guarantee (P3). */
 export async function checkAvailability(run: Run, region: Region, random: Random): Promise<void> {
   const client = new Client(run, random);
   const plain = client.model.bucketsOf(region).find(({ name }) => name === 'plain');
@@ -64,7 +64,7 @@ async function probeWrites(client: Client, bucket: BucketModel): Promise<boolean
     const target = { bucket, key: `${PROBE_PREFIX}${sizeBytes}` };
     const [headers, body] = [{ [CONTENT_HEADER]: content }, bytesOf(content)];
     if (!(await client.send({ ...target, method: 'PUT', headers, body }))) return false;
-    // A rewind may delete it at once.
+    // Allow NoSuchKey: a bucket rewind may delete the probe at once.
     const read = await client.send({ ...target, method: 'GET', expected: ['NoSuchKey'] });
     if (read === null) return false;
     if (read.code === '' && !isIntact(read))
@@ -97,8 +97,8 @@ export async function verify(run: Run): Promise<void> {
   const { model } = client;
   const { regions } = run.deployment;
   const buckets = regions.flatMap((region) => model.bucketsOf(region));
-  // After downtime or a clock step, lifecycle and locks wait for an hour (docs/operations/clocks.md).
-  const patienceMs = (run.canWaitHours ? 150 : 5) * MINUTE_MS;
+  // After downtime or a clock step, lifecycle and locks wait an hour (docs/operations/clocks.md).
+  const timeoutMs = (run.canWaitHours ? 150 : 5) * MINUTE_MS;
   const ensure = async (
     [property, rule]: readonly [Property, string],
     limitMs: number,
@@ -111,12 +111,12 @@ export async function verify(run: Run): Promise<void> {
     }
   };
   for (const bucket of buckets) await resumeBackgroundWork(client, bucket);
-  await ensure(['liveness', 'the regions converge'], patienceMs, compareWithMirror);
+  await ensure(['liveness', 'the regions converge'], timeoutMs, compareWithMirror);
   await ensure(['safety', 'every acknowledged version is readable'], MINUTE_MS, readBack);
-  await ensure(['liveness', 'lifecycle expires what is due'], patienceMs, findUnexpired);
+  await ensure(['liveness', 'lifecycle expires what is due'], timeoutMs, findUnexpired);
   for (const server of regions.flatMap(({ servers }) => servers)) checkNoPlaintext(run, server);
-  await ensure(['liveness', 'everything can be deleted'], patienceMs, deleteAll);
-  await ensure(['liveness', 'quota reservations end'], patienceMs, useWholeQuota);
+  await ensure(['liveness', 'everything can be deleted'], timeoutMs, deleteAll);
+  await ensure(['liveness', 'quota reservations end'], timeoutMs, useWholeQuota);
   // A bucket whose deletion had an unknown outcome may still exist.
   for (const bucket of model.regions.flatMap((home) => home.buckets))
     if (bucket.isSuspended) await purge(client, bucket, '');
@@ -137,7 +137,7 @@ async function poll({ clock }: Run, limitMs: number, check: () => Promise<Proble
   }
 }
 
-/** Starts a lifecycle pass, and does what the docs ask for after the other region has changed. */
+/** Starts a lifecycle pass, and repairs replication after the other region has changed. */
 async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promise<void> {
   if (hasExpiringKeys(bucket)) await putLifecycle(client, bucket);
   if (bucket.mirror === undefined) return;
@@ -182,7 +182,7 @@ async function compareLocks(client: Client, key: KeyModel, versionId: string): P
   return `${key.label} ${versionId}: ${JSON.stringify({ source, replica })}`;
 }
 
-/** The listing proves that no version is missing, and the reads that no byte is. */
+/** Lists and reads every version of a bucket, to prove that no version or byte is missing. */
 async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
   if (bucket.name === 'limited') await checkQuota(client, bucket);
   const entries = await list(client, bucket);
@@ -191,7 +191,7 @@ async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
     const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
     return key === undefined || isDeleteMarker ? [] : [{ key, id }];
   });
-  // The model takes nothing from the listing of a shared key.
+  // Also read the known versions of shared keys, whose listings the model ignores.
   for (const key of bucket.liveKeys)
     if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
   const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {
@@ -211,7 +211,7 @@ async function findUnexpired(client: Client, bucket: BucketModel): Promise<Probl
 async function useWholeQuota(client: Client, bucket: BucketModel): Promise<Problem> {
   if (bucket.name !== 'limited') return null;
   const [key, body] = [`${PROBE_PREFIX}quota`, bytesOf(`0-${QUOTA_BYTES}`)];
-  // What a recovery window keeps still counts.
+  // Allow QuotaExceeded: versions in a recovery window still count against the quota.
   const put = await client.send({ method: 'PUT', bucket, key, body, expected: ['QuotaExceeded'] });
   return put === null ? client.lastFailure : deleteAll(client, bucket);
 }

@@ -4,10 +4,10 @@ import type { Run } from '../action';
 import { logUniform } from '../choice';
 
 const WAIT_MS_MAX = 2_000;
-/** From the first packet of a write to its replication. */
+/** The delay range from a write to the fault: from its first packet to its replication. */
 const DELAY_MS = [1, 20] as const;
 
-/** Aims faults at writes. A write takes milliseconds, so a fault at a random time rarely hits one. */
+/** Times faults to hit writes in flight, which a fault at a random time rarely does. */
 export class WriteTrigger {
   readonly #clock: Run['clock'];
   readonly #waiting = new Set<() => void>();

@@ -38,7 +38,7 @@ export function errorsOf({ bucket }: KeyModel, { ifEtag, lock }: Partial<Put>): 
   return {
     // Other writes may have reserved the rest of the quota. The final checks require that to end.
     ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected', SlowDown: 'unknown' }),
-    // The date has passed on the server's clock (O-9).
+    // The retention date may already have passed on the server's clock (O-9).
     ...(lock?.retention && { InvalidArgument: 'rejected' }),
     ...(ifEtag !== undefined && {
       PreconditionFailed: REFUSED,
@@ -63,7 +63,7 @@ function deletionOf({ kind }: KeyInput, markerId: string): Outcome {
   return { result: 'ok', versions: markerId === '' ? [] : [{ id: markerId, isMarker: true }] };
 }
 
-/** Returns true when the mutation was acknowledged. */
+/** Sends a mutation, and records each attempt in the model. Returns true if acknowledged. */
 async function mutate(
   client: Client,
   key: KeyModel,
@@ -90,7 +90,7 @@ export function putObject(client: Client, key: KeyModel, put: Put): Promise<bool
   return mutate(client, key, input, { method: 'PUT', headers, body, errors: errorsOf(key, put) });
 }
 
-/** `put` has no condition, because a 412 would not say whether source or target has failed it. */
+/** Sends CopyObject. `put` must be unconditional, or a 412 could mean source or target. */
 export function copyObject(
   client: Client,
   key: KeyModel,
@@ -146,7 +146,7 @@ export function changeVersion(
   });
 }
 
-/** A bypass needs both the header and the permission (O-12), also for the root. */
+/** Picks a principal and headers. Bypassing needs header and permission, even for root (O-12). */
 function chooseCaller(
   client: Client,
   { bucket }: KeyModel,

@@ -9,7 +9,7 @@ import { KeyedMutex } from '../store/keyed-mutex';
 
 /** Backups take at most this share of a disk. */
 const BACKUP_SHARE_MAX = 0.2;
-/** They leave this share free, in addition to the space below which a disk takes no shards. */
+/** Fraction of a disk that backups leave free, in addition to the low-space reserve. */
 const FREE_SHARE_MIN = 0.05;
 
 /** The space of a disk. `freeBytes` is what shards can still take. */
@@ -23,7 +23,7 @@ export class BackupDisk {
   readonly files: DirectoryStore;
   readonly #diskId: string;
   readonly #measure: MeasureSpace;
-  /** One change at a time, so that two writes cannot count on the same room. */
+  /** Serialises changes, so that two writes cannot count on the same free space. */
   readonly #changes = new KeyedMutex();
   #usedBytes: number | null = null;
 
@@ -33,7 +33,7 @@ export class BackupDisk {
     this.#measure = measure;
   }
 
-  /** 0 until the first call of another method, so that the files do not delay the start. */
+  /** Bytes used by backups. Counted lazily to keep startup fast: 0 until another method runs. */
   get usedBytes(): number {
     return this.#usedBytes ?? 0;
   }
@@ -52,12 +52,12 @@ export class BackupDisk {
     };
   }
 
-  /** @throws StoreError DISK_FULL, INVALID_ARGUMENT, UNAVAILABLE */
+  /** Stores a backup object. @throws StoreError DISK_FULL, INVALID_ARGUMENT, UNAVAILABLE */
   write(name: string, bytes: Buffer): Promise<void> {
     return this.#change(async () => {
       if (bytes.length > OBJECT_BYTES_MAX) throw invalidArgument('the object is too large');
       if ((await this.space()).roomBytes < bytes.length) {
-        const reason = `the disk ${this.#diskId} has no more room for backups`;
+        const reason = `the disk ${this.#diskId} has no more space for backups`;
         throw new StoreError('DISK_FULL', { reason });
       }
       const oldBytes = await this.files.sizeOf(name);
@@ -74,7 +74,7 @@ export class BackupDisk {
     });
   }
 
-  /** `work` returns by how many bytes the files have grown. */
+  /** Runs `work` exclusively, and adds the byte growth that it returns to `usedBytes`. */
   #change(work: () => Promise<number>): Promise<void> {
     return this.#changes.run('', async () => {
       this.#usedBytes ??= await this.#count();

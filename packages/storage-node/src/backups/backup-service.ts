@@ -1,4 +1,4 @@
-import { StoreError, withPatience } from '@azimuth/common';
+import { StoreError, withPauseAwareTimeout } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import { storageService } from '@azimuth/rpc';
 import type { Registration, Role } from '@azimuth/rpc';
@@ -7,7 +7,7 @@ import { handlersOf } from '../server/disk-calls';
 import type { DiskCalls } from '../server/disk-calls';
 import type { BackupDisk } from './backup-disk';
 
-/** Less than the caller waits. */
+/** Per-disk timeout for measuring backup space. It is below the caller's RPC timeout. */
 const SPACE_WAIT_MS = 10_000;
 const READERS: readonly Role[] = ['curator', 'admin'];
 const WRITERS: readonly Role[] = ['curator'];
@@ -23,7 +23,7 @@ export const BACKUP_CALLERS = {
 
 type BackupCalls = Pick<DiskCalls, keyof typeof BACKUP_CALLERS>;
 
-/** @param disks by their ids */
+/** Implements the backup RPCs on `disks`, which are keyed by disk id. */
 export function backupCalls(
   disks: ReadonlyMap<string, { readonly backups: BackupDisk }>,
   clock: Clock,
@@ -38,7 +38,7 @@ export function backupCalls(
       // A disk that fails or hangs must not hide the others.
       const spaces = await Promise.allSettled(
         [...disks.values()].map(({ backups }) =>
-          withPatience(backups.space(), SPACE_WAIT_MS, clock),
+          withPauseAwareTimeout(backups.space(), SPACE_WAIT_MS, clock),
         ),
       );
       return { disks: spaces.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])) };

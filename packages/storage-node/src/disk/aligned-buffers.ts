@@ -9,7 +9,7 @@ declare const WebAssembly: {
 
 const WASM_PAGE_BYTES = 65_536;
 const BUFFERS_PER_SLAB = 16;
-/** These are never freed, so that ordinary load does not pay for new pages again and again. */
+/** Number of slabs that are never freed, so ordinary load causes no repeated page faults. */
 const RETAINED_SLABS = 4;
 
 /**

@@ -5,7 +5,7 @@ import type { DiskId, DiskState } from '@azimuth/placement';
 import type { Disk } from './disk';
 
 export const FENCED_MARKER_PATH = 'fenced';
-/** Not at once, because each opening makes the curator compare the disk again. */
+/** Maintenance rounds before a suspended disk reopens. Each reopening costs a reconciliation. */
 export const ROUNDS_BEFORE_REOPENING = 10;
 const EXHAUSTED = 'the process has run out of file descriptors or memory';
 
@@ -21,7 +21,7 @@ export class DiskHealth {
   #fencedReason: string | null = null;
   #isLowOnSpace = false;
   #isSuspended = false;
-  #roundsWithRoom = 0;
+  #roundsWithSpace = 0;
 
   constructor(diskId: DiskId, { disk, logger }: { readonly disk: Disk; readonly logger: Logger }) {
     this.#diskId = diskId;
@@ -34,7 +34,7 @@ export class DiskHealth {
     return this.#isLowOnSpace || this.#isSuspended ? 'full' : 'online';
   }
 
-  /** True when the disk takes not even deletes. */
+  /** True when the disk is fenced or suspended, and so rejects even deletes. */
   get isReadOnly(): boolean {
     return this.#fencedReason !== null || this.#isSuspended;
   }
@@ -47,7 +47,7 @@ export class DiskHealth {
     this.#isLowOnSpace = isLowOnSpace;
   }
 
-  /** As `fence`, but resource exhaustion only fails the operation. Not for the fsync of a file. */
+  /** Fences the disk, unless the cause is resource exhaustion. Not for a failed file fsync. */
   fenceUnlessExhausted(reason: string, cause: unknown): StoreError {
     if (!isResourceExhaustion(cause)) return this.fence(reason, cause);
     return new StoreError('OVERLOADED', { diskId: this.#diskId, reason: EXHAUSTED }, cause);
@@ -59,7 +59,7 @@ export class DiskHealth {
     if (this.#fencedReason === null) {
       this.#fencedReason = reason;
       this.#logger.error({ diskId, reason }, 'disk fenced');
-      // This may fail, because the disk itself has just failed.
+      // Writing the marker is best effort, because the disk itself has just failed.
       this.#writeMarker(reason).catch(() => undefined);
     }
     return new StoreError('DISK_FENCED', { diskId, reason }, cause);
@@ -72,27 +72,27 @@ export class DiskHealth {
    */
   suspend(cause: unknown): StoreError {
     const diskId = this.#diskId;
-    const reason = isResourceExhaustion(cause) ? EXHAUSTED : 'no room for the shard index';
+    const reason = isResourceExhaustion(cause) ? EXHAUSTED : 'no space for the shard index';
     if (!this.#isSuspended) this.#logger.error({ diskId }, `${reason}; disk is read-only`);
     this.#isSuspended = true;
     return new StoreError('DISK_FULL', { diskId, reason }, cause);
   }
 
-  /** Call it in each round of maintenance. True when a suspended disk has had room for a while. */
-  isReopeningDue(hasRoom: boolean): boolean {
+  /** True once a suspended disk has had free space for a while. Call in each maintenance round. */
+  isReopeningDue(hasSpace: boolean): boolean {
     const isWaiting = this.#isSuspended && this.#fencedReason === null;
-    this.#roundsWithRoom = isWaiting && hasRoom ? this.#roundsWithRoom + 1 : 0;
-    return this.#roundsWithRoom >= ROUNDS_BEFORE_REOPENING;
+    this.#roundsWithSpace = isWaiting && hasSpace ? this.#roundsWithSpace + 1 : 0;
+    return this.#roundsWithSpace >= ROUNDS_BEFORE_REOPENING;
   }
 
-  /** @throws StoreError DISK_FENCED · DISK_FULL. */
+  /** @throws StoreError DISK_FENCED if the disk is fenced, DISK_FULL if it is suspended */
   requireWritable(): void {
     const [diskId, reason] = [this.#diskId, this.#fencedReason];
     if (reason !== null) throw new StoreError('DISK_FENCED', { diskId, reason });
     if (this.#isSuspended) throw new StoreError('DISK_FULL', { diskId });
   }
 
-  /** The disk then stays fenced after a restart. */
+  /** Writes the marker file that keeps the disk fenced after a restart. */
   async #writeMarker(reason: string): Promise<void> {
     const file = await this.#disk.open(FENCED_MARKER_PATH, 'create');
     await file.write([Buffer.from(`${reason}\n`)], 0);

@@ -4,19 +4,16 @@ import {
   isSystemError,
   nullIfMissing,
   requireFormat,
-  SET_ASIDE,
+  QUARANTINE_FOLDER,
   StoreError,
 } from '@azimuth/common';
 import type { OpenFile, OpenMode, Random } from '@azimuth/common';
 import type { DiskId } from '@azimuth/placement';
 
-import { Disk, readWhole } from './disk';
+import { Disk, readSmallFile } from './disk';
 import { draftOf, replaceFile } from './replace-file';
 
-/**
- * The identity of a disk. It is written once, when the disk is formatted. A reformatted disk gets a
- * new identity.
- */
+/** A disk's identity, written once at format time. Reformatting creates a new one. */
 export interface DiskIdentity {
   readonly diskId: DiskId;
   readonly clusterId: string;
@@ -30,11 +27,8 @@ export const DISK_FORMAT_VERSION = 2;
 const IDENTITY_PATH = 'disk.json';
 const IDENTITY_BYTES_MAX = 4096;
 const OWNER_NOUNS = { clusterId: 'cluster', zone: 'zone', nodeId: 'node' } as const;
-/**
- * Names that a disk without stored data may hold: those of an empty file system, the draft of an
- * interrupted format, and what an operator has set aside.
- */
-const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found', SET_ASIDE]);
+/** Entries allowed on an empty disk: `lost+found`, an interrupted format's draft, quarantine. */
+const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found', QUARANTINE_FOLDER]);
 
 /**
  * Reads the disk's identity, or formats the disk if it is empty. A disk with content but without a
@@ -74,12 +68,12 @@ export function isWrongDisk(error: unknown): error is StoreError {
 }
 
 /**
- * Returns null for an empty disk.
+ * Reads `disk.json`. Returns null for an empty disk.
  *
- * @throws StoreError STATE_CORRUPT; INVALID_ARGUMENT for another format
+ * @throws StoreError STATE_CORRUPT; INVALID_ARGUMENT for another format version
  */
 export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null> {
-  const bytes = await readWhole(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX).catch(nullIfMissing);
+  const bytes = await readSmallFile(disk, IDENTITY_PATH, IDENTITY_BYTES_MAX).catch(nullIfMissing);
   if (bytes === null) {
     const names = (await disk.list('')).filter((name) => !IGNORED_NAMES.has(name));
     if (names.length === 0) return null;
@@ -92,8 +86,8 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
 }
 
 /**
- * False when the path of a disk has no identity, or another one. A damaged one says nothing about
- * the mount, and must not keep the disk from being drained. Rejects on I/O errors.
+ * False when the disk's path has no identity file, or another disk's. A corrupt one says nothing
+ * about the mount, and must not keep the disk from being drained. Rejects on I/O errors.
  */
 export function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
   return readDiskIdentity(disk).then(
@@ -107,8 +101,8 @@ export function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
 }
 
 /**
- * Without its mount, the paths of a disk lead to another file system. That would fill up, and its
- * shards would vanish when the mount returns.
+ * Checks that the disk is still mounted. Otherwise writes would fill the underlying file system,
+ * and their shards would vanish when the mount returns.
  *
  * @throws StoreError DISK_UNKNOWN
  */
@@ -121,8 +115,8 @@ export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> 
 }
 
 /**
- * A disk that passes {@link requireMounted} before it creates a directory, or a file at the top.
- * Other files are too many for that, and their directories go with the mount.
+ * A disk that checks {@link requireMounted} before it creates a directory or a top-level file.
+ * Other files are too many to check, and their directories vanish with the mount anyway.
  */
 export class MountedDisk extends Disk {
   readonly #diskId: DiskId;

@@ -1,18 +1,17 @@
 import { addTo, FairSemaphore } from '@azimuth/common';
 
-/** With those of its backups and of LevelDB's upkeep, a disk then keeps at most 16 I/O threads. */
+/** Concurrent operations per disk. With backups and LevelDB compaction: 16 I/O threads at most. */
 export const DISK_OPERATIONS_MAX = 12;
-/** A disk hangs when one of its operations has run for this many beats of a second. */
+/** A disk counts as hung when one of its operations has run for this many one-second ticks. */
 export const HUNG_BEATS = 10;
 
 /**
- * Runs the operations of one disk. So the disk cannot take all I/O threads of the process, and the
- * node knows when it hangs. It counts beats and reads no clock, because a process that was paused
- * must not blame its disks.
+ * Limits one disk's concurrent operations, so that it cannot take all I/O threads, and detects
+ * hangs. It counts timer ticks instead of reading a clock, so a paused process blames no disk.
  */
 export class DiskQueue {
   readonly #threads = new FairSemaphore({ permits: DISK_OPERATIONS_MAX });
-  /** The number of running operations, by the beat in which they began. Oldest first. */
+  /** The number of running operations, by the tick in which they began. Oldest first. */
   readonly #running = new Map<number, number>();
   #beat = 0;
 

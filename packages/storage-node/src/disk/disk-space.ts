@@ -14,9 +14,9 @@ export interface DiskSpaceOptions {
    * Limits the capacity when several disks share one file system. Null: use the whole file system.
    */
   readonly capacityBytes: number | null;
-  /** Without `capacityBytes`: the disks on this file system. Each counts an equal part of it. */
+  /** The number of disks on this file system. Without `capacityBytes`, they split it equally. */
   readonly sharers?: number;
-  /** What other files than segments take of `capacityBytes`. */
+  /** Returns the bytes of non-segment files, which count against `capacityBytes`. */
   readonly otherBytes?: () => number;
 }
 
@@ -25,15 +25,14 @@ export interface DiskSpaceOptions {
  * Other disks may write to the same file system.
  */
 const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
-/** The shares of `lowSpaceBytes` that compaction leaves, and that an index needs to open. */
+/** Fractions of `lowSpaceBytes` that compaction leaves free, and that the index needs to open. */
 const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
-/** A segment and a margin. In a small reserve less, or a disk would be critical before it is full. */
+/** Space is critical below two segments, capped by the reserve so that `full` comes first. */
 const CRITICAL_SHARE = { ofSegment: 2, ofReserve: 5 / 8 };
 
 /**
- * Refuses a shard before its first byte when the disk has no room for it. Free space is the last
- * measurement of the file system minus all reservations since then. So concurrent writers cannot
- * all count on the same free space.
+ * Accounts for a disk's free space, to reject a shard before its first byte. Free space is the last
+ * measurement minus all reservations since, so concurrent writers cannot overcommit it.
  */
 export class DiskSpace {
   readonly #disk: Disk;
@@ -56,15 +55,15 @@ export class DiskSpace {
     return capacityBytes ?? Math.floor(this.#measured.capacityBytes / sharers);
   }
 
-  /** The share of the capacity that takes no new shards. */
+  /** The fraction of the capacity that is unavailable to new shards: used or reserved. */
   get fill(): number {
     const { capacityBytes, lowSpaceBytes } = this.#options;
-    const wholeBytes = capacityBytes ?? this.#measured.capacityBytes;
-    return 1 - (this.#freeBytes() - lowSpaceBytes) / Math.max(1, wholeBytes);
+    const totalBytes = capacityBytes ?? this.#measured.capacityBytes;
+    return 1 - (this.#freeBytes() - lowSpaceBytes) / Math.max(1, totalBytes);
   }
 
   /**
-   * What compaction may write. It frees space, so it may use most of the reserve, and exceed
+   * Bytes that compaction may write. It frees space, so it may use most of the reserve, and exceed
    * `capacityBytes`. The rest of the reserve is for deletes and the index.
    */
   get spareBytes(): number {
@@ -86,7 +85,7 @@ export class DiskSpace {
     if (this.#isStale()) await this.measure();
   }
 
-  get hasRoomForIndex(): boolean {
+  get hasSpaceForIndex(): boolean {
     return this.#freeInFileSystem() > this.#options.lowSpaceBytes * KEPT_SHARE.forIndex;
   }
 
@@ -126,9 +125,7 @@ export class DiskSpace {
     this.#reservedSinceMeasure += sizeBytes;
   }
 
-  /**
-   * Call this when the file system reports ENOSPC, even if the last measurement showed free space.
-   */
+  /** Marks the disk as full after ENOSPC, whatever the last measurement showed. */
   markFull(): void {
     this.#measured = { ...this.#measured, freeBytes: 0 };
     this.#health.setLowOnSpace(true);
@@ -153,7 +150,7 @@ export class DiskSpace {
     return Math.min(free, this.#options.capacityBytes - usedBytes - this.#reservedBytes);
   }
 
-  /** The margin prevents a change of the disk's state with every shard that is added or deleted. */
+  /** Updates the low-space state with hysteresis, so that it does not flap with every shard. */
   #update(): void {
     const { lowSpaceBytes } = this.#options;
     const marginBytes = lowSpaceBytes / 4;

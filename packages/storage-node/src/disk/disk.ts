@@ -38,7 +38,7 @@ export class Disk {
     return this.files.readdir(join(this.root, directory));
   }
 
-  /** Does nothing if the directory exists. */
+  /** Creates a directory and its parents, unless it exists. */
   async makeDirectory(path: string): Promise<void> {
     await this.files.mkdir(join(this.root, path), { recursive: true, mode: 0o750 });
   }
@@ -78,7 +78,11 @@ export async function readAt(
 }
 
 /** Reads a whole small file, at most `sizeBytesMax` bytes. */
-export async function readWhole(disk: Disk, path: string, sizeBytesMax: number): Promise<Buffer> {
+export async function readSmallFile(
+  disk: Disk,
+  path: string,
+  sizeBytesMax: number,
+): Promise<Buffer> {
   const file = await disk.open(path, 'read');
   try {
     return await readAt(file, 0, Math.min(await file.size(), sizeBytesMax));

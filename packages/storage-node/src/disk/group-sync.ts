@@ -17,8 +17,7 @@ export class GroupSync {
   }
 
   async #startNext(): Promise<void> {
-    // The running sync may have started before the caller's write, so its result does not count
-    // here.
+    // The running sync may predate the caller's write, so ignore its result.
     await this.#running?.catch(() => undefined);
     await Promise.resolve();
     this.#next = null;

@@ -6,7 +6,7 @@ import {
   isSystemError,
   nullIfMissing,
   StoreError,
-  withPatience,
+  withPauseAwareTimeout,
 } from '@azimuth/common';
 import type { Clock, FileSystem } from '@azimuth/common';
 
@@ -20,26 +20,26 @@ const READ_WAIT_MS = 5_000;
 /** The disks that are not empty, by their paths as they were given. */
 export interface DiskSurvey {
   readonly found: ReadonlyMap<string, DiskIdentity>;
-  /** Those that fail or hang, with the error. Nobody knows what they hold. */
+  /** The error of each path that failed or hung. Its content is unknown. */
   readonly unread: ReadonlyMap<string, unknown>;
   /** For each path, also an empty one: how many of the paths are on its file system. */
   readonly sharers: ReadonlyMap<string, number>;
 }
 
-interface Place {
+interface DiskLocation {
   readonly path: string;
-  /** Without symbolic links, and with a separator at its end. */
+  /** The path with symbolic links resolved and a trailing separator. */
   readonly realPath: string;
-  /** Exposes a bind mount. Null while the directory does not exist. */
+  /** `device:inode` of the directory, to detect bind mounts. Null while it does not exist. */
   readonly inode: string | null;
-  /** Its file system, or the one in which it will be created. */
+  /** Device id of the file system that contains, or will contain, the directory. */
   readonly device: bigint;
 }
 
 /**
- * Reads the identities of disks side by side, and checks that each path is a disk of its own.
- * Writes nothing. Two stores in one directory would overwrite each other's segments, and a copy
- * would hide the newer shards of its original.
+ * Reads disk identities concurrently, and checks that each path is a distinct disk. Writes nothing.
+ * Two stores in one directory would overwrite each other's segments, and a cloned disk would hide
+ * the newer shards of its original.
  *
  * @throws StoreError INVALID_ARGUMENT with both paths; STATE_CORRUPT for a directory of other files
  */
@@ -50,22 +50,24 @@ export async function surveyDisks(
   const unread = new Map<string, unknown>();
   const read = async <T>(path: string, work: Promise<T>): Promise<T[]> => {
     try {
-      return [await withPatience(work, READ_WAIT_MS, clock)];
+      return [await withPauseAwareTimeout(work, READ_WAIT_MS, clock)];
     } catch (error) {
       if (isWrongDisk(error)) throw new StoreError(error.code, { ...error.detail, path }, error);
       unread.set(path, error);
       return [];
     }
   };
-  const places = (await Promise.all(paths.map((path) => read(path, placeOf(files, path))))).flat();
-  requireDistinct(places);
+  const locations = (
+    await Promise.all(paths.map((path) => read(path, locationOf(files, path))))
+  ).flat();
+  requireDistinct(locations);
   const identities = await Promise.all(
-    places.map(({ path }) =>
+    locations.map(({ path }) =>
       read(path, readDiskIdentity(new Disk(files, path)).catch(nullIfMissing)),
     ),
   );
   const found = new Map<string, DiskIdentity>();
-  for (const [at, { path }] of places.entries()) {
+  for (const [at, { path }] of locations.entries()) {
     const identity = identities[at]?.[0];
     if (identity == null) continue;
     const [twin] = [...found].find(([, { diskId }]) => diskId === identity.diskId) ?? [];
@@ -75,15 +77,15 @@ export async function surveyDisks(
     }
     found.set(path, identity);
   }
-  const counts = countEach(places.map(({ device }) => device));
-  const sharers = new Map(places.map(({ path, device }) => [path, counts.get(device) ?? 1]));
+  const counts = countEach(locations.map(({ device }) => device));
+  const sharers = new Map(locations.map(({ path, device }) => [path, counts.get(device) ?? 1]));
   return { found, unread, sharers };
 }
 
-function requireDistinct(places: readonly Place[]): void {
+function requireDistinct(locations: readonly DiskLocation[]): void {
   const hint = 'give each disk a directory of its own, and name it once';
-  for (const a of places) {
-    for (const b of places.filter((other) => other !== a)) {
+  for (const a of locations) {
+    for (const b of locations.filter((other) => other !== a)) {
       if (a.realPath === b.realPath || (a.inode !== null && a.inode === b.inode)) {
         throw invalidArgument(`the disks ${a.path} and ${b.path} are the same directory`, hint);
       }
@@ -94,7 +96,7 @@ function requireDistinct(places: readonly Place[]): void {
   }
 }
 
-async function placeOf(files: FileSystem, path: string): Promise<Place> {
+async function locationOf(files: FileSystem, path: string): Promise<DiskLocation> {
   const realPath = join(await realPathOf(files, resolve(path)), sep);
   const found = await files.stat(realPath).catch(() => null);
   const inode = found && `${found.device}:${found.inode}`;
@@ -111,7 +113,7 @@ async function deviceOf(files: FileSystem, path: string): Promise<bigint> {
   return found?.device ?? deviceOf(files, dirname(path));
 }
 
-/** Also takes a directory that the node has yet to create, and a link to one. */
+/** Like `realpath`, but also resolves a directory that does not exist yet, or a link to one. */
 async function realPathOf(files: FileSystem, path: string, linksLeft = LINKS_MAX): Promise<string> {
   try {
     return await files.realpath(path);

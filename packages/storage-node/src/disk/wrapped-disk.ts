@@ -7,7 +7,7 @@ import type { DiskQueue } from './disk-queue';
 
 const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
 
-/** `access` is null for an operation that works on a full disk too, and moves no data. */
+/** Intercepts a disk operation. `access` is null if it moves no data and works on a full disk. */
 type Around = <T>(access: DiskAccess | null, work: () => Promise<T>) => Promise<T>;
 
 /** A disk whose operations go through `queue`. */
@@ -18,7 +18,7 @@ export function limitedDisk(disk: Disk, queue: DiskQueue): Disk {
   );
 }
 
-/** A disk that is slow, full or failing when fault injection asks for it, as a real one is. */
+/** Wraps a disk so that fault injection can make it slow, full or failing. */
 export function faultyDisk(disk: Disk, options: DiskFaultOptions): Disk {
   const faulty = wrapFiles(disk.files, async (access, work) => {
     const code = access && (await injectDiskFault(access, options));

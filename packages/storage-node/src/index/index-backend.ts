@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 import { isCorruptionError, KvDirectory } from '@azimuth/kv';
 import type { KvContext } from '@azimuth/kv';
 
-/** The largest takes about 300,000 shards. A start after a crash replays it. */
+/** LevelDB memtable bounds. The largest holds about 300,000 shards; crash recovery replays it. */
 const WRITE_BUFFER = { minBytes: 4 * 1024 * 1024, maxBytes: 64 * 1024 * 1024 };
 const CACHE_BYTES = 32 * 1024 * 1024;
 

@@ -5,7 +5,7 @@ import type { RecordEntry, SegmentKind } from '../segment/segment-format';
 import type { SegmentName } from '../segment/segment-table';
 import type { ShardId } from '../segment/shard-id';
 
-/** The place of a live shard on the disk. */
+/** The segment and offset of a live shard's record on the disk. */
 export interface ShardLocation extends RecordEntry {
   readonly segment: number;
   readonly segmentKind: SegmentKind;
@@ -20,14 +20,14 @@ export function segmentOf({ segment, segmentKind }: ShardLocation): SegmentName 
 }
 
 /**
- * Key formats (lengths in bytes):
+ * Shard index key formats (lengths in bytes):
  * - `b` blobId(16) shardIndex(1) → location
- * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list the shards of a group oldest first.
- *   For this, the first byte of the blob id is moved to its end.
+ * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list a placement group oldest first. For
+ *   this, the first byte of the blob id is moved to its end.
  * - `t` blobId(16) shardIndex(1) → sequence of the tombstone
- * - `f` blobId(16) shardIndex(1) → finding
- * - `r` segment(8) blobId(16) shardIndex(1) → location of a dead record whose own segment must go
- * - `m` name → metadata of the index
+ * - `f` blobId(16) shardIndex(1) → corruption finding
+ * - `r` segment(8) blobId(16) shardIndex(1) → location of a single-shard segment to unlink
+ * - `m` name → index metadata
  */
 export const KEY_SPACES = {
   shard: 0x62,
@@ -89,9 +89,7 @@ export function metaKey(name: string): Buffer {
   return Buffer.concat([Buffer.from([KEY_SPACES.meta]), Buffer.from(name)]);
 }
 
-/**
- * The checksum also covers the key, because a damaged LevelDB may return the value of another key.
- */
+/** Encodes an index entry. Its CRC covers the key too, as a corrupt LevelDB may mix up values. */
 export function encodeLocation(location: ShardLocation): Buffer {
   const { attributes } = location;
   const bytes = zeroed(VALUE_BYTES);
@@ -111,7 +109,7 @@ export function encodeLocation(location: ShardLocation): Buffer {
   return bytes;
 }
 
-/** Returns null if the value is damaged or belongs to another id. */
+/** Decodes an index entry. Returns null if it is corrupt or belongs to another shard. */
 export function decodeLocation(id: ShardId, bytes: Buffer): ShardLocation | null {
   if (bytes.byteLength !== VALUE_BYTES || bytes.readUInt8(46) !== VALUE_VERSION) return null;
   if (bytes.readUInt32BE(VALUE_BYTES - 4) !== valueChecksum(bytes, id)) return null;
@@ -133,10 +131,7 @@ export function decodeLocation(id: ShardId, bytes: Buffer): ShardLocation | null
   };
 }
 
-/**
- * The checksum also covers the key, as in `encodeLocation`. A wrong tombstone would make a live
- * record look dead.
- */
+/** Encodes a tombstone. Its CRC covers the key, as a misplaced one would kill a live record. */
 export function encodeTombstone(id: ShardId, sequence: number): Buffer {
   const bytes = zeroed(TOMBSTONE_BYTES);
   bytes.writeUIntBE(sequence, 0, 6);
@@ -145,7 +140,7 @@ export function encodeTombstone(id: ShardId, sequence: number): Buffer {
   return bytes;
 }
 
-/** Returns null if the value is damaged or belongs to another id. */
+/** Decodes a tombstone's sequence. Returns null if it is corrupt or belongs to another shard. */
 export function decodeTombstone(id: ShardId, bytes: Buffer): number | null {
   if (bytes.byteLength !== TOMBSTONE_BYTES) return null;
   const sequence = bytes.readUIntBE(0, 6);
@@ -157,7 +152,7 @@ function valueChecksum(bytes: Buffer, id: ShardId): number {
   return crc32c(bytes.subarray(0, VALUE_BYTES - 4), crc32c(key));
 }
 
-/** V8 keeps a small `Buffer.alloc` on its heap, and must move it for the first native call. */
+/** A zeroed off-heap buffer. V8 must move a small `Buffer.alloc` for its first native call. */
 function zeroed(sizeBytes: number): Buffer {
   return Buffer.allocUnsafe(sizeBytes).fill(0);
 }

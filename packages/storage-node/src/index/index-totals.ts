@@ -4,7 +4,7 @@ import type { ShardLocation } from './index-record';
 
 type Pairs = readonly (readonly [number, number])[];
 
-/** The totals as a checkpoint stores them. */
+/** `IndexTotals` in the form that a checkpoint stores. */
 export interface StoredTotals {
   readonly shardCounts: Pairs;
   readonly groupBytes: Pairs;
@@ -12,15 +12,15 @@ export interface StoredTotals {
   readonly ownBytes: number;
 }
 
-/** Sums over the entries of an index. They guide compaction and reports, and permit no removal. */
+/** Shard and byte counts of an index. They guide compaction and reports, but justify no removal. */
 export class IndexTotals {
-  /** By placement group. */
+  /** The number of shards in each placement group, by `pgId`. */
   readonly shardCounts = new Map<number, number>();
   readonly groupBytes = new Map<number, number>();
-  /** By shared segment, and by run of own segments. */
+  /** Live record bytes per shared segment, and per directory (run) of single-shard segments. */
   readonly liveBytes = new Map<number, number>();
   shardCount = 0;
-  /** The size of all own segments. */
+  /** The total size of all single-shard segments. */
   ownBytes = 0;
 
   get stored(): StoredTotals {

@@ -23,8 +23,7 @@ export class IndexMerge {
     for (const entry of entries) {
       const name = shardName(entry.id);
       const [, other = entry] = this.#newest.get(name) ?? [];
-      // Records with equal sequences are copies from an interrupted compaction. Either copy is
-      // valid.
+      // Equal sequences are duplicates from an interrupted compaction. Either copy is valid.
       if (other.sequence <= entry.sequence) this.#newest.set(name, [segment, entry]);
       if (this.#newest.size >= BATCH_LENGTH_MAX) await this.finish();
     }
@@ -57,8 +56,9 @@ function isKnown(segment: SegmentName, entry: RecordEntry, known: KnownShard): b
   const { kind, sequence, offsetBytes } = entry;
   const { location: present, tombstone } = known;
   if (present !== null && present.sequence >= sequence) {
-    const isSamePlace = present.segment === segment.number && present.offsetBytes === offsetBytes;
-    return present.sequence > sequence || isSamePlace;
+    const isSameLocation =
+      present.segment === segment.number && present.offsetBytes === offsetBytes;
+    return present.sequence > sequence || isSameLocation;
   }
   return (tombstone ?? -1) >= sequence && (present === null || kind === 'shard');
 }

@@ -4,18 +4,18 @@ import { blobIdBefore } from '@azimuth/records';
 
 import { createdMsOfGroupKey, groupKey } from './index-record';
 
-/** The shards of one slot whose blobs were created in [fromMs, untilMs). */
+/** Selects the shards of one shard slot whose blobs were created in [fromMs, untilMs). */
 export interface DigestQuery {
   readonly pgId: number;
   readonly shardIndex: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The digest ends with the millisecond in which it has seen this many keys. */
+  /** Soft limit on the keys read. The digest then ends at the next millisecond boundary. */
   readonly limit: number;
 }
 
 export interface ShardDigest {
-  /** Equal on two disks exactly when their slots have shards of the same blobs. */
+  /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
   /** The digest covers the blobs before this time. */
   readonly untilMs: number;
@@ -26,7 +26,7 @@ export function digestRange({ pgId, fromMs, untilMs }: DigestQuery): Record<'gte
   return { gte: keyAt(fromMs), lt: keyAt(untilMs) };
 }
 
-/** Hashes the group keys that `read` returns. An empty batch is their end. */
+/** Hashes the placement group keys that `read` returns, until it returns an empty batch. */
 export async function digestKeys(
   query: DigestQuery,
   read: () => Promise<readonly Buffer[]>,

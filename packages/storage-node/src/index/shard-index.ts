@@ -29,14 +29,11 @@ import type { DigestQuery, ShardDigest } from './shard-digest';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
-  /** `location` must be the present entry. If it has an own segment, this includes `remove`. */
+  /** Deletes the current entry, `location`. For a single-shard segment, this implies `remove`. */
   | { readonly kind: 'delete'; readonly location: ShardLocation }
-  /** The own segment of a dead record must be removed; and then, its removal is durable. */
+  /** `remove` queues a dead single-shard segment for unlinking; `removed` confirms it durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
-  /**
-   * For a damaged entry. Its group key stays in the index, which is harmless: it points to no
-   * entry.
-   */
+  /** Deletes a corrupt entry by id. Its placement group key is left dangling, which is harmless. */
   | { readonly kind: 'deleteEntry'; readonly id: ShardId }
   /** The shard was deleted with this sequence, so its older records are dead. */
   | { readonly kind: 'putTombstone'; readonly id: ShardId; readonly sequence: number }
@@ -60,34 +57,33 @@ type MetaName = 'state' | 'checkpoint';
 
 const NOTHING = Buffer.alloc(0);
 const PAGE_KEYS = 1000;
-/** Each costs a lookup, and a listing may want only a few. */
+/** Page size when listing a placement group. Small, because each key costs a lookup. */
 const GROUP_PAGE_KEYS = 128;
-/** About half a megabyte. */
+/** Entries in the shard lookup cache: about half a megabyte. */
 const RECENT_MAX = 1_024;
 
 /**
- * The map from shards to their places on the disk, in LevelDB. The segments are the source of truth
- * and the index can be rebuilt from them. So writes are not synced, and a value with a wrong
- * checksum counts as damage. If LevelDB itself reports damage, methods throw StoreError
- * STATE_CORRUPT; the index must then be rebuilt.
+ * Maps shards to their disk locations, in LevelDB. The segments are the source of truth and the
+ * index can be rebuilt from them. So writes are not synced, and a value with a wrong checksum
+ * counts as corrupt. If LevelDB itself reports corruption, methods throw StoreError STATE_CORRUPT;
+ * the index must then be rebuilt.
  *
- * X1 For every shard with a record on the disk, the index holds the place of the newest record, or
- *    a tombstone. If the index knows nothing about a record, the index lost it; the record is not
- *    dead.
- * X2 No read waits for the disk on the thread of the process, which may also run the Raft log.
+ * X1 For every shard with a record on the disk, the index holds the newest record's location, or a
+ *    tombstone. A record that the index does not know is not dead: the index lost it.
+ * X2 No read blocks the event loop, which may also run the Raft log.
  */
 export class ShardIndex {
-  /** They follow each change when readers see it. */
+  /** Shard and byte counts, updated as each change becomes visible to readers. */
   totals = new IndexTotals();
   readonly #backend: IndexBackend;
   readonly #queue: DiskQueue;
-  /** The last lookups of `findToRead` by shard name. A change removes its shard. */
+  /** Cache of `findToRead` lookups by shard name. A change to a shard invalidates its entry. */
   readonly #recent = new Map<string, ReturnType<ShardIndex['find']>>();
   #database: KvDatabase;
   #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
   #nextBatch: Promise<void> | null = null;
-  /** See `IndexBackend.sync`. */
+  /** True after a failed write or sync. The next sync then flushes the memtable. */
   #hasFailed = false;
 
   private constructor(backend: IndexBackend, database: KvDatabase, queue: DiskQueue) {
@@ -105,7 +101,7 @@ export class ShardIndex {
     try {
       const database = await backend.open().catch(async (error: unknown) => {
         if (isLockedError(error) || isResourceExhaustion(error)) throw error;
-        // The index is intact, and a new one would need more room.
+        // Do not destroy the index: it is intact, and a new one would need even more space.
         if (isOutOfSpace(error)) throw new StoreError('DISK_FULL', { store: 'shard index' }, error);
         await backend.destroy();
         return backend.open();
@@ -117,7 +113,7 @@ export class ShardIndex {
     }
   }
 
-  /** Empties the index. Creates a new database, because any part of the old one may be damaged. */
+  /** Empties the index. Creates a new database, because any part of the old one may be corrupt. */
   async reset(): Promise<void> {
     await this.#database.close();
     await this.#backend.destroy();
@@ -126,7 +122,7 @@ export class ShardIndex {
     this.#database = await this.#backend.open();
   }
 
-  /** @throws StoreError SHARD_CORRUPT when the entry, or its index block, is damaged. */
+  /** Looks up a shard. @throws StoreError SHARD_CORRUPT if its entry or index block is corrupt */
   async get(id: ShardId): Promise<ShardLocation | null> {
     try {
       return entryOf(id, await this.#get(shardKey(KEY_SPACES.shard, id)));
@@ -147,19 +143,19 @@ export class ShardIndex {
     }));
   }
 
-  /** Like `get`, but damage is a result. */
-  async find(id: ShardId): Promise<ShardLocation | null | 'damaged'> {
+  /** Looks up a shard like `get`, but returns `corrupt` instead of throwing. */
+  async find(id: ShardId): Promise<ShardLocation | null | 'corrupt'> {
     try {
       return await this.get(id);
     } catch (error) {
       if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
-      return 'damaged';
+      return 'corrupt';
     }
   }
 
   /**
-   * Like `find`, but it remembers the last entries. A large shard is read in many pieces, and each
-   * lookup changes threads twice (X2). A check of the index must use `find`.
+   * Like `find`, but cached: a large shard is read in many pieces, and each lookup costs two thread
+   * switches (X2). An integrity check must use `find`.
    */
   findToRead(id: ShardId): ReturnType<ShardIndex['find']> {
     const name = shardName(id);
@@ -169,7 +165,7 @@ export class ShardIndex {
     if (this.#recent.size === RECENT_MAX) this.#recent.clear();
     this.#recent.set(name, lookup);
     const forget = (): boolean => this.#recent.delete(name);
-    lookup.then((found) => (found === null || found === 'damaged') && forget(), forget);
+    lookup.then((found) => (found === null || found === 'corrupt') && forget(), forget);
     return lookup;
   }
 
@@ -184,9 +180,7 @@ export class ShardIndex {
     await this.#nextBatch;
   }
 
-  /**
-   * Only one batch runs at a time, because each concurrent batch would block a thread of the pool.
-   */
+  /** Writes the pending changes after the previous batch. Concurrent ones would block threads. */
   async #startBatch(): Promise<void> {
     await this.#lastBatch;
     const changes = this.#pending;
@@ -207,10 +201,10 @@ export class ShardIndex {
     }
   }
 
-  /** Yields the dead records whose own segments may still exist. */
+  /** Yields the dead records whose single-shard segments may still exist. */
   async *removals(): AsyncGenerator<ShardLocation> {
     for await (const [key, value] of this.#range(spaceRange(KEY_SPACES.removal))) {
-      yield decodeLocation(shardIdOfKey(key), value) ?? throwDamaged();
+      yield decodeLocation(shardIdOfKey(key), value) ?? throwCorrupt();
     }
   }
 
@@ -221,14 +215,11 @@ export class ShardIndex {
     }
   }
 
-  /**
-   * Yields the shards of a group, oldest blob first. Starts after all shards of
-   * `afterBlobId`.
-   */
+  /** Yields a placement group's shards, oldest blob first, starting after `afterBlobId`. */
   async *groupEntries(
     pgId: number,
     afterBlobId: string | null,
-  ): AsyncGenerator<{ id: ShardId; location: ShardLocation | null | 'damaged' }> {
+  ): AsyncGenerator<{ id: ShardId; location: ShardLocation | null | 'corrupt' }> {
     const lte = groupKey(pgId, { blobId: 'f'.repeat(32), shardIndex: 255 });
     const range =
       afterBlobId === null
@@ -242,7 +233,7 @@ export class ShardIndex {
         const value = values[at];
         yield {
           id,
-          location: value === undefined ? null : (decodeLocation(id, value) ?? 'damaged'),
+          location: value === undefined ? null : (decodeLocation(id, value) ?? 'corrupt'),
         };
       }
     }
@@ -301,7 +292,7 @@ export class ShardIndex {
     const value = await this.#get(metaKey(name));
     if (value === undefined) return null;
     const body = value.subarray(4);
-    if (value.byteLength < 4 || value.readUInt32BE(0) !== crc32c(body)) throwDamaged();
+    if (value.byteLength < 4 || value.readUInt32BE(0) !== crc32c(body)) throwCorrupt();
     return JSON.parse(body.toString('utf8'));
   }
 
@@ -313,7 +304,7 @@ export class ShardIndex {
     );
   }
 
-  /** Resolves when all earlier changes survive a power cut. `isLast` also spares the next start a replay. */
+  /** Makes all earlier changes durable. `isLast` also flushes, so that startup replays no log. */
   async sync(isLast = false): Promise<void> {
     const isFlushed = this.#hasFailed || isLast;
     this.#hasFailed = false;
@@ -333,7 +324,7 @@ export class ShardIndex {
     await this.#database.close();
   }
 
-  /** It ends with the index, or after its last page. */
+  /** Opens a snapshot scan of the index. It closes after its last page, or with the index. */
   scan(): IndexScan {
     const iterator = this.#database.iterator({});
     return {
@@ -375,27 +366,27 @@ function spaceRange(space: number): Record<'gte' | 'lt', Buffer> {
 }
 
 function entryOf(id: ShardId, value: Buffer | undefined): ShardLocation | null {
-  return value === undefined ? null : (decodeLocation(id, value) ?? throwDamagedEntry(id));
+  return value === undefined ? null : (decodeLocation(id, value) ?? throwCorruptEntry(id));
 }
 
 function tombstoneOf(id: ShardId, value: Buffer | undefined): number | null {
-  return value === undefined ? null : (decodeTombstone(id, value) ?? throwDamagedEntry(id));
+  return value === undefined ? null : (decodeTombstone(id, value) ?? throwCorruptEntry(id));
 }
 
-/** Verifies a pair, and returns its entry if it is one. */
+/** Verifies a key-value pair's checksum, and returns its location if it is a shard entry. */
 function checkedEntry([key, value]: [Buffer, Buffer]): ShardLocation[] {
   const isEntry = key[0] === KEY_SPACES.shard;
   if (!isEntry && key[0] !== KEY_SPACES.tombstone) return [];
-  const id = key.byteLength === 18 ? shardIdOfKey(key) : throwDamaged();
-  if (isEntry) return [decodeLocation(id, value) ?? throwDamaged()];
-  return decodeTombstone(id, value) === null ? throwDamaged() : [];
+  const id = key.byteLength === 18 ? shardIdOfKey(key) : throwCorrupt();
+  if (isEntry) return [decodeLocation(id, value) ?? throwCorrupt()];
+  return decodeTombstone(id, value) === null ? throwCorrupt() : [];
 }
 
-function throwDamagedEntry(id: ShardId): never {
+function throwCorruptEntry(id: ShardId): never {
   throw new StoreError('SHARD_CORRUPT', { ...id, problem: 'index entry' });
 }
 
-function throwDamaged(): never {
+function throwCorrupt(): never {
   throw new StoreError('STATE_CORRUPT', { store: 'shard index' });
 }
 

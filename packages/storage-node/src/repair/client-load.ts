@@ -10,15 +10,12 @@ export interface LoadReading {
 
 /** The share of its rate that repair always keeps, so that it finishes under any load. */
 export const FLOOR_SHARE = 0.1;
-/** Repair slows down above these two limits. */
+/** The client load up to which repair runs at its full rate. */
 const IDLE: LoadReading = { inFlight: 8, readLatencyMs: 20 };
-/** Repair runs at `FLOOR_SHARE` from these two limits on. */
+/** The client load from which repair is throttled to `FLOOR_SHARE`. */
 const BUSY: LoadReading = { inFlight: 64, readLatencyMs: 200 };
 
-/**
- * The share of its rate that repair may use: 1 when clients are idle, `FLOOR_SHARE` when they are
- * busy. Pure.
- */
+/** The fraction of its rate that repair may use: 1 when idle, down to `FLOOR_SHARE`. Pure. */
 export function repairShare(load: LoadReading): number {
   const busy = (of: keyof LoadReading): number => (load[of] - IDLE[of]) / (BUSY[of] - IDLE[of]);
   return 1 - (1 - FLOOR_SHARE) * Math.min(1, Math.max(0, busy('inFlight'), busy('readLatencyMs')));

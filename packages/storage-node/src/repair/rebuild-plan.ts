@@ -1,7 +1,7 @@
 import type { ShardSumTerm, SumNode } from '@azimuth/cluster-client';
 import { groupBy } from '@azimuth/common';
 
-/** A source shard of a rebuild: its place, and its coefficient in the sum. */
+/** A source shard of a rebuild: its location, and its coefficient in the linear combination. */
 export interface RebuildTerm extends ShardSumTerm {
   readonly zone: string;
 }
@@ -20,18 +20,18 @@ export type RebuildStream =
     };
 
 /**
- * Plans one stream from each foreign zone, even if several of its shards are needed, because
- * traffic between zones costs money and traffic inside a zone does not. Leaves out terms with
- * coefficient 0. `turn` selects the helper, which spreads many rebuilds over the nodes. Pure.
+ * Plans one stream per remote zone, even if several of its shards are needed, because only
+ * cross-zone traffic costs money. Omits terms with coefficient 0. `rotation` selects the helper
+ * node, which spreads many rebuilds over the nodes. Pure.
  */
 export function planStreams(
   ownZone: string,
   terms: readonly RebuildTerm[],
-  turn: number,
+  rotation: number,
 ): readonly RebuildStream[] {
   const needed = terms.filter(({ coefficient }) => coefficient !== 0);
   return [...groupBy(needed, ({ zone }) => zone)].flatMap(([zone, ofZone]): RebuildStream[] => {
-    const helper = ofZone[turn % ofZone.length]?.node ?? null;
+    const helper = ofZone[rotation % ofZone.length]?.node ?? null;
     if (zone === ownZone || ofZone.length === 1 || helper === null) return directly(ofZone);
     return [{ kind: 'sum', zone, helper, terms: ofZone }];
   });

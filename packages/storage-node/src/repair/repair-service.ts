@@ -21,10 +21,7 @@ export interface RepairServiceOptions
   readonly siblings?: Siblings;
 }
 
-/**
- * The repair work of a storage node: it computes sums for other nodes and rebuilds shards on its
- * own disks.
- */
+/** A storage node's repair work: partial sums for other nodes, and rebuilds onto its own disks. */
 export class RepairService {
   readonly limiter: RateLimiter;
   readonly clientLoad: ClientLoad;

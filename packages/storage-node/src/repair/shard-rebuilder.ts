@@ -60,10 +60,7 @@ interface Rebuild {
   readonly request: RebuildRequest;
   readonly terms: readonly RebuildTerm[];
   readonly windowBytes: number;
-  /**
-   * Start of this rebuild's memory in the arena: one window for the result, then one for each
-   * stream.
-   */
+  /** Arena offset of this rebuild's memory: one window for the result, then one per stream. */
   readonly base: number;
   readonly signal: AbortSignal;
   streams: readonly RebuildStream[];
@@ -93,7 +90,7 @@ export class ShardRebuilder {
   }
 
   /**
-   * Resolves with the failed sources. If the list is empty, the shard is durable.
+   * Rebuilds and stores a shard. Returns the failed sources; if there are none, it is durable.
    *
    * @throws StoreError INVALID_ARGUMENT, OVERLOADED, CANCELLED, CHECKSUM_MISMATCH (a sum was
    *   wrong), and errors of the store: DISK_FULL, DISK_FENCED.
@@ -112,8 +109,8 @@ export class ShardRebuilder {
       if (base === null)
         throw new StoreError('OVERLOADED', { reason: 'no memory is left for rebuilds' });
       try {
-        const turn = Number.parseInt(request.id.blobId.slice(-4), 16);
-        const streams = planStreams(reader.zone, terms, turn);
+        const rotation = Number.parseInt(request.id.blobId.slice(-4), 16);
+        const streams = planStreams(reader.zone, terms, rotation);
         await this.#store(store, { request, terms, windowBytes, base, signal, streams });
         return [];
       } finally {
@@ -226,9 +223,7 @@ export class ShardRebuilder {
     }
   }
 
-  /**
-   * Retries while the node is overloaded: a node that gives priority to its clients has not failed.
-   */
+  /** Retries `read` on OVERLOADED: a node that prioritises its clients has not failed. */
   async #retryOverloaded(signal: AbortSignal, read: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       try {
@@ -277,9 +272,7 @@ export class ShardRebuilder {
   }
 }
 
-/**
- * @throws StoreError INVALID_ARGUMENT unless there are k distinct sources other than the target.
- */
+/** Computes each source's coefficient. Throws unless k distinct other shards are given. */
 function termsOf({ id, attributes, sources }: RebuildRequest): readonly RebuildTerm[] {
   const { profile } = attributes;
   const indexes = sources.map(({ shardIndex }) => shardIndex);
@@ -298,10 +291,10 @@ function termsOf({ id, attributes, sources }: RebuildRequest): readonly RebuildT
 /** Writes all `bytes` into the upload. */
 async function give(upload: ShardUpload, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.byteLength;) {
-    const room = upload.room();
-    assert(room.byteLength > 0, 'an upload without room before its end');
-    const piece = bytes.subarray(at, at + room.byteLength);
-    room.set(piece);
+    const writeBuffer = upload.writeBuffer();
+    assert(writeBuffer.byteLength > 0, 'an upload without a buffer before its end');
+    const piece = bytes.subarray(at, at + writeBuffer.byteLength);
+    writeBuffer.set(piece);
     at += piece.byteLength;
     await upload.fill(piece.byteLength);
   }

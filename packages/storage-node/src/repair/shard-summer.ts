@@ -8,7 +8,7 @@ import type { ReadContext, TermReader } from './term-reader';
 
 const TERMS_AT_A_TIME = 8;
 
-/** A sum of shards. It lies in the codec's memory until `release`. */
+/** A linear combination of shard ranges, held in the codec's memory until `release`. */
 export interface ShardSum {
   readonly bytes: Uint8Array;
   /** Page checksums of the sum. */
@@ -43,10 +43,7 @@ export async function sumShards(
   return { ...sum, table: checksums.table() };
 }
 
-/**
- * Reads each term into the arena, and adds them up with their coefficients. Returns null when the
- * arena has no room.
- */
+/** Reads the terms and computes their linear combination. Returns null if the arena is full. */
 export async function combineTerms<Term extends ShardSumTerm>(
   codec: Codec,
   terms: readonly Term[],

@@ -2,19 +2,19 @@ import type { IndexChange, ShardIndex } from '../index/shard-index';
 import type { ShardId } from '../segment/shard-id';
 import { shardName } from '../segment/shard-id';
 
-/** A shard that should be intact on this disk but is damaged or missing. The curator repairs it. */
+/** A shard that should be intact on this disk but is corrupt or missing. The curator repairs it. */
 export interface Finding {
   readonly id: ShardId;
   readonly pgId: number;
   readonly problem: string;
 }
 
-/** Further findings are not kept. A disk with so many findings is replaced, not repaired. */
+/** Most corrupt-shard findings stored per disk. A disk with more is replaced, not repaired. */
 export const FINDINGS_MAX = 10_000;
 
 /**
- * Damage found by the scrubber, by readers and by recovery. A finding stays until its shard is
- * rewritten or deleted. Findings are also stored in the index, because after a restart only a whole
+ * The corrupt shards found by the scrubber, readers and recovery. A finding stays until its shard
+ * is rewritten or deleted. Findings are persisted in the index, because after a restart only a full
  * scrub would find them again.
  */
 export class Findings {
@@ -45,12 +45,12 @@ export class Findings {
     return this.#byName.get(shardName(id));
   }
 
-  /** Oldest first. */
+  /** Returns up to `limit` findings, oldest first. */
   list(limit: number): Finding[] {
     return [...this.#byName.values()].slice(0, limit);
   }
 
-  /** Returns false if the finding is already known or the list is full. */
+  /** Records a finding. Returns false if it is already known or the list is full. */
   async add(finding: Finding): Promise<boolean> {
     const name = shardName(finding.id);
     if (this.#byName.has(name) || this.#byName.size >= FINDINGS_MAX) return false;
@@ -71,7 +71,7 @@ function encodeFinding(finding: Finding): Buffer {
   return Buffer.from(JSON.stringify({ pgId: finding.pgId, problem: finding.problem }));
 }
 
-/** An unreadable finding still counts, with an unknown problem. */
+/** Decodes a stored finding. An unreadable one still counts, with the problem `unknown`. */
 function decodeFinding(value: Buffer): { readonly pgId: number; readonly problem: string } {
   try {
     return JSON.parse(value.toString('utf8')) as { pgId: number; problem: string };

@@ -1,7 +1,7 @@
 import { decodeStateRecord, encodeStateRecord, nullIfMissing } from '@azimuth/common';
 import * as z from 'zod';
 
-import { readWhole } from '../disk/disk';
+import { readSmallFile } from '../disk/disk';
 import type { Disk } from '../disk/disk';
 import { replaceFile } from '../disk/replace-file';
 
@@ -24,14 +24,14 @@ const positionSchema = z.object({
 
 export type ScrubPosition = Readonly<z.infer<typeof positionSchema>>;
 
-/** The file lies on the disk itself, so that a replacement disk starts its own scrub. */
+/** The scrub checkpoint file. It is on the scrubbed disk, so a replacement starts afresh. */
 const POSITION_PATH = 'scrub.json';
 const POSITION_BYTES_MAX = 4096;
 const FORMAT_VERSION = 1;
 
-/** Returns null if no position is stored or it is damaged. The scrub then starts again. */
+/** Reads the scrub checkpoint. Returns null if it is missing or corrupt, to start over. */
 export async function loadPosition(disk: Disk): Promise<ScrubPosition | null> {
-  const bytes = await readWhole(disk, POSITION_PATH, POSITION_BYTES_MAX).catch(nullIfMissing);
+  const bytes = await readSmallFile(disk, POSITION_PATH, POSITION_BYTES_MAX).catch(nullIfMissing);
   const fields = bytes && decodeStateRecord(bytes);
   if (fields?.['formatVersion'] !== FORMAT_VERSION) return null;
   return positionSchema.safeParse(fields).data ?? null;

@@ -5,7 +5,7 @@ type ScrubCounts = Record<
   number
 >;
 
-export interface ScrubPace {
+export interface ScrubLimits {
   /** Time for one scrub, which reads everything once. */
   readonly periodMs: number;
   /** Minimum rate. A nearly empty disk therefore finishes its scrub early. */
@@ -19,28 +19,23 @@ export interface ScrubSegment {
   readonly sizeBytes: number;
 }
 
-/**
- * Plans the scrub for slightly less than the period, because timers fire late rather than early.
- */
+/** Fraction of its period in which a scrub aims to finish, since timers tend to fire late. */
 const AIM_FACTOR = 0.95;
 /** A scrub is late when it takes longer than its period times this factor. */
 const LATE_FACTOR = 1.1;
-/**
- * A scrub may catch up at most this much lost time at once. Timers are not precise, and reading
- * takes time too.
- */
+/** Burst allowance: how much lost time a scrub may make up at once, as timers fire late. */
 const BURST_MS = 1_000;
 
 /**
- * The progress of a scrub and its pace. Pure: callers pass the monotonic time. A scrub visits
- * segments by ascending number. New segments below the current position belong to the next scrub.
+ * A scrub's progress and rate limit. Pure: callers pass the monotonic time. A scrub visits segments
+ * by ascending number. New segments below the current position belong to the next scrub.
  *
  * T1 In any t ms the scrub reads at most (t + BURST_MS) · cap, plus one piece.
  * T2 The rate is the remaining bytes divided by the remaining time. So a scrub that was delayed by
  *    a restart or a slow disk catches up, as far as T1 allows.
  */
 export class ScrubRun {
-  readonly #pace: ScrubPace;
+  readonly #limits: ScrubLimits;
   readonly #startedMs: number;
   #bytesPerMs = 0;
   /** The bytes read so far use up the allowed rate until this time. */
@@ -50,8 +45,13 @@ export class ScrubRun {
   readonly #done: ScrubCounts;
 
   /** Continues the scrub at `from`, which began `elapsedMs` ago. Null starts a new scrub. */
-  constructor(pace: ScrubPace, nowMs: number, from: ScrubPosition | null = null, elapsedMs = 0) {
-    this.#pace = pace;
+  constructor(
+    limits: ScrubLimits,
+    nowMs: number,
+    from: ScrubPosition | null = null,
+    elapsedMs = 0,
+  ) {
+    this.#limits = limits;
     this.#startedMs = nowMs - elapsedMs;
     this.#paidUntilMs = nowMs;
     const { lastSegment = 0, passedBytes = 0, scrubbedBytes = 0, skippedSegments = 0 } = from ?? {};
@@ -62,15 +62,12 @@ export class ScrubRun {
     return this.#done.scrubbedBytes;
   }
 
-  /** See {@link ScrubPosition}. */
+  /** The counters to checkpoint: finished segments only. See {@link ScrubPosition}. */
   get passed(): ScrubCounts {
     return { ...this.#done, scrubbedBytes: this.#done.scrubbedBytes - this.#currentBytes };
   }
 
-  /**
-   * Returns the next segment to visit, or null at the end of the scrub. Call `pass` after the
-   * visit.
-   */
+  /** Returns the next segment to scrub, or null at the end. Call `pass` when it is done. */
   next(segments: readonly ScrubSegment[], nowMs: number): number | null {
     const next = segments.find(({ number }) => number > this.#done.lastSegment);
     if (next === undefined) return null;
@@ -103,7 +100,7 @@ export class ScrubRun {
 
   /** The time to wait after the end of this scrub until the next one. */
   restMs(nowMs: number): number {
-    return Math.max(0, this.#startedMs + this.#pace.periodMs - nowMs);
+    return Math.max(0, this.#startedMs + this.#limits.periodMs - nowMs);
   }
 
   elapsedMs(nowMs: number): number {
@@ -133,11 +130,11 @@ export class ScrubRun {
   /** True when the scrub takes longer than its period, or will even at the maximum rate. */
   isLate(segments: readonly ScrubSegment[], nowMs: number): boolean {
     const tookMs = this.elapsedMs(nowMs) + this.remainingMs(segments, nowMs);
-    return tookMs > LATE_FACTOR * this.#pace.periodMs;
+    return tookMs > LATE_FACTOR * this.#limits.periodMs;
   }
 
   #rate(leftBytes: number, nowMs: number): number {
-    const { periodMs, floorBytesPerSecond, capBytesPerSecond } = this.#pace;
+    const { periodMs, floorBytesPerSecond, capBytesPerSecond } = this.#limits;
     const leftMs = Math.max(1, AIM_FACTOR * periodMs - this.elapsedMs(nowMs));
     const bytesPerMs = Math.max(floorBytesPerSecond / 1_000, leftBytes / leftMs);
     return Math.min(bytesPerMs, capBytesPerSecond / 1_000);

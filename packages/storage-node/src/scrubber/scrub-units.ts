@@ -4,7 +4,7 @@ import type { SegmentContext } from '../segment/segment-log';
 import type { Segment, SegmentName } from '../segment/segment-table';
 import type { ScrubSegment } from './scrub-run';
 
-/** What a scrub visits: each shared segment, and each run of own segments as if it were one. */
+/** Lists the units of a scrub: each shared segment, and each directory of single-shard ones. */
 export function scrubUnits(
   segments: readonly Segment[],
   liveBytes: ReadonlyMap<number, number>,
@@ -16,7 +16,7 @@ export function scrubUnits(
   });
 }
 
-/** Visits the complete files of one such unit. Removes the directory of a run that has none. */
+/** Visits the completely written files of one scrub unit. Removes an empty run directory. */
 export async function visitFiles(
   { table, runs }: SegmentContext,
   number: number,
@@ -30,7 +30,7 @@ export async function visitFiles(
   const errors: unknown[] = [];
   for (const file of files) {
     if (!table.isSettled(file.number)) continue;
-    // One file that cannot be read must not hide the rest of its run.
+    // One unreadable file must not hide the rest of its directory.
     await visit(file).catch((error: unknown) => {
       if (!isSystemError(error, 'EIO')) throw error;
       errors.push(error);

@@ -6,26 +6,26 @@ import type { Disk } from '../disk/disk';
 import { loadPosition, savePosition } from './scrub-position';
 import type { ScrubPosition } from './scrub-position';
 import { ScrubRun } from './scrub-run';
-import type { ScrubPace, ScrubSegment } from './scrub-run';
+import type { ScrubLimits, ScrubSegment } from './scrub-run';
 
-/** The data that a scrubber reads. The source itself reports and handles damage. */
+/** The data that a scrubber reads. The source itself reports and handles corruption. */
 export interface ScrubSource {
   readonly diskId: string;
   scrubSegments(): readonly ScrubSegment[];
-  /** Verifies all live shards of a segment. Calls `pace` after each shard with the bytes read. */
-  scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void>;
+  /** Verifies a segment's live shards. Calls `throttle` after each with the bytes read. */
+  scrubSegment(number: number, throttle: (bytes: number) => Promise<void>): Promise<void>;
 }
 
 export interface ScrubberOptions {
-  readonly pace: ScrubPace;
-  /** Stores the position. */
+  readonly limits: ScrubLimits;
+  /** The disk on which the scrub checkpoint is stored. */
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 export interface ScrubProgress {
-  /** Start of the scrub. Times are wall-clock times. 0 before the first scrub. */
+  /** Wall-clock start of the current scrub; 0 before the first. */
   readonly startedMs: number;
   readonly scrubbedBytes: number;
   /** Total size of the finished and remaining segments of the scrub. */
@@ -47,9 +47,7 @@ export interface ScrubProgress {
 /** Pause after a failure, so that the scrubber does not read a broken disk in a tight loop. */
 const FAILURE_PAUSE_MS = 10_000;
 const REST_STEP_MS = 3_600_000;
-/**
- * Interval between saved positions. After a crash, the scrub repeats at most about this much work.
- */
+/** Scrub checkpoint interval: about the most work that a crash makes it repeat. */
 const SAVE_INTERVAL_MS = 30_000;
 
 /**
@@ -77,7 +75,7 @@ export class Scrubber {
 
   get progress(): ScrubProgress {
     const scrub = this.#scrub;
-    // A date from a clock that was ahead would hide an overdue scrub.
+    // Ignore a future-dated completion time, which would hide an overdue scrub.
     const isUndated = isFutureDated(this.#lastCompleteMs ?? 0, this.#options.clock.wallMs());
     return {
       startedMs: this.#startedMs,
@@ -113,7 +111,7 @@ export class Scrubber {
   }
 
   async #begin(): Promise<ScrubRun> {
-    const { clock, pace } = this.#options;
+    const { clock, limits } = this.#options;
     const nowMs = clock.monotonicMs();
     const found = await this.#load();
     const isLeft = found !== null && !found.hasEnded;
@@ -122,7 +120,7 @@ export class Scrubber {
     this.#startedMs = isLeft ? found.startedMs : wallMs;
     // If the wall clock was set back, the elapsed time must not become negative.
     const elapsedMs = Math.max(0, wallMs - this.#startedMs);
-    const scrub = new ScrubRun(pace, nowMs, isLeft ? found : null, elapsedMs);
+    const scrub = new ScrubRun(limits, nowMs, isLeft ? found : null, elapsedMs);
     this.#scrub = scrub;
     this.#ended = null;
     this.#warnWhenLate(scrub, 'scrub cannot keep its period at the highest rate allowed');
@@ -130,7 +128,7 @@ export class Scrubber {
     return scrub;
   }
 
-  /** Returns false if the segment cannot be read. The scrub then continues with the next one. */
+  /** Scrubs one segment. Returns false if it cannot be read, so that the scrub skips it. */
   async #scrubSegment(scrub: ScrubRun, segment: number): Promise<boolean> {
     const { clock, logger } = this.#options;
     const { diskId } = this.#source;
@@ -174,13 +172,13 @@ export class Scrubber {
   }
 
   #warnWhenLate(scrub: ScrubRun, text: string): void {
-    const { clock, logger, pace } = this.#options;
+    const { clock, logger, limits } = this.#options;
     const nowMs = clock.monotonicMs();
     const segments = this.#source.scrubSegments();
     if (!scrub.isLate(segments, nowMs)) return;
     const { diskId } = this.#source;
     const leftBytes = scrub.leftBytes(segments);
-    logger.warn({ diskId, elapsedMs: scrub.elapsedMs(nowMs), leftBytes, ...pace }, text);
+    logger.warn({ diskId, elapsedMs: scrub.elapsedMs(nowMs), leftBytes, ...limits }, text);
   }
 
   async #run(): Promise<void> {
@@ -202,11 +200,11 @@ export class Scrubber {
   async #resumeRest(): Promise<void> {
     const found = await this.#load();
     if (found?.hasEnded !== true) return;
-    const { clock, pace } = this.#options;
+    const { clock, limits } = this.#options;
     const elapsedMs = Math.max(0, clock.wallMs() - found.startedMs);
     this.#startedMs = found.startedMs;
     this.#lastCompleteMs = found.lastCompleteMs;
-    this.#scrub = new ScrubRun(pace, clock.monotonicMs(), found, elapsedMs);
+    this.#scrub = new ScrubRun(limits, clock.monotonicMs(), found, elapsedMs);
     const expectedEndMs = found.lastCompleteMs ?? found.startedMs;
     this.#ended = { totalBytes: found.passedBytes, isLate: false, expectedEndMs };
     await this.#rest();
@@ -223,7 +221,7 @@ export class Scrubber {
     }
   }
 
-  /** A failure here is harmless: after a restart, the scrub only repeats more work. */
+  /** Checkpoints the scrub. A failure is only logged: a restart merely repeats more work. */
   async #save(): Promise<void> {
     if (this.#scrub === null) return;
     const { disk, clock, logger } = this.#options;
@@ -247,7 +245,7 @@ export class Scrubber {
     return this.#stop.signal.aborted;
   }
 
-  /** Waits in steps, because a timer cannot run longer than 24 days. */
+  /** Waits until the next scrub is due, in steps, because a timer is limited to 24 days. */
   async #rest(): Promise<void> {
     for (;;) {
       const restMs = this.#scrub?.restMs(this.#options.clock.monotonicMs()) ?? 0;
@@ -256,7 +254,7 @@ export class Scrubber {
     }
   }
 
-  /** Rejects when the scrubber stops. */
+  /** Sleeps for `delayMs`, and rejects when the scrubber stops. */
   async #sleep(delayMs: number): Promise<void> {
     if (this.#stop.signal.aborted) throw this.#stop.signal.reason;
     if (delayMs > 0) await this.#options.clock.sleep(delayMs, this.#stop.signal);

@@ -29,7 +29,7 @@ import type { ShardId } from './shard-id';
 export interface CompactionAccess {
   readonly context: SegmentContext;
   readonly log: SegmentLog;
-  /** Makes room for a copy of this size. */
+  /** Draws `bytes` from the compaction's space reservation before they are written. */
   take(bytes: number): Promise<void>;
   /** Runs `task` while nothing else changes this shard. */
   exclusive<T>(id: ShardId, task: () => Promise<T>): Promise<T>;
@@ -37,17 +37,17 @@ export interface CompactionAccess {
   apply(changes: readonly IndexChange[]): Promise<void>;
   /** Adds a record that the index had lost. The caller must hold the shard's lock. */
   restore(location: ShardLocation): Promise<void>;
-  damaged(location: ShardLocation, problem: string): Promise<void>;
+  reportCorrupt(location: ShardLocation, problem: string): Promise<void>;
   /** Removes the files of deleted shards durably. Returns false when one could not be removed. */
   settle(): Promise<boolean>;
 }
 
 /**
- * Compaction rewrites a sealed shared segment with a smaller share of live bytes than `liveRatio`.
- * That rises between these two fills of the disk. So dead bytes cannot fill a disk, and one with
- * room copies no more than it frees.
+ * The compaction threshold at low disk fill. A sealed shared segment is rewritten when its live
+ * fraction is below `liveRatio`, which rises linearly towards `FULL`. So dead bytes cannot fill a
+ * disk, and a disk with free space copies no more than it frees.
  */
-const ROOMY = { fill: 0.8, liveRatio: 0.5 };
+const LOW_FILL = { fill: 0.8, liveRatio: 0.5 };
 const FULL = { fill: 0.95, liveRatio: 0.95 };
 /**
  * Each restart seals the open segment, which may be small. Compaction merges small segments when
@@ -56,7 +56,7 @@ const FULL = { fill: 0.95, liveRatio: 0.95 };
 const SMALL_SEGMENTS_MAX = 8;
 const COPIES_AT_A_TIME = 16;
 
-/** The room that a compaction must hold. A few tombstones may use the room that deletes have. */
+/** Bytes to reserve for compacting a segment. A few tombstones fit in the reserve for deletes. */
 export function copyBytesOf(
   { number, tombstoneBytes }: Segment,
   liveBytes: ReadonlyMap<number, number>,
@@ -67,7 +67,7 @@ export function copyBytesOf(
 }
 
 /**
- * Returns the best segment to compact, or null if none needs it, or has room for its copy.
+ * Returns the best segment to compact, or null if none both needs it and fits the free space.
  *
  * @param segments ascending by number
  * @param canDropTombstones false while a corrupt segment or a file that cannot be removed pins them
@@ -80,17 +80,17 @@ export function chooseSegment(
   canDropTombstones: boolean,
 ): Segment | null {
   const { fill, spareBytes } = space;
-  // Without its footer, each copy of a segment of tiny records would seem worth another.
+  // Count the footer as live, or a segment of tiny records would be compacted endlessly.
   const keptBytes = ({ number, tombstoneBytes, footerBytes }: Segment): number =>
     (liveBytes.get(number) ?? 0) + tombstoneBytes + footerBytes;
   const fits = (segment: Segment): boolean =>
     copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
-  const pressure = Math.min(1, Math.max(0, (fill - ROOMY.fill) / (FULL.fill - ROOMY.fill)));
+  const pressure = Math.min(1, Math.max(0, (fill - LOW_FILL.fill) / (FULL.fill - LOW_FILL.fill)));
   // Deletes wait for compaction when space is critical, so then any gain is worth a copy.
   const liveRatio = space.isCritical(segmentBytesMax)
     ? 1
-    : ROOMY.liveRatio + pressure * (FULL.liveRatio - ROOMY.liveRatio);
+    : LOW_FILL.liveRatio + pressure * (FULL.liveRatio - LOW_FILL.liveRatio);
   let [worst, worstRatio]: [Segment | null, number] = [null, liveRatio];
   for (const segment of sealed) {
     const ratio =
@@ -116,7 +116,7 @@ export function chooseSegment(
 /**
  * Copies the live records out of a shared segment and removes the segment. Copies keep their
  * sequence, so two copies after a crash count as one shard. Returns the freed bytes, or 0 if
- * damage prevents the removal.
+ * corruption prevents the removal.
  *
  * C1 A shard does not change while it is copied. The index entry changes only if it still points to
  *    the copied record.
@@ -134,14 +134,14 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   const content = await table
     .withFile(segment, (file) => readSegment(file, { diskId, segment: segment.number }))
     .catch(nullIfUnreadable);
-  if (content === null || content.damages.length > 0) return 0;
+  if (content === null || content.corruptions.length > 0) return 0;
   const shards = content.entries.filter(({ kind }) => kind === 'shard');
   const outcomes = await mapLimited(shards, COPIES_AT_A_TIME, (entry) =>
     access.exclusive(entry.id, () => moveShard(access, segment, entry)),
   );
-  if (outcomes.includes('damaged')) return 0;
+  if (outcomes.includes('corrupt')) return 0;
   await directorySync.run();
-  // Only now, because each further attempt would copy the tombstones again.
+  // Copy tombstones only after all shards, or each failed attempt would duplicate them.
   const tombstones = content.entries.filter(({ kind }) => kind === 'tombstone');
   const hasLeftovers = !(await access.settle());
   const fates = await mapLimited(tombstones, COPIES_AT_A_TIME, (entry) =>
@@ -157,7 +157,7 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   return freedBytes;
 }
 
-/** Keeps the tombstone if the shard was stored and deleted again. */
+/** Drops a tombstone from the index, unless the shard was stored and deleted again since. */
 function forgetTombstone(access: CompactionAccess, { id, sequence }: RecordEntry): Promise<void> {
   return access.exclusive(id, async () => {
     if ((await access.index.getTombstone(id)) !== sequence) return;
@@ -165,7 +165,7 @@ function forgetTombstone(access: CompactionAccess, { id, sequence }: RecordEntry
   });
 }
 
-type Outcome = 'moved' | 'dead' | 'damaged';
+type Outcome = 'moved' | 'dead' | 'corrupt';
 
 async function moveShard(
   access: CompactionAccess,
@@ -181,8 +181,8 @@ async function moveShard(
       await access.restore(current);
     }
   } catch (error) {
-    // The index entry is damaged, so we cannot know whether this record is dead.
-    if (hasCode(error, 'SHARD_CORRUPT')) return 'damaged';
+    // The index entry is corrupt, so we cannot know whether this record is dead.
+    if (hasCode(error, 'SHARD_CORRUPT')) return 'corrupt';
     throw error;
   }
   const isHere = current?.segment === segment.number && current.offsetBytes === entry.offsetBytes;
@@ -193,8 +193,8 @@ async function moveShard(
     .catch(nullIfUnreadable);
   const problem = record && problemOf(record, current, access);
   if (record === null || problem !== null) {
-    await access.damaged(current, problem ?? 'read error');
-    return 'damaged';
+    await access.reportCorrupt(current, problem ?? 'read error');
+    return 'corrupt';
   }
   const body = record.subarray(RECORD_HEADER_BYTES, trailerOffset(entry.attributes.shardSizeBytes));
   const appended = await access.log.append(entry, [body], () => entry);

@@ -29,37 +29,28 @@ import type { SegmentName } from './segment-table';
  * Writes of half this size are measurably slower.
  */
 export const WRITE_BYTES = 1024 * 1024;
-/**
- * The sender must wait when this many bytes are unwritten. One buffer is written while the next is
- * filled.
- */
+/** Unwritten bytes at which the sender must wait: one buffer fills while another is written. */
 export const UNWRITTEN_BYTES_MAX = 2 * WRITE_BYTES;
-/**
- * A last piece up to this size goes through the page cache. That is cheaper than a separate direct
- * write.
- */
+/** A final piece up to this size uses the page cache, which is cheaper than a direct write. */
 const COPIED_REST_BYTES_MAX = 16 * 1024;
 
 /**
- * Writes a segment for one large shard while the shard arrives. To delete the shard later, the
- * store only removes the file. Nothing refers to the segment before `commit` returns. If a crash
- * leaves an incomplete record, the next start removes the file.
+ * Streams one large shard into a single-shard (`own`) segment, so deleting the shard only unlinks a
+ * file. Nothing refers to the segment before `commit` returns. If a crash leaves an incomplete
+ * record, recovery removes the file.
  */
 export class OwnSegmentWriter {
   readonly #context: SegmentContext;
   readonly #segment: SegmentName;
-  /** Makes the name of the file durable. */
+  /** Syncs the segment's directory, which makes its file name durable. */
   readonly #directorySync: GroupSync;
   readonly #binding: SegmentBinding;
   #head: RecordHead;
   #header: Buffer;
-  /** True when the file begins with the header of a longer shard. */
+  /** True after `shorten`: the record header on disk has the old size, and must be rewritten. */
   #isShortened = false;
   readonly #file: OpenFile;
-  /**
-   * The current buffer. Its first byte belongs at a file offset that is a multiple of
-   * `DIRECT_ALIGNMENT_BYTES`.
-   */
+  /** The write buffer being filled. It starts at a file offset aligned for direct I/O. */
   #buffer: Buffer | null = null;
   #fillBytes = 0;
   /** The unwritten bytes while the writer holds no buffer. The next buffer begins with them. */
@@ -87,7 +78,7 @@ export class OwnSegmentWriter {
     this.#carry = Buffer.concat([encodeSegmentHeader({ ...binding, kind: 'own' }), this.#header]);
   }
 
-  /** @throws StoreError DISK_FULL · DISK_FENCED. */
+  /** Creates the segment file for one shard. @throws StoreError DISK_FULL · DISK_FENCED. */
   static async create(context: SegmentContext, head: RecordHead): Promise<OwnSegmentWriter> {
     context.health.requireWritable();
     const segment = { kind: 'own', number: context.table.takeNumber() } as const;
@@ -106,7 +97,7 @@ export class OwnSegmentWriter {
   }
 
   /** The free part of the write buffer. The caller puts the next shard bytes there. */
-  room(): Uint8Array {
+  writeBuffer(): Uint8Array {
     if (this.#buffer === null) {
       this.#buffer = this.#context.writeBuffers.take();
       this.#fillBytes = this.#carry?.copy(this.#buffer) ?? 0;
@@ -116,8 +107,8 @@ export class OwnSegmentWriter {
   }
 
   /**
-   * Accepts the first `count` bytes of `room()` as shard bytes. If it returns a promise, the caller
-   * must wait for it before it adds more bytes.
+   * Accepts the first `count` bytes of `writeBuffer()` as shard bytes. If it returns a promise, the
+   * caller must await it before adding more.
    *
    * @throws StoreError DISK_FULL · DISK_FENCED, from an earlier write.
    */
@@ -128,7 +119,7 @@ export class OwnSegmentWriter {
     return this.#isBehind() && this.#writing !== null ? this.#writing : undefined;
   }
 
-  /** See `ShardUpload.flush`. Keeps a copy of the last bytes, which a direct write cannot take. */
+  /** Writes and frees the buffers. Carries over the unaligned tail, which direct I/O rejects. */
   async flush(): Promise<void> {
     if (this.#buffer !== null) {
       const alignedBytes = this.#fillBytes - (this.#fillBytes % DIRECT_ALIGNMENT_BYTES);
@@ -167,7 +158,7 @@ export class OwnSegmentWriter {
     await syncOrFence(this.#context, this.#file);
     await this.#directorySync.run();
     // Write the footer after the sync, so that a footer always describes a durable record. If a
-    // power cut removes the footer, the next start reads the record itself.
+    // power cut removes the footer, the next startup reads the record itself.
     try {
       await this.#writePiece(encodeFooter([entry], this.#binding, recordsEndBytes));
     } catch (error) {
@@ -178,7 +169,7 @@ export class OwnSegmentWriter {
     return { segment: this.#segment, entry };
   }
 
-  /** Removes the file. Never throws: the next start removes a leftover file. */
+  /** Removes the file. Never throws: the next startup removes a leftover file. */
   async discard(): Promise<void> {
     await this.#writing;
     this.#giveBuffers();
@@ -193,9 +184,9 @@ export class OwnSegmentWriter {
   #gather(bytes: Uint8Array): void {
     let from = 0;
     while (from < bytes.byteLength) {
-      const room = this.room();
-      const to = Math.min(bytes.byteLength, from + room.byteLength);
-      room.set(bytes.subarray(from, to));
+      const writeBuffer = this.writeBuffer();
+      const to = Math.min(bytes.byteLength, from + writeBuffer.byteLength);
+      writeBuffer.set(bytes.subarray(from, to));
       this.#fillBytes += to - from;
       from = to;
       if (this.#fillBytes === WRITE_BYTES) this.#closeBuffer();
@@ -210,10 +201,7 @@ export class OwnSegmentWriter {
     this.#writing ??= this.#writeFull();
   }
 
-  /**
-   * Never rejects, because nobody may be waiting between two chunks. Stores the error in
-   * `#failure`.
-   */
+  /** Writes the full buffers. Stores an error in `#failure`, since nobody may be awaiting it. */
   async #writeFull(): Promise<void> {
     while (this.#failure === null) {
       const [first] = this.#full;
@@ -230,10 +218,7 @@ export class OwnSegmentWriter {
     this.#writing = null;
   }
 
-  /**
-   * Writes the last buffer: first its aligned blocks directly, then the short tail through the page
-   * cache.
-   */
+  /** Writes the last buffer: aligned blocks by direct I/O, then the tail via the page cache. */
   async #writeRest(): Promise<void> {
     await this.#writing;
     this.#throwIfFailed();

@@ -13,7 +13,7 @@ interface Parts {
   readonly directorySync: GroupSync;
 }
 
-/** The directories of the own segments: one for each run of numbers. */
+/** Manages the directories of single-shard segments: one per run of consecutive numbers. */
 export class RunDirectories {
   readonly #parts: Parts;
   #newest: { readonly run: number; readonly names: Promise<GroupSync> } | null = null;
@@ -22,7 +22,7 @@ export class RunDirectories {
     this.#parts = parts;
   }
 
-  /** Creates the directory for a new segment durably. Returns what makes names in it durable. */
+  /** Durably creates the directory for a new segment. Returns that directory's batched fsync. */
   prepare(segment: number): Promise<GroupSync> {
     const run = runOf(segment);
     if (this.#newest?.run !== run) {
@@ -32,7 +32,7 @@ export class RunDirectories {
     return this.#newest.names;
   }
 
-  /** @throws StoreError DISK_FENCED · OVERLOADED */
+  /** Syncs a run's directory. @throws StoreError DISK_FENCED · OVERLOADED */
   async sync(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     try {

@@ -31,17 +31,15 @@ const RECORD_MAGIC = 0x415a5352; // AZSR
 const TRAILER_MAGIC = 0x415a5345; // AZSE
 const FOOTER_MAGIC = 0x415a5346; // AZSF
 
+/** A `shared` segment has many small records. An `own` (single-shard) segment has one shard. */
 export type SegmentKind = 'shared' | 'own';
 export type RecordKind = 'shard' | 'tombstone';
 
-/** Binds a record to the place where it was written (F1). */
+/** Binds a record to its disk and segment, to detect misdirected or forged records (F1). */
 export interface SegmentBinding {
   readonly diskId: string;
   readonly segment: number;
-  /**
-   * 8 random bytes as hex, chosen for each segment. They are secret, so clients cannot forge
-   * records.
-   */
+  /** 8 secret random bytes per segment, as hex, so that clients cannot forge records. */
   readonly salt: string;
 }
 
@@ -53,7 +51,7 @@ export interface SegmentHeader extends SegmentBinding {
 export interface RecordHead {
   readonly kind: RecordKind;
   readonly id: ShardId;
-  /** For a tombstone: the attributes of the deleted shard, with size 0. */
+  /** The shard's attributes. A tombstone has those of the deleted shard, with size 0. */
   readonly attributes: ShardAttributes;
 }
 
@@ -83,7 +81,7 @@ export function entryBytes(entry: RecordHead): number {
   return recordBytes(entry.attributes.shardSizeBytes);
 }
 
-/** File size of an own segment whose single record takes `bytes`. */
+/** File size of a single-shard segment whose record takes `bytes`. */
 export function ownSegmentBytes(bytes: number): number {
   return SEGMENT_HEADER_BYTES + bytes + FOOTER_ENTRY_BYTES + FOOTER_TAIL_BYTES;
 }
@@ -96,14 +94,14 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   bytes.write(header.diskId, 8, 16, 'hex');
   writeUint64(bytes, header.segment, 24);
   bytes.write(header.salt, 32, 8, 'hex');
-  return sealChecksum(bytes);
+  return writeChecksum(bytes);
 }
 
 /**
  * Returns null when the bytes are not the header of this segment on this disk.
  *
  * @throws StoreError STATE_CORRUPT for an intact header of another format version. A program that
- *   is too old must stop instead of reporting all segments as damaged.
+ *   is too old must stop instead of reporting all segments as corrupt.
  */
 export function decodeSegmentHeader(
   bytes: Buffer,
@@ -147,10 +145,10 @@ export function encodeRecordHeader(
   bytes.write(binding.salt, 72, 8, 'hex');
   writeUint64(bytes, binding.segment, 80);
   writeUint64(bytes, offsetBytes, 88);
-  return sealChecksum(bytes);
+  return writeChecksum(bytes);
 }
 
-/** Returns null unless the bytes are a record header that was written for exactly this place. */
+/** Decodes a record header. Null unless it was written for this disk, segment and offset. */
 export function decodeRecordHeader(
   bytes: Buffer,
   binding: SegmentBinding,
@@ -177,16 +175,13 @@ export function decodeRecordHeader(
   };
 }
 
-/** The salt in a record header. It allows us to read a segment whose own header is damaged. */
+/** The salt in a record header. It allows us to read a segment whose own header is corrupt. */
 export function saltOfRecordHeader(bytes: Buffer): string | null {
   if (!isIntact(bytes, RECORD_HEADER_BYTES, RECORD_MAGIC)) return null;
   return bytes.toString('hex', 72, 80);
 }
 
-/**
- * Encodes the trailer and the padding up to the next record. `header` is the record's encoded
- * header.
- */
+/** Encodes a record's trailer and padding. `header` is the record's encoded header. */
 export function encodeRecordEnd(
   header: Buffer,
   trailer: RecordTrailer,
@@ -199,7 +194,7 @@ export function encodeRecordEnd(
   // The header's checksum binds the trailer to this header. So the start of one record and the end
   // of another record, written earlier at the same offset, never look like one valid record.
   header.copy(bytes, 16, RECORD_HEADER_BYTES - 4, RECORD_HEADER_BYTES);
-  sealChecksum(bytes.subarray(0, RECORD_TRAILER_BYTES));
+  writeChecksum(bytes.subarray(0, RECORD_TRAILER_BYTES));
   return bytes;
 }
 
@@ -210,9 +205,7 @@ export function decodeRecordTrailer(bytes: Buffer, header: Buffer): RecordTraile
   return { tableChecksum: bytes.readUInt32BE(4), sequence: readUint64(bytes, 8) };
 }
 
-/**
- * Encodes the footer of a sealed segment. It lists the records, so that a start need not read them.
- */
+/** Encodes a sealed segment's footer. It lists the records, so recovery need not read them. */
 export function encodeFooter(
   entries: readonly RecordEntry[],
   binding: SegmentBinding,
@@ -231,14 +224,14 @@ export function encodeFooter(
   tail.write(binding.salt, 32, 8, 'hex');
   writeUint64(tail, binding.segment, 40);
   writeUint64(tail, offsetBytes, 48);
-  sealChecksum(tail);
+  writeChecksum(tail);
   return bytes;
 }
 
 export interface FooterTail {
   readonly entryCount: number;
   readonly entriesChecksum: number;
-  /** Start of the entries, which is the end of the records. */
+  /** Offset of the footer entries, which is the end of the records. */
   readonly offsetBytes: number;
 }
 
@@ -306,7 +299,7 @@ function isIntact(bytes: Buffer, sizeBytes: number, magic: number): boolean {
 }
 
 /** Writes the CRC-32C of all preceding bytes into the last four bytes. */
-function sealChecksum(bytes: Buffer): Buffer {
+function writeChecksum(bytes: Buffer): Buffer {
   const at = bytes.byteLength - 4;
   bytes.writeUInt32BE(crc32c(bytes.subarray(0, at)), at);
   return bytes;
@@ -318,9 +311,7 @@ function writeUint64(bytes: Buffer, value: number, offset: number): void {
   bytes.writeUInt32BE(value % 2 ** 32, offset + 4);
 }
 
-/**
- * Values above 2^53 lose precision. They occur only in foreign bytes, and range checks reject them.
- */
+/** Reads a 64-bit integer. Values above 2^53 lose precision, but fail the range checks anyway. */
 function readUint64(bytes: Buffer, offset: number): number {
   return bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4);
 }

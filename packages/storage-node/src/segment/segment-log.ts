@@ -62,8 +62,8 @@ interface OpenSegment {
 
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * A segment is also sealed at this many records. A copy of a record takes space in a footer and in
- * the index too, and for one compaction that must fit into the reserve of a full disk.
+ * A segment is also sealed at this many records. Compacting it needs footer and index space for
+ * each record, which must fit into the reserve of a full disk.
  */
 export const SEGMENT_RECORDS_MAX = 65_536;
 
@@ -78,7 +78,7 @@ export const SEGMENT_RECORDS_MAX = 65_536;
  * L4 A failed fdatasync fences the disk and is never retried.
  */
 export class SegmentLog {
-  /** The records that were appended since the start. */
+  /** The number of records appended since the store opened. */
   recordCount = 0;
   readonly #context: SegmentContext;
   readonly #segmentBytesMax: number;
@@ -95,7 +95,7 @@ export class SegmentLog {
    * Appends one record. Resolves when it is durable.
    *
    * @param body the shard bytes and their page checksums
-   * @param trailerOf called when the record gets its place, so that sequences follow the offsets
+   * @param trailerOf called when the record gets its offset, so that sequences follow the offsets
    * @throws StoreError DISK_FULL · DISK_FENCED.
    */
   append(
@@ -150,7 +150,7 @@ export class SegmentLog {
 
   async #writeBatch(batch: readonly QueuedAppend[]): Promise<Appended[]> {
     this.#context.health.requireWritable();
-    const open = await this.#openWithRoom();
+    const open = await this.#writableSegment();
     const { segment, binding } = open;
     const startBytes = segment.sizeBytes;
     const buffers: Uint8Array[] = [];
@@ -173,7 +173,7 @@ export class SegmentLog {
     return entries.map((entry) => ({ segment, entry }));
   }
 
-  async #openWithRoom(): Promise<OpenSegment> {
+  async #writableSegment(): Promise<OpenSegment> {
     if (
       this.#open !== null &&
       this.#open.segment.sizeBytes < this.#segmentBytesMax &&
@@ -208,8 +208,8 @@ export class SegmentLog {
   }
 
   /**
-   * Writes the footer. If the disk has no room for it, the segment stays without one: its records
-   * are durable, and the next start reads them one by one.
+   * Seals a segment by writing its footer. On a full disk the footer is skipped: the records are
+   * durable, and recovery scans them one by one.
    */
   async #seal(open: OpenSegment): Promise<void> {
     const { segment, file } = open;
@@ -231,7 +231,7 @@ export class SegmentLog {
   }
 }
 
-/** Removes a segment that holds nothing acknowledged. Never rejects: a start removes a leftover. */
+/** Removes a segment without acknowledged records. Never rejects: recovery removes leftovers. */
 export async function discardSegment(
   { table }: SegmentContext,
   segment: SegmentName,
@@ -288,7 +288,7 @@ export async function writeOrFence(
   }
 }
 
-/** Syncs once. A failure fences the disk (L4). */
+/** Calls fdatasync, without retry. A failure fences the disk (L4). */
 export async function syncOrFence(context: SegmentContext, file: OpenFile): Promise<void> {
   const startedMs = context.clock.monotonicMs();
   try {

@@ -21,22 +21,22 @@ import {
 } from './segment-format';
 import type { RecordEntry, RecordHead, SegmentBinding, SegmentHeader } from './segment-format';
 
-/** An invalid place in a segment that is followed by valid records. */
-export interface SegmentDamage {
+/** An invalid record or header found while scanning a segment. */
+export interface SegmentCorruption {
   readonly segment: number;
   readonly offsetBytes: number;
-  /** Header of the damaged record. Null when the header itself is unreadable. */
+  /** Header of the corrupt record. Null when the header itself is unreadable. */
   readonly head: RecordHead | null;
   readonly problem: string;
 }
 
 export interface SegmentContent {
-  /** Null when neither the segment header nor any record could be read. */
+  /** The segment's disk, number and salt. Null if neither its header nor a record is readable. */
   readonly binding: SegmentBinding | null;
   readonly entries: readonly RecordEntry[];
-  readonly damages: readonly SegmentDamage[];
+  readonly corruptions: readonly SegmentCorruption[];
   /** Invalid records after the last valid one. Mostly a write that was never acknowledged. */
-  readonly torn: readonly SegmentDamage[];
+  readonly torn: readonly SegmentCorruption[];
   /** End of the last valid record. */
   readonly endBytes: number;
   /** True when the entries come from an intact footer. */
@@ -65,7 +65,7 @@ export async function readSegment(file: OpenFile, name: SegmentOfDisk): Promise<
   return scanRecords(readingAhead(file), name, header, sizeBytes);
 }
 
-/** Serves small reads from a window. A segment may have hundreds of thousands of small records. */
+/** Adds a read-ahead buffer. A segment may have hundreds of thousands of small records. */
 function readingAhead(file: Readable): Readable {
   let [window, windowAt]: [Buffer, number] = [Buffer.alloc(0), 0];
   return {
@@ -79,7 +79,7 @@ function readingAhead(file: Readable): Readable {
   };
 }
 
-/** Returns null if the segment has no intact footer. */
+/** Reads a segment's record list from its footer. Returns null without an intact footer. */
 async function readFooter(
   file: Readable,
   binding: SegmentBinding,
@@ -93,12 +93,19 @@ async function readFooter(
   if (tail.offsetBytes + entriesBytes !== tailAt) return null;
   const entries = decodeFooterEntries(await readAt(file, tail.offsetBytes, entriesBytes), tail);
   if (entries === null) return null;
-  return { binding, entries, damages: [], torn: [], endBytes: tail.offsetBytes, isSealed: true };
+  return {
+    binding,
+    entries,
+    corruptions: [],
+    torn: [],
+    endBytes: tail.offsetBytes,
+    isSealed: true,
+  };
 }
 
 /**
  * Scans the records and verifies every byte. An invalid record that is followed by a valid
- * one is damage: it is reported and skipped. Invalid bytes at the end come from an interrupted
+ * one is corruption: it is reported and skipped. Invalid bytes at the end come from an interrupted
  * write that was never acknowledged.
  */
 async function scanRecords(
@@ -110,10 +117,11 @@ async function scanRecords(
   const binding = header ?? (await bindingOfFirstRecord(file, name, sizeBytes));
   const { segment } = name;
   const entries: RecordEntry[] = [];
-  const damages: SegmentDamage[] = [];
-  let undecided: SegmentDamage[] = [];
+  const corruptions: SegmentCorruption[] = [];
+  let undecided: SegmentCorruption[] = [];
   let endBytes = SEGMENT_HEADER_BYTES;
-  if (binding === null) return { binding, entries, damages, torn: [], endBytes, isSealed: false };
+  if (binding === null)
+    return { binding, entries, corruptions, torn: [], endBytes, isSealed: false };
   if (header === null) {
     undecided.push({ segment, offsetBytes: 0, head: null, problem: 'segment header' });
   }
@@ -133,7 +141,7 @@ async function scanRecords(
     const verdict = await verifyRecord(file, head, headerBytes, offset);
     if ('entry' in verdict) {
       entries.push(verdict.entry);
-      damages.push(...undecided);
+      corruptions.push(...undecided);
       undecided = [];
       endBytes = offset + totalBytes;
     } else {
@@ -141,10 +149,10 @@ async function scanRecords(
     }
     offset += totalBytes;
   }
-  return { binding, entries, damages, torn: undecided, endBytes, isSealed: false };
+  return { binding, entries, corruptions, torn: undecided, endBytes, isSealed: false };
 }
 
-/** Finds the salt if the segment header is damaged. Each intact record header contains it too. */
+/** Finds the salt if the segment header is corrupt. Each intact record header contains it too. */
 async function bindingOfFirstRecord(
   file: Readable,
   name: SegmentOfDisk,

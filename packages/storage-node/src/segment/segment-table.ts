@@ -6,9 +6,9 @@ import type { SegmentKind } from './segment-format';
 
 export const SEGMENT_DIRECTORY = 'segments';
 /**
- * Own segments are too many for one directory, and for the memory. Those of a run of this many
- * numbers share a directory, and one entry of the table. The last number of a run names it, and no
- * segment has that number.
+ * Segment numbers per run. Single-shard segments are too many for one directory, or for memory, so
+ * those of a run share a directory and one table entry. A run is named by its last number, which no
+ * segment uses.
  */
 export const RUN_LENGTH = 1024;
 const FILE_PATTERN = /^(shared|own)-([0-9a-f]{12})\.segment$/;
@@ -19,17 +19,14 @@ export interface SegmentName {
   readonly kind: SegmentKind;
 }
 
-/** The in-memory description of a shared segment. A run is an empty one of the kind `own`. */
+/** In-memory state of a shared segment, or, with kind `own`, of a run of single-shard ones. */
 export interface Segment extends SegmentName {
   sizeBytes: number;
   /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
   tombstoneBytes: number;
-  /** Bytes of the entries in its footer. */
+  /** Total size of the segment's footer entries. */
   footerBytes: number;
-  /**
-   * Smallest sequence of all shard records in it, including dead ones. Without any: the greatest
-   * safe integer.
-   */
+  /** Smallest sequence of the segment's shard records, dead or live; MAX_SAFE_INTEGER if none. */
   minSequence: number;
   /** An open segment accepts new records. A sealed segment never changes. */
   isSealed: boolean;
@@ -58,7 +55,7 @@ function digitsOf(number: number): string {
   return number.toString(16).padStart(12, '0');
 }
 
-/** Ignores the names that do not match. */
+/** Parses segment and run names from a directory listing, ignoring all other names. */
 function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
   return names.flatMap((name) => {
     const match = pattern.exec(name);
@@ -85,8 +82,8 @@ interface OpenSegmentFile {
 }
 
 /**
- * The shared segments and the runs of a disk, and the open files of all segments. Closes unused
- * files when more than `openFilesMax` are open.
+ * Tracks a disk's shared segments and runs of single-shard segments, and caches their file
+ * descriptors. Closes idle files when more than `openFilesMax` are open.
  */
 export class SegmentTable {
   readonly #disk: Disk;
@@ -95,7 +92,7 @@ export class SegmentTable {
   #sorted: readonly Segment[] | null = null;
   /** Open files, least recently used first. */
   readonly #files = new Map<number, OpenSegmentFile>();
-  /** The segments that are being written, or that the next start must read for another reason. */
+  /** The segments that are being written, or that the next startup must read for another reason. */
   readonly #unsettled = new Set<number>();
   readonly #openFilesMax: number;
   #nextNumber = 1;
@@ -115,7 +112,7 @@ export class SegmentTable {
     return this.#nextNumber;
   }
 
-  /** Returns a number that no segment has had. It is unsettled until its writer settles it. */
+  /** Allocates a new segment number. Recovery rescans that segment until `settle` is called. */
   takeNumber(): number {
     const number = this.#nextNumber + Number(runOf(this.#nextNumber) === this.#nextNumber);
     this.#nextNumber = number + 1;
@@ -127,7 +124,7 @@ export class SegmentTable {
     this.#unsettled.add(number);
   }
 
-  /** The segment is complete, or its file is gone. */
+  /** Marks a segment as completely written or removed, so that recovery need not rescan it. */
   settle(number: number): void {
     this.#unsettled.delete(number);
   }
@@ -140,17 +137,17 @@ export class SegmentTable {
     return [...this.#unsettled];
   }
 
-  /** True when the run gets no more files. */
+  /** True when no more segment files will be created in the run's directory. */
   isRunClosed(run: number): boolean {
     return run < this.#nextNumber && !this.unsettled().some((number) => runOf(number) === run);
   }
 
-  /** The shared segments and the runs that are on the disk. */
+  /** Lists the shared segments and the run directories on the disk. */
   async list(): Promise<SegmentName[]> {
     return parseNames(await this.#disk.list(SEGMENT_DIRECTORY), TOP_PATTERN);
   }
 
-  /** The own segments of a run that are on the disk, ascending. */
+  /** The single-shard segments of a run that are on the disk, ascending. */
   async listRun(run: number): Promise<SegmentName[]> {
     const names = await this.#disk.list(runPath(run)).catch(nullIfMissing);
     return parseNames(names ?? [], FILE_PATTERN).filter(
@@ -173,9 +170,9 @@ export class SegmentTable {
     return this.#segments.get(number) ?? null;
   }
 
-  /** Ascending by number. */
+  /** Returns all shared segments and runs, ascending by number. */
   all(): readonly Segment[] {
-    // Cached, because callers ask every second and a disk has many thousands of segments.
+    // The sorted list is cached: it is needed every second, and has thousands of segments.
     this.#sorted ??= [...this.#segments.values()].sort((a, b) => a.number - b.number);
     return this.#sorted;
   }
@@ -187,7 +184,7 @@ export class SegmentTable {
 
   /**
    * Runs `use` with the segment's file, and keeps the file open meanwhile. Returns null when the
-   * segment no longer exists; the caller must then look up the shard's new place.
+   * segment no longer exists; the caller must then look up the shard's new location.
    */
   async withFile<T>(name: SegmentName, use: (file: OpenFile) => Promise<T>): Promise<T | null> {
     const opened = this.acquire(name);

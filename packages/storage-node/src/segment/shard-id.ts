@@ -1,9 +1,6 @@
 import type { BlobId } from '@azimuth/placement';
 
-/**
- * Identifies a shard in the cluster: shard `shardIndex` of a blob. A shard never changes after it
- * is written.
- */
+/** Identifies an immutable shard in the cluster: shard `shardIndex` of a blob. */
 export interface ShardId {
   readonly blobId: BlobId;
   readonly shardIndex: number;

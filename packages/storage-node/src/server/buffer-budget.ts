@@ -4,7 +4,7 @@ import type { Clock, QueueTimeout } from '@azimuth/common';
 import { HUNG_BEATS } from '../disk/disk-queue';
 
 const SENDER_SHARE_MAX = 7 / 8;
-/** Requests for a disk that hangs never give their memory back. */
+/** One disk's maximum share of the buffers, because a hung disk never releases them. */
 const DISK_SHARE_MAX = 3 / 4;
 const WAITING_OF_DISK_MAX = 16_384;
 
@@ -30,13 +30,13 @@ export class BufferBudget {
     this.#timeout = { clock, timeoutMs: HUNG_BEATS * 1_000, limit: 'inFlightBytesMax' };
   }
 
-  /** Reserves memory for as long as the caller likes. Returns null when the sender has its share. */
+  /** Reserves memory for an unbounded time. Returns null when the sender's share is used up. */
   tryReserve(sender: string | undefined, sizeBytes: number): (() => void) | null {
     return this.#reserved.tryAcquire(sender, sizeBytes);
   }
 
   /**
-   * Waits for memory that the caller releases without waiting for an S3 client.
+   * Waits for short-lived memory, which must never be held while waiting for an S3 client.
    *
    * @throws StoreError OVERLOADED when the disk hangs; CANCELLED
    */

@@ -26,9 +26,9 @@ interface Session {
   readonly role: Role;
 }
 
-/** The secret of one start of a node. It exists only in the memory of the node's processes. */
+/** The secret from which a node derives session keys. New at each startup, and never persisted. */
 export interface SessionSecret {
-  /** Each request names it, so a recorded request is useless after a restart. */
+  /** Identifies this startup. Request MACs cover it, so replays fail after a restart. */
   readonly generation: string;
   readonly key: Uint8Array;
 }
@@ -38,17 +38,17 @@ export function newSessionSecret(generation: string, random: Random): SessionSec
 }
 
 /**
- * The session keys of a node (bulk mode `crc`). The id of a session states its role and its end,
- * and its key is the HMAC of the id. So each worker of the node can check what another has issued.
+ * Issues and verifies a node's session keys (bulk mode `crc`). A session id states its role and
+ * expiry, and its key is the id's HMAC. So each worker can verify what another has issued.
  */
 export class BulkSessions {
   readonly #secret: SessionSecret;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #random: Random;
-  /** Saves one HMAC for each request. It has only sessions that have signed one. */
+  /** Cache of sessions that have signed a valid request. It saves one HMAC per request. */
   readonly #proven = new Map<string, Session>();
 
-  /** @param clock shared by the workers. A step of the wall clock would end all sessions at once. */
+  /** @param clock monotonic and shared by all workers, so no clock step expires sessions */
   constructor(secret: SessionSecret, clock: Pick<Clock, 'monotonicMs'>, random: Random) {
     this.#secret = secret;
     this.#clock = clock;
@@ -88,7 +88,7 @@ export class BulkSessions {
     return session.role;
   }
 
-  /** Nobody has the key of an id that this node did not issue, so a valid MAC proves the id. */
+  /** Derives a session from its id. Only issued ids have known keys, so a valid MAC proves one. */
   #sessionOf(sessionId: string): Session {
     const [role, expiresMs] = sessionId.split('.');
     const key = createHmac('sha256', this.#secret.key).update(sessionId).digest();

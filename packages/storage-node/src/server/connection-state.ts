@@ -3,11 +3,11 @@ import type { BodySink } from '../store/shard-store';
 /**
  * The state of a connection, and what follows it:
  *
- *     head      held, or answer if there is no body
- *     held      body, or skip if the answer comes first
- *     body      answer, or skip if the sink failed
- *     skip      answer, or head if it was answered before
- *     answer    head
+ *     head      held, or response if there is no body
+ *     held      body, or skip if the response comes first
+ *     body      response, or skip if the sink failed
+ *     skip      response, or head if the response was already sent
+ *     response  head
  *
  * After the last exchange, `ending` follows instead of `head`. `closed` may follow every state.
  */
@@ -16,7 +16,7 @@ export type ConnectionState =
   | HeldState
   | BodyState
   | SkipState
-  | AnswerState
+  | ResponseState
   /** We have ended our side. Bytes are ignored until the socket has sent everything. */
   | { readonly kind: 'ending' }
   | { readonly kind: 'closed' };
@@ -28,13 +28,13 @@ export interface HeadState {
   filledBytes: number;
 }
 
-/** In each state of an exchange. */
+/** Fields common to all connection states within a request-response exchange. */
 interface Exchanging {
   /** The connection closes after this exchange. */
   readonly isLast: boolean;
 }
 
-/** The body waits until `receive` is called. */
+/** The request head is parsed, and reading is paused until `receive` is called. */
 interface HeldState extends Exchanging {
   readonly kind: 'held';
   readonly missingBytes: number;
@@ -46,20 +46,20 @@ export interface BodyState extends Exchanging {
   /** Bytes that have not arrived yet. */
   missingBytes: number;
   readonly sink: BodySink;
-  /** The sink asked the sender to wait. */
+  /** True while the sink applies backpressure. */
   isWaiting: boolean;
   resolve(): void;
   reject(error: unknown): void;
 }
 
-/** The body is read and ignored. */
+/** The request body is read and discarded. */
 export interface SkipState extends Exchanging {
   readonly kind: 'skip';
   missingBytes: number;
-  readonly isAnswered: boolean;
+  readonly hasResponded: boolean;
 }
 
-/** The body is complete, the answer is not. */
-export interface AnswerState extends Exchanging {
-  readonly kind: 'answer';
+/** The request is completely received, and the response is not yet completely sent. */
+export interface ResponseState extends Exchanging {
+  readonly kind: 'response';
 }

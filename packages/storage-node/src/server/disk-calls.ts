@@ -24,7 +24,7 @@ type Call<Handler extends StorageHandlers[DiskMethod]> = (
 
 export type DiskMethod = (typeof OF_ONE_DISK)[number] | 'GetStatistics' | 'GetBackupSpace';
 
-/** The methods of the storage service that need the disks. The caller has checked the role. */
+/** The storage RPCs that need the disks. They assume that the caller is already authorised. */
 export type DiskCalls = { readonly [Method in DiskMethod]: Call<StorageHandlers[Method]> };
 
 /** Some disks of a node, in another process. */
@@ -33,12 +33,12 @@ export interface RemoteDisks {
   call(method: DiskMethod, request: object, signal: AbortSignal): Promise<object>;
 }
 
-/** A worker that hangs on one of its disks must not hide the disks of the others. */
+/** Per-worker timeout for calls about all disks, so that one hung disk hides no others. */
 const PART_TIMEOUT_MS = 1_000;
 
-/** Passes each call to the part that has its disk, and adds up the answers about all disks. */
+/** Routes each call to the worker that has its disk, and merges responses about all disks. */
 export function joinDiskCalls(clock: Clock, parts: readonly RemoteDisks[]): DiskCalls {
-  const askOwner = (method: DiskMethod, request: { diskId: string }, signal: AbortSignal) => {
+  const callOwner = (method: DiskMethod, request: { diskId: string }, signal: AbortSignal) => {
     const { diskId } = request;
     const owner = parts.find((part) => part.has(diskId));
     return (
@@ -46,14 +46,14 @@ export function joinDiskCalls(clock: Clock, parts: readonly RemoteDisks[]): Disk
       Promise.reject(new StoreError('DISK_UNKNOWN', { diskId }))
     );
   };
-  const askAll = async (method: DiskMethod) => {
+  const callAll = async (method: DiskMethod) => {
     const timeout = new AbortController();
     const cancel = clock.schedule(PART_TIMEOUT_MS, () => timeout.abort(new StoreError('TIMEOUT')));
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       parts.map((part) => part.call(method, {}, timeout.signal).catch(() => ({ isPartial: true }))),
     );
     cancel();
-    const found = answers as readonly {
+    const found = responses as readonly {
       disks?: object[];
       openUploads?: number;
       isPartial?: true;
@@ -66,10 +66,10 @@ export function joinDiskCalls(clock: Clock, parts: readonly RemoteDisks[]): Disk
   };
   return {
     ...(Object.fromEntries(
-      OF_ONE_DISK.map((method) => [method, askOwner.bind(null, method)]),
+      OF_ONE_DISK.map((method) => [method, callOwner.bind(null, method)]),
     ) as unknown as DiskCalls),
-    GetStatistics: () => askAll('GetStatistics'),
-    GetBackupSpace: () => askAll('GetBackupSpace'),
+    GetStatistics: () => callAll('GetStatistics'),
+    GetBackupSpace: () => callAll('GetBackupSpace'),
   };
 }
 

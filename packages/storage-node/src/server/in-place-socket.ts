@@ -10,7 +10,7 @@ export interface OpenedSocket {
   readonly isInPlace: boolean;
 }
 
-/** Replaces a socket that was just accepted (`pauseOnConnect`) with one that reads in place. */
+/** Replaces a newly accepted socket (`pauseOnConnect`) with one that reads without copying. */
 export function readInPlace(
   network: Network,
   accepted: Socket,

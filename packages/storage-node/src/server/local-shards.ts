@@ -21,26 +21,26 @@ import type { Clock } from '@azimuth/common';
 
 import type { ShardId } from '../segment/shard-id';
 import type { BodySink, ShardReader } from '../store/shard-store';
-import type { AnswerFields, Exchange } from './request-connection';
+import type { ResponseFields, Exchange } from './request-connection';
 import { statusOf } from './shard-error';
 import type { ShardRequest } from './shard-request';
 
-/** As on the network, the deadline for each step of a transfer. See `QueueProgress`. */
+/** Timeout for each step of an in-process transfer, as on the network. See `QueueProgress`. */
 const PROGRESS_TIMEOUT_MS = 5_000;
 
-/** Slow clients hold what is lent to them. Beyond this much for a node, reads are copied. */
+/** Most read buffer bytes that slow zero-copy readers may pin per node. Further reads copy. */
 export const LENT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Serves one request through `exchange`. @throws StoreError */
 type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
 
 /**
- * Transfers shards for callers in this process. The bytes are copied once between the memory of the
- * caller and the buffers of the disk. So a disk that hangs never holds the memory of a request.
- * A finished read may lend its buffer instead.
+ * Transfers shards for callers in this process. Bytes are copied once between the caller's memory
+ * and the disk's buffers, so a hung disk never holds a request's memory. A finished read may lend
+ * its buffer instead (zero copy).
  *
- * @param loans shared by all callers of the node
- * @param progress by disk; shared in the same way
+ * @param loans the bytes lent out, shared by all callers of the node
+ * @param progress each disk's queue progress, also shared
  */
 export function localShards(
   serve: Serve,
@@ -55,10 +55,10 @@ export function localShards(
   return {
     openShard: (address, attributes, signal) =>
       new LocalUpload(begin(address, signal), attributes.shardSizeBytes, {
-        put: (exchange) => serve({ kind: 'put', ...placeOf(address), attributes }, exchange),
+        put: (exchange) => serve({ kind: 'put', ...locationOf(address), attributes }, exchange),
         cut(cut) {
           const transfer = begin(address);
-          const request = { kind: 'cut', ...placeOf(address), cut } as const;
+          const request = { kind: 'cut', ...locationOf(address), cut } as const;
           return transfer.wait(serve(request, new LocalExchange(transfer)));
         },
       }),
@@ -68,7 +68,7 @@ export function localShards(
       const transfer = begin(address, signal);
       const bytes = (target ?? Buffer.allocUnsafe(lengthBytes)).subarray(0, lengthBytes);
       const download = new LocalDownload(transfer, bytes, loans, onLent);
-      await transfer.wait(serve({ kind: 'get', ...placeOf(address), ...range }, download));
+      await transfer.wait(serve({ kind: 'get', ...locationOf(address), ...range }, download));
       transfer.end();
       if (download.sentBytes !== lengthBytes) throw new StoreError('SHARD_SIZE_MISMATCH');
       return download.bytes;
@@ -76,7 +76,7 @@ export function localShards(
   };
 }
 
-function placeOf({ diskId, blobId, shardIndex, sender }: ShardAddress): {
+function locationOf({ diskId, blobId, shardIndex, sender }: ShardAddress): {
   readonly diskId: string;
   readonly id: ShardId;
   readonly sender: string | undefined;
@@ -84,7 +84,7 @@ function placeOf({ diskId, blobId, shardIndex, sender }: ShardAddress): {
   return { diskId, id: { blobId, shardIndex }, sender };
 }
 
-/** Lets the caller stop waiting for the disk. The first failure is final. */
+/** Timeout and cancellation state of one in-process transfer. The first failure is final. */
 class Transfer {
   failure: StoreError | null = null;
   onFailure: (error: StoreError) => void = () => undefined;
@@ -101,7 +101,7 @@ class Transfer {
     onAbort(signal, this.cancel);
   }
 
-  /** Waits for one piece of work at a time. @throws StoreError the first failure */
+  /** Awaits one step of the transfer, with a timeout. @throws StoreError the first failure */
   wait<T>(work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const clock = this.#clock;
@@ -126,7 +126,7 @@ class Transfer {
   }
 
   readonly fail = (error: unknown): void => {
-    // The caller would take a broken invariant of this node for a failed disk, and go on.
+    // Crash on a failed assertion, which the caller would otherwise treat as a disk failure.
     if (error instanceof AssertionError) throwUncaught(error);
     if (this.failure !== null) return;
     this.failure =
@@ -141,7 +141,7 @@ class Transfer {
   }
 }
 
-/** An exchange without a request body that ignores its answer. */
+/** An in-process exchange that has no request body and discards its response. */
 class LocalExchange implements Exchange {
   readonly head = { contentLength: 0 };
   protected readonly transfer: Transfer;
@@ -158,11 +158,11 @@ class LocalExchange implements Exchange {
     return Promise.resolve();
   }
 
-  answer(): void {
-    // The caller learns the outcome from `Serve`.
+  respond(): void {
+    // No status to send: the promise of the `Serve` call reports the outcome.
   }
 
-  begin(_status: number, _fields: AnswerFields, pieces: readonly Uint8Array[]): Promise<void> {
+  begin(_status: number, _fields: ResponseFields, pieces: readonly Uint8Array[]): Promise<void> {
     return this.send(pieces);
   }
 
@@ -209,7 +209,7 @@ class LocalDownload extends LocalExchange {
     return true;
   }
 
-  /** Ignores the checksum table behind the last piece: the pages never left this process. */
+  /** Copies a piece to the caller. Skips the checksum table, as the data stayed in this process. */
   override send([piece]: readonly Uint8Array[]): Promise<void> {
     if (piece !== undefined && !this.isCut) {
       this.bytes.set(piece, this.sentBytes);
@@ -299,12 +299,12 @@ class LocalUpload extends LocalExchange implements ShardWriter {
   async #copy(bytes: Uint8Array, sink: BodySink): Promise<void> {
     for (let from = 0; from < bytes.length;) {
       if (this.transfer.failure !== null) throw this.transfer.failure;
-      const room = sink.room();
-      const piece = bytes.subarray(from, from + room.length);
-      room.set(piece);
+      const writeBuffer = sink.writeBuffer();
+      const piece = bytes.subarray(from, from + writeBuffer.length);
+      writeBuffer.set(piece);
       from += piece.length;
-      const hasRoomAgain = sink.fill(piece.length);
-      if (hasRoomAgain !== undefined) await this.transfer.wait(hasRoomAgain);
+      const backpressure = sink.fill(piece.length);
+      if (backpressure !== undefined) await this.transfer.wait(backpressure);
     }
   }
 }

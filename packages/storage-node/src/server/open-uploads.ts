@@ -9,10 +9,10 @@ import type { ShardUpload } from '../store/shard-store';
 import type { Exchange } from './request-connection';
 
 const POLL_MS = 10;
-/** How long a cut waits for the bytes that were sent before it, on another connection. */
+/** How long a request to truncate an upload waits for data in flight on another connection. */
 const CUT_WAIT_MS = 5_000;
 
-interface ShardPlace {
+interface DiskShard {
   readonly diskId: string;
   readonly id: ShardId;
 }
@@ -36,9 +36,9 @@ export class OpenUploads {
     return this.#open.size;
   }
 
-  /** Returns the function that removes the upload again. */
-  add(place: ShardPlace, open: OpenUpload): () => void {
-    const key = keyOf(place);
+  /** Registers an upload in progress. Returns a function that unregisters it. */
+  add(location: DiskShard, open: OpenUpload): () => void {
+    const key = keyOf(location);
     this.#open.set(key, open);
     return () => {
       if (this.#open.get(key) === open) this.#open.delete(key);
@@ -51,13 +51,13 @@ export class OpenUploads {
    * @throws StoreError SHARD_NOT_FOUND when no upload has these bytes in time; INVALID_ARGUMENT;
    *   the errors of `ShardUpload.finish`
    */
-  async cut(place: ShardPlace, { blobSizeBytes, tableChecksum }: ShardCut): Promise<void> {
+  async cut(location: DiskShard, { blobSizeBytes, tableChecksum }: ShardCut): Promise<void> {
     for (let waitedMs = 0; waitedMs < CUT_WAIT_MS; waitedMs += POLL_MS) {
-      const open = this.#open.get(keyOf(place));
+      const open = this.#open.get(keyOf(location));
       const shorter = open && shorterShard(open.attributes, blobSizeBytes);
       if (open && shorter && open.upload.receivedBytes >= shorter.shardSizeBytes) {
         const stored = open.upload.cut(shorter, tableChecksum);
-        // At once, so that no late byte lands in a buffer that has another owner by then.
+        // Close the upload's connection at once, so that no late byte lands in a reused buffer.
         open.exchange.destroy();
         return stored;
       }
@@ -75,11 +75,11 @@ export class OpenUploads {
   }
 }
 
-function keyOf({ diskId, id }: ShardPlace): string {
+function keyOf({ diskId, id }: DiskShard): string {
   return `${diskId}/${shardName(id)}`;
 }
 
-/** Only whole stripes have the same layout in both blobs. */
+/** Returns a truncated shard's attributes. Only a cut after a full stripe keeps the layout. */
 function shorterShard(whole: ShardAttributes, blobSizeBytes: number): ShardAttributes {
   const layout = stripeLayout(blobSizeBytes, whole.profile, whole.blockBytes);
   const isPrefix = layout.fullStripes > 0 && layout.tailBlockBytes === 0;

@@ -14,7 +14,7 @@ export const REPAIR_PIECE_BYTES = 256 * 1024;
 export class RateLimitedBody implements BodySink {
   readonly #sink: BodySink;
   readonly #limiter: RateLimiter;
-  /** Received but unpaid bytes. Negative while bytes are paid in advance. */
+  /** Bytes received but not yet charged to the rate limiter. Negative while prepaid. */
   #owedBytes = -REPAIR_PIECE_BYTES;
 
   constructor(sink: BodySink, limiter: RateLimiter) {
@@ -22,27 +22,26 @@ export class RateLimitedBody implements BodySink {
     this.#limiter = limiter;
   }
 
-  room(): Uint8Array {
-    return this.#sink.room();
+  writeBuffer(): Uint8Array {
+    return this.#sink.writeBuffer();
   }
 
   fill(count: number): Promise<void> | undefined {
-    const isRoomAgain = this.#sink.fill(count);
+    const backpressure = this.#sink.fill(count);
     this.#owedBytes += count;
-    if (this.#owedBytes < REPAIR_PIECE_BYTES) return isRoomAgain;
-    return this.#settle(isRoomAgain);
+    if (this.#owedBytes < REPAIR_PIECE_BYTES) return backpressure;
+    return this.#settle(backpressure);
   }
 
-  /** Never rejects. */
-  async #settle(isRoomAgain: Promise<void> | undefined): Promise<void> {
-    await isRoomAgain;
+  /** Waits for the sink, then charges the received bytes to the rate limiter. Never rejects. */
+  async #settle(backpressure: Promise<void> | undefined): Promise<void> {
+    await backpressure;
     const bytes = this.#owedBytes;
     this.#owedBytes = 0;
     try {
       await this.#limiter.take({ bytes });
     } catch (error) {
-      // Too many callers wait for the limiter. Continue now and pay for these bytes with the next
-      // piece.
+      // The limiter's queue is full. Continue, and charge these bytes with the next piece.
       if (hasCode(error, 'OVERLOADED')) this.#owedBytes += bytes;
     }
   }

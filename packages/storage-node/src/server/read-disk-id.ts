@@ -9,11 +9,11 @@ const FIRST_BYTES_MAX = 1_024;
 const ID = /\/([0-9a-f]{32})|\x20([0-9a-f]{32})|\r\n\r\n/;
 
 export interface NamedConnection {
-  /** It replaces the accepted socket, and does not read. */
+  /** A paused socket that replaces the accepted one. */
   readonly socket: Socket;
   readonly address: string;
   readonly firstBytes: Uint8Array;
-  /** Not proven: it only chooses the worker, which then authenticates each request. */
+  /** The disk that the peer named. Unauthenticated, so used only to choose the worker. */
   readonly diskId: string | undefined;
 }
 

@@ -5,7 +5,7 @@ import type { RebuildShardMessage } from '@azimuth/rpc';
 
 import type { RebuildRequest } from '../repair/shard-rebuilder';
 
-/** @throws StoreError INVALID_ARGUMENT. */
+/** Validates and converts a `RebuildShard` message. @throws StoreError INVALID_ARGUMENT. */
 export function parseRebuildRequest(
   message: RebuildShardMessage,
   ownNodeId: string,

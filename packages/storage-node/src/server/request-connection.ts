@@ -7,7 +7,7 @@ import type { PeerIdentity } from '@azimuth/rpc';
 
 import type { BodySink, ShardReader } from '../store/shard-store';
 import type {
-  AnswerState,
+  ResponseState,
   BodyState,
   ConnectionState,
   HeadState,
@@ -20,68 +20,62 @@ import type { RequestHead } from './request-head';
 /**
  * The server's end of one HTTP/1.1 connection, with one exchange at a time. The client's end is
  * `shard-connection.ts` of `cluster-client`. Bodies have a `content-length`, heads have at most 16
- * KiB, and there is no chunking or pipelining. Anything else ends the connection.
+ * KiB, and there is no chunking or pipelining. Anything else closes the connection.
  *
- * C1 The kernel writes a body directly into its target memory (`BodySink.room`). In mode `secure`,
- *    we copy the decrypted bytes there.
+ * C1 The kernel writes a body directly into its target memory (`BodySink.writeBuffer`). In mode
+ *    `secure`, we copy the decrypted bytes there.
  * C2 While reading is paused, the kernel's buffer is the scratch buffer. So a late byte never lands
  *    in a sink's memory, which may already have a new owner.
- * C3 The next request may arrive as soon as the last byte of an answer was passed to the socket,
+ * C3 The next request may arrive as soon as the last byte of a response was passed to the socket,
  *    even before the socket confirms the write.
  */
 
 export interface RequestConnectionOptions {
   /** Identity from the peer's certificate, or null without a certificate. */
   readonly identity: PeerIdentity | null;
-  /** Bytes of the connection that have been read before; far fewer than a head may have. */
+  /** Bytes already read from the connection. Must be far fewer than the maximum head size. */
   readonly firstBytes?: Uint8Array | undefined;
   readonly nowMs: () => number;
-  /** Never throws. Must answer or destroy every exchange. */
+  /** Called for each request. Must not throw, and must respond to or destroy the exchange. */
   readonly onExchange: (exchange: ShardExchange) => void;
   /** Called for each request whose sender has proven its role. */
   readonly onTrusted?: () => void;
   readonly onClosed: () => void;
 }
 
-/**
- * Clients drop idle connections after 60 s. The server waits longer, so that a client never sends a
- * request on a connection that the server is closing.
- */
+/** Idle timeout. It exceeds the clients' 60 s, so none sends on a connection being closed. */
 const KEEP_ALIVE_MS = 65_000;
 /** Ends a connection if its peer neither sends nor accepts bytes for this time. */
 const STALLED_MS = 30_000;
 /**
- * The same for a body. A gateway sends nothing until its client has filled a stripe, which takes 17
- * minutes at the lowest rate that it allows. TCP's probes find a dead machine sooner.
+ * Stall timeout while receiving a body. A gateway sends nothing until its client fills a stripe,
+ * which takes 17 minutes at the lowest allowed rate. TCP keepalive finds a dead peer sooner.
  */
 const BODY_STALLED_MS = 20 * 60_000;
 const PROBE_AFTER_MS = 20_000;
 const HEAD_BYTES_MAX = 16 * 1024;
-/**
- * If at most this much of a refused body remains, the connection reads and ignores it, and then
- * serves the next request.
- */
+/** Most bytes of a rejected body that are read and discarded to keep the connection alive. */
 const DRAIN_BYTES_MAX = 1024 * 1024;
 /**
- * A longer rest is read for this time before the connection closes. Closing with unread bytes may
- * reset the connection before the peer has read the answer.
+ * Lingering close: how long a large rejected body is discarded before closing. Closing with unread
+ * bytes may reset the connection before the peer has read the response.
  */
 const DRAIN_MS = 1000;
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 const NO_BYTES = Buffer.alloc(0);
 const KEEP_ALIVE_LINE = `keep-alive: timeout=${KEEP_ALIVE_MS / 1000}\r\n`;
-/** The deadline while the server must act. */
+/** No deadline: used while the connection waits for the server rather than the peer. */
 const NEVER_MS = Number.POSITIVE_INFINITY;
 
-export type AnswerFields = Readonly<Record<string, string | number>>;
+export type ResponseFields = Readonly<Record<string, string | number>>;
 
-/** A request and its answer, on a connection or inside this process. */
+/** A request and its response, on a connection or inside this process. */
 export interface Exchange extends Pick<
   ShardExchange,
-  'isCut' | 'receive' | 'answer' | 'begin' | 'send' | 'destroy'
+  'isCut' | 'receive' | 'respond' | 'begin' | 'send' | 'destroy'
 > {
-  /** Offers a whole answer without a copy. Returns false when it must be sent. */
+  /** Offers the complete response body without a copy. Returns false if it must be sent. */
   borrow?(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean;
   readonly head: Pick<RequestHead, 'contentLength'>;
 }
@@ -89,21 +83,15 @@ export interface Exchange extends Pick<
 export class RequestConnection {
   readonly #options: RequestConnectionOptions;
   readonly #socket: Socket;
-  /** Buffer for request heads, and for bytes that arrive while no sink has room. */
+  /** Buffer for request heads, and for bytes that arrive while no sink can take them. */
   readonly #scratch = Buffer.allocUnsafeSlow(HEAD_BYTES_MAX);
   #state: ConnectionState = { kind: 'head', filledBytes: 0 };
   /** Received but not consumed bytes. While there are any, the socket does not read. */
   #pending: Uint8Array = NO_BYTES;
   #isReading = true;
-  /**
-   * Callbacks of unfinished writes. The socket does not call them after it is destroyed, so
-   * `destroy` does.
-   */
+  /** Callbacks of unfinished writes. `destroy` calls them, as a destroyed socket does not. */
   readonly #unsent = new Set<() => void>();
-  /**
-   * Time by which the peer must make progress, by the owner's clock. Infinity while the server must
-   * act.
-   */
+  /** Time (`nowMs`) by which the peer must make progress; Infinity while it waits for us. */
   deadlineMs: number;
 
   constructor(open: (reader: InPlaceReader) => OpenedSocket, options: RequestConnectionOptions) {
@@ -111,7 +99,7 @@ export class RequestConnection {
     this.deadlineMs = options.nowMs() + KEEP_ALIVE_MS;
     const { firstBytes: first = NO_BYTES } = options;
     this.#scratch.set(first);
-    // The socket takes its first buffer before these bytes are consumed.
+    // The socket requests its first buffer before `firstBytes` are consumed, so skip past them.
     let firstBuffer: Uint8Array | null = this.#scratch.subarray(first.length);
     const { socket, isInPlace } = open({
       buffer: () => firstBuffer ?? this.#nextBuffer(),
@@ -130,7 +118,7 @@ export class RequestConnection {
     socket.on('end', destroy);
     socket.on('close', destroy);
     socket.resume();
-    // Later, because they may close the connection, which its owner does not know yet.
+    // Defer parsing: it may close the connection, which the listener has not registered yet.
     if (first.length > 0)
       queueMicrotask(() => this.#receive(this.#scratch.subarray(0, first.length)));
   }
@@ -159,11 +147,11 @@ export class RequestConnection {
     this.#options.onClosed();
   }
 
-  /** The owner calls this when the deadline has passed. */
+  /** Closes the connection after `deadlineMs` has passed. The listener's sweep calls it. */
   expire(nowMs: number): void {
     const state = this.#state;
-    // Only a client that sends on after its last answer may still read that answer.
-    if (state.kind === 'skip' && state.isAnswered && state.isLast) this.#end(nowMs);
+    // Close gracefully only for a client that is still sending, and may yet read our response.
+    if (state.kind === 'skip' && state.hasResponded && state.isLast) this.#end(nowMs);
     else this.destroy();
   }
 
@@ -185,26 +173,23 @@ export class RequestConnection {
   }
 
   /**
-   * Begins the answer. A body that nobody received is skipped if it is short, and ends the
-   * connection if it is long. Returns whether the connection closes after this answer.
+   * Begins the response. A body that nobody received is skipped if it is short, and ends the
+   * connection if it is long. Returns whether the connection closes after this response.
    */
-  beginAnswer(): boolean {
+  beginResponse(): boolean {
     const state = this.#state;
     if (state.kind === 'closed') return true;
-    if (state.kind === 'answer') return state.isLast;
+    if (state.kind === 'response') return state.isLast;
     assert(
       state.kind === 'held' || state.kind === 'skip',
-      'the body is received before the answer',
+      'the body is received before the response',
     );
     const isLast = state.isLast || state.missingBytes > DRAIN_BYTES_MAX;
     this.#skip(isLast, state.missingBytes);
     return isLast;
   }
 
-  /**
-   * Resolves when the socket has sent the bytes and no longer uses their buffers, or when the
-   * connection is closed.
-   */
+  /** Writes `pieces`. Resolves when the socket has released their buffers, or has closed. */
   send(pieces: readonly (string | Uint8Array)[], isLast: boolean): Promise<void> {
     if (this.isDestroyed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -222,53 +207,51 @@ export class RequestConnection {
         else this.#socket.write(piece, isEnd ? settle : noop);
       });
       this.#socket.uncork();
-      if (isLast) this.#endAnswer();
+      if (isLast) this.#endResponse();
     });
   }
 
-  // Transitions.
-
   #enter(state: ConnectionState, deadlineMs: number): void {
-    // The owner of a body may close the connection while it takes the bytes.
+    // A body sink may have closed the connection while it consumed bytes.
     if (this.isDestroyed) return;
     this.#state = state;
     this.deadlineMs = deadlineMs;
   }
 
   #beginExchange(head: RequestHead): void {
-    const isLast = !head.canStay;
+    const isLast = !head.isKeepAlive;
     const missingBytes = head.contentLength;
     if (missingBytes > 0) this.#enter({ kind: 'held', isLast, missingBytes }, NEVER_MS);
-    else this.#enter({ kind: 'answer', isLast }, NEVER_MS);
+    else this.#enter({ kind: 'response', isLast }, NEVER_MS);
     this.#options.onExchange(new ShardExchange(this, head));
   }
 
   #skip(isLast: boolean, missingBytes: number): void {
     const deadlineMs = this.deadlineMs === NEVER_MS ? NEVER_MS : this.#options.nowMs() + STALLED_MS;
-    this.#enter({ kind: 'skip', isLast, missingBytes, isAnswered: false }, deadlineMs);
+    this.#enter({ kind: 'skip', isLast, missingBytes, hasResponded: false }, deadlineMs);
   }
 
   #endBody({ isLast }: BodyState | SkipState): void {
-    this.#enter({ kind: 'answer', isLast }, NEVER_MS);
+    this.#enter({ kind: 'response', isLast }, NEVER_MS);
   }
 
-  #endAnswer(): void {
+  #endResponse(): void {
     const state = this.#state;
     if (state.kind === 'skip') {
       const { isLast, missingBytes } = state;
       const restMs = isLast ? DRAIN_MS : STALLED_MS;
       this.#enter(
-        { kind: 'skip', isLast, missingBytes, isAnswered: true },
+        { kind: 'skip', isLast, missingBytes, hasResponded: true },
         this.#options.nowMs() + restMs,
       );
     } else {
-      assert(state.kind === 'answer', 'an answer ends once, and after the body was received');
+      assert(state.kind === 'response', 'a response ends once, and after the body was received');
       this.#endExchange(state);
     }
     this.#consume();
   }
 
-  #endExchange({ isLast }: AnswerState | SkipState): void {
+  #endExchange({ isLast }: ResponseState | SkipState): void {
     const nowMs = this.#options.nowMs();
     if (isLast) this.#end(nowMs);
     else this.#enter({ kind: 'head', filledBytes: 0 }, nowMs + KEEP_ALIVE_MS);
@@ -284,19 +267,17 @@ export class RequestConnection {
     this.deadlineMs = this.#options.nowMs() + stalledMs;
   }
 
-  // Received bytes.
-
   /** The buffer that the kernel fills next (C1, C2). */
   #nextBuffer(): Uint8Array {
     const state = this.#state;
     if (state.kind === 'body' && !state.isWaiting) {
-      return firstBytes(state.sink.room(), state.missingBytes);
+      return firstBytes(state.sink.writeBuffer(), state.missingBytes);
     }
     if (state.kind !== 'head' || state.filledBytes === 0) return this.#scratch;
     return this.#scratch.subarray(state.filledBytes);
   }
 
-  /** Receives bytes in the last `#nextBuffer()`: in the room of a sink, or in `#scratch`. */
+  /** Handles bytes that the kernel wrote to `#nextBuffer()`: a sink's buffer, or `#scratch`. */
   #receiveInPlace(count: number, bytes: Uint8Array): void {
     if (this.#isInScratch(bytes)) {
       this.#receive(bytes.subarray(0, count));
@@ -316,10 +297,7 @@ export class RequestConnection {
     return bytes.buffer === this.#scratch.buffer;
   }
 
-  /**
-   * Consumes as many pending bytes as possible. Resumes the socket when none are left, otherwise
-   * pauses it.
-   */
+  /** Consumes pending bytes. Resumes the socket if none are left, and otherwise pauses it. */
   #consume(): void {
     try {
       while (this.#pending.length > 0 && this.#isConsuming()) this.#consumePiece();
@@ -347,9 +325,9 @@ export class RequestConnection {
         this.#takeHead(state);
         break;
       case 'body': {
-        const room = firstBytes(state.sink.room(), state.missingBytes);
-        const piece = this.#takePending(room.length);
-        room.set(piece);
+        const writeBuffer = firstBytes(state.sink.writeBuffer(), state.missingBytes);
+        const piece = this.#takePending(writeBuffer.length);
+        writeBuffer.set(piece);
         this.#fill(state, piece.length);
         break;
       }
@@ -357,7 +335,7 @@ export class RequestConnection {
         state.missingBytes -= this.#takePending(state.missingBytes).length;
         if (!state.isLast) this.#expectProgress();
         if (state.missingBytes > 0) break;
-        if (state.isAnswered) this.#endExchange(state);
+        if (state.hasResponded) this.#endExchange(state);
         else this.#endBody(state);
         break;
       case 'ending':
@@ -377,9 +355,9 @@ export class RequestConnection {
   #fill(state: BodyState, count: number): void {
     state.missingBytes -= count;
     this.#expectProgress();
-    let isRoomAgain: Promise<void> | undefined;
+    let backpressure: Promise<void> | undefined;
     try {
-      isRoomAgain = state.sink.fill(count);
+      backpressure = state.sink.fill(count);
     } catch (error) {
       if (state.missingBytes > 0) this.#skip(state.isLast, state.missingBytes);
       else this.#endBody(state);
@@ -389,14 +367,14 @@ export class RequestConnection {
     if (state.missingBytes === 0) {
       this.#endBody(state);
       state.resolve();
-    } else if (isRoomAgain !== undefined) {
+    } else if (backpressure !== undefined) {
       state.isWaiting = true;
       this.deadlineMs = NEVER_MS;
-      void isRoomAgain.then(() => this.#goOn(state));
+      void backpressure.then(() => this.#resume(state));
     }
   }
 
-  #goOn(state: BodyState): void {
+  #resume(state: BodyState): void {
     if (this.#state !== state) return;
     state.isWaiting = false;
     this.#expectProgress();
@@ -436,21 +414,18 @@ export class RequestConnection {
     this.#beginExchange(head);
   }
 
-  /**
-   * Refuses an invalid head and closes the connection, because the end of such a request is
-   * unknown.
-   */
+  /** Rejects an invalid head and closes the connection, as the request's end is unknown. */
   #refuseHead(): void {
     this.#skip(true, Number.MAX_SAFE_INTEGER);
-    void this.send([answerHead(400, { 'x-azimuth-error': 'INVALID_ARGUMENT' }, true)], true);
+    void this.send([responseHead(400, { 'x-azimuth-error': 'INVALID_ARGUMENT' }, true)], true);
   }
 }
 
-/** One request and its answer. */
+/** One request and its response. */
 export class ShardExchange {
   readonly head: RequestHead;
   readonly #connection: RequestConnection;
-  #isAnswerBegun = false;
+  #isResponseBegun = false;
 
   constructor(connection: RequestConnection, head: RequestHead) {
     this.#connection = connection;
@@ -461,16 +436,16 @@ export class ShardExchange {
     return this.#connection.identity;
   }
 
-  /** The sender has proven its role, so strangers can no longer displace its connection. */
+  /** Marks the sender as authenticated, so unauthenticated peers cannot evict its connection. */
   trust(): void {
     this.#connection.trust();
   }
 
-  get isAnswerBegun(): boolean {
-    return this.#isAnswerBegun;
+  get isResponseBegun(): boolean {
+    return this.#isResponseBegun;
   }
 
-  /** True when the connection is closed, so nobody can read the answer. */
+  /** True when the connection is closed, so nobody can read the response. */
   get isCut(): boolean {
     return this.#connection.isDestroyed;
   }
@@ -484,26 +459,23 @@ export class ShardExchange {
     return this.#connection.receive(sink);
   }
 
-  /** Sends a complete answer. Skips the request body if it was not received. */
-  answer(status: number, fields: AnswerFields = {}, body: Uint8Array = NO_BYTES): void {
-    // A 204 answer must not have a content-length (RFC 9110, 8.6).
+  /** Sends a complete response. Skips the request body if it was not received. */
+  respond(status: number, fields: ResponseFields = {}, body: Uint8Array = NO_BYTES): void {
+    // A 204 response must not have a content-length (RFC 9110, 8.6).
     const length = status === 204 ? {} : { 'content-length': body.length };
     void this.begin(status, { ...fields, ...length }, [body], true);
   }
 
-  /**
-   * Sends the head of the answer and the first pieces of its body. `fields` must include
-   * `content-length`.
-   */
+  /** Sends the response head and first body pieces. `fields` must include `content-length`. */
   begin(
     status: number,
-    fields: AnswerFields,
+    fields: ResponseFields,
     pieces: readonly Uint8Array[],
     isLast: boolean,
   ): Promise<void> {
-    assert(!this.#isAnswerBegun, 'a request is answered once');
-    this.#isAnswerBegun = true;
-    const head = answerHead(status, fields, this.#connection.beginAnswer());
+    assert(!this.#isResponseBegun, 'a request gets one response');
+    this.#isResponseBegun = true;
+    const head = responseHead(status, fields, this.#connection.beginResponse());
     const filled = pieces.filter((piece) => piece.length > 0);
     return this.#connection.send([head, ...filled], isLast);
   }
@@ -516,16 +488,13 @@ export class ShardExchange {
     return this.#connection.send(pieces, isLast);
   }
 
-  /**
-   * Closes the connection. The peer sees an incomplete answer, because `content-length` is not
-   * reached.
-   */
+  /** Closes the connection. The peer sees a response shorter than its `content-length`. */
   destroy(): void {
     this.#connection.destroy();
   }
 }
 
-function answerHead(status: number, fields: AnswerFields, isLast: boolean): string {
+function responseHead(status: number, fields: ResponseFields, isLast: boolean): string {
   let text = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}\r\n`;
   for (const name of Object.keys(fields)) text += `${name}: ${fields[name] ?? ''}\r\n`;
   return `${text}${isLast ? 'connection: close\r\n' : KEEP_ALIVE_LINE}\r\n`;

@@ -8,10 +8,10 @@ export interface RequestHead {
   readonly target: string;
   /** Header names are lower case and unique. */
   readonly headers: ReadonlyMap<string, string>;
-  /** 0 for a request without a body. */
+  /** The body size in bytes; 0 without a body. */
   readonly contentLength: number;
-  /** False when the peer asked to close the connection after the answer. */
-  readonly canStay: boolean;
+  /** False when the peer asked to close the connection after the response. */
+  readonly isKeepAlive: boolean;
 }
 
 const REQUEST_LINE = /^([A-Z]{1,16}) (\/[\x21-\x7e]*) HTTP\/1\.1$/;
@@ -19,9 +19,7 @@ const HEADER_NAME = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 const HEADER_VALUE = /^[\x20-\x7e]*$/;
 /** Allows only one spelling of each length, because the MAC covers the length as text. */
 const CONTENT_LENGTH = /^(?:0|[1-9][0-9]{0,15})$/;
-/**
- * With these headers, two HTTP parsers may disagree about the end of a request (RFC 9112, 11.2).
- */
+/** Headers that are rejected because they enable request smuggling (RFC 9112, 11.2). */
 const REFUSED_HEADERS = ['transfer-encoding', 'upgrade', 'expect', 'trailer'];
 
 /**
@@ -49,7 +47,7 @@ export function parseRequestHead(text: string): RequestHead {
   if (connection !== 'keep-alive' && connection !== 'close') throw malformed('connection');
   const [, method = '', target = ''] = match;
   const contentLength = parseContentLength(headers.get('content-length'));
-  return { method, target, headers, contentLength, canStay: connection !== 'close' };
+  return { method, target, headers, contentLength, isKeepAlive: connection !== 'close' };
 }
 
 function parseContentLength(text: string | undefined): number {

@@ -3,8 +3,8 @@ import type { Exchange } from './request-connection';
 
 /**
  * Sends a verified range: first its bytes, then their page checksums. The first piece is verified
- * before the status is sent. If later pieces are damaged, the caller must close the connection; the
- * reader then notices the incomplete answer. Returns the sent bytes.
+ * before the status is sent. If later pieces are corrupt, the caller must close the connection; the
+ * reader then notices the incomplete response. Returns the sent bytes.
  */
 export async function sendShard(exchange: Exchange, reader: ShardReader): Promise<number> {
   let sentBytes = 0;

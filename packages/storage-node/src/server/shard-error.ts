@@ -17,10 +17,7 @@ const STATUS_OF: Partial<Record<StoreErrorCode, number>> = {
   DISK_FULL: 507,
 };
 
-/**
- * HTTP status and error code for an answer. The peer learns no details of errors other than
- * StoreError.
- */
+/** Maps an error to an HTTP status and error code. Unexpected errors reveal no details. */
 export function statusOf(error: unknown): {
   readonly status: number;
   readonly code: StoreErrorCode;

@@ -18,13 +18,13 @@ import type { RequestConnectionOptions, ShardExchange } from './request-connecti
 
 export interface ShardListenerOptions {
   readonly mode: BulkMode;
-  /** Used in mode `secure` only. */
+  /** The node's TLS identity. Used only in mode `secure`. */
   readonly tls: TlsMaterial;
   readonly host: string;
-  /** 0 selects a free port. */
+  /** The TCP port to listen on; 0 selects a free one. */
   readonly port: number;
   readonly network: Network;
-  /** Default: that of `network`. */
+  /** Binds the server to its port. Default: `network.listen`. */
   readonly listen?: Listen;
   readonly process: Process;
   readonly clock: Clock;
@@ -36,8 +36,8 @@ export interface ShardListenerOptions {
  * gateway has admitted keeps one for each of its shards.
  */
 const CONNECTIONS_MAX = 32_768;
-/** For those that have not sent a valid request yet. Their own deadlines end them sooner. */
-const STRANGER_TIMEOUT_MS = 3_600_000;
+/** Backstop timeout for unauthenticated connections. Stall deadlines normally end them sooner. */
+const PRE_AUTH_TIMEOUT_MS = 3_600_000;
 
 /** Accepts connections of the shard protocol and closes those that make no progress. */
 export class ShardListener {
@@ -47,15 +47,15 @@ export class ShardListener {
   readonly #connections = new Set<RequestConnection>();
   /** All accepted sockets, including those in a TLS handshake. */
   readonly #accepted = new Set<Socket>();
-  readonly #strangers: PreAuthQueue;
+  readonly #unauthenticated: PreAuthQueue;
   #cancelSweep: () => void = () => undefined;
   #sweepDueMs = 0;
 
   private constructor(options: ShardListenerOptions) {
     this.#options = options;
-    this.#strangers = new PreAuthQueue({
+    this.#unauthenticated = new PreAuthQueue({
       clientsMax: preAuthLimit('shards', options.process.descriptorLimit()),
-      timeoutMs: STRANGER_TIMEOUT_MS,
+      timeoutMs: PRE_AUTH_TIMEOUT_MS,
       clock: options.clock,
     });
     this.#server = options.mode === 'secure' ? this.#secureServer() : this.#plainServer();
@@ -121,7 +121,7 @@ export class ShardListener {
       accepted.destroy();
       return;
     }
-    const leave = this.#strangers.enter(() => connection.destroy(), accepted.remoteAddress);
+    const leave = this.#unauthenticated.enter(() => connection.destroy(), accepted.remoteAddress);
     const connection: RequestConnection = new RequestConnection(open, {
       ...peer,
       nowMs: () => this.#options.clock.monotonicMs(),

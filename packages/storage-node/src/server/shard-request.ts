@@ -20,7 +20,7 @@ export type ShardRequest =
       readonly diskId: string;
       readonly id: ShardId;
       readonly offsetBytes: number;
-      /** Null means up to the end of the shard. */
+      /** The number of bytes to read; null for the rest of the shard. */
       readonly lengthBytes: number | null;
       readonly isUnchecked?: boolean | undefined;
       readonly sender?: string | undefined;
@@ -40,7 +40,7 @@ const SHARD_PATH = /^\/shards\/([0-9a-f]{32})\/([0-9a-f]{32})\/([0-9]{1,2})$/;
 const DISK_PATH = /^\/shards\/([0-9a-f]{32})$/;
 const LIST_LIMIT_DEFAULT = 1000;
 
-/** @throws StoreError INVALID_ARGUMENT. */
+/** Parses a shard request's method and URL. @throws StoreError INVALID_ARGUMENT. */
 export function parseShardRequest(method: string, target: string): ShardRequest {
   if (!isShardSumTarget(target)) return parseOfDisk(method, target);
   if (method !== 'GET') throw invalidArgument('method');
@@ -114,7 +114,7 @@ function parseList(diskId: string, query: URLSearchParams): ShardRequest {
   };
 }
 
-/** Computes the shard's size from the blob's size, so that a client cannot claim another size. */
+/** Parses a PUT's shard attributes. The shard size is derived, so a client cannot misstate it. */
 function parseAttributes(query: URLSearchParams): ShardAttributes {
   const profile = { k: count(query, 'k'), m: count(query, 'm') };
   const blobSizeBytes = count(query, 'size');
@@ -125,10 +125,7 @@ function parseAttributes(query: URLSearchParams): ShardAttributes {
   return { pgId: count(query, 'pg'), profile, blobSizeBytes, blockBytes, shardSizeBytes };
 }
 
-/**
- * Parses a decimal safe integer without a sign. `Number()` alone would also accept hex, floats and
- * spaces.
- */
+/** Parses an unsigned decimal parameter. `Number()` alone accepts hex, floats and spaces. */
 function count(query: URLSearchParams, name: string): number {
   const text = query.get(name) ?? '';
   const value = Number(text);

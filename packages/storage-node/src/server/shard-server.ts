@@ -29,9 +29,9 @@ import { parseShardRequest } from './shard-request';
 import type { ShardRequest } from './shard-request';
 import { WriteThroughUpload } from './write-through-upload';
 
-/** Stands for the disk of a partial sum, which reads from several. */
+/** Pseudo disk id under which partial sums, which read several disks, account their memory. */
 const SUMS = 'sums';
-/** The encryption tags of a body of one stripe make its shards a little longer than a block. */
+/** Allowance for encryption tags, which make a one-stripe shard slightly longer than a block. */
 const TAGS_BYTES_MAX = 1024;
 
 /** Metrics of one request. */
@@ -73,14 +73,11 @@ export const BULK_ROLES: readonly Role[] = ['gateway', 'curator', 'admin'];
 /** Roles that get a session key in mode `crc`. */
 export const SESSION_ROLES: readonly Role[] = [...BULK_ROLES, 'replication', 'storage'];
 
-/** Storage nodes read the shards that they need for rebuilds, and may do nothing else. */
+/** The role of peer storage nodes, which may only read the shards that they need for rebuilds. */
 const PULLING_ROLE: Role = 'storage';
 /** Roles that work in the background. They have lower priority than all others. */
 const REPAIR_ROLES: readonly (Role | null)[] = ['curator', PULLING_ROLE];
-/**
- * Shorter than the time in which peers expect the first byte. A refused repair request is retried
- * later.
- */
+/** Longest rate limit wait of a repair request: below the peer's first-byte timeout. */
 const REPAIR_WAIT_MAX_MS = 1_500;
 
 /** Serves shards over HTTP/1.1, in the subset that `request-connection.ts` describes. */
@@ -125,7 +122,7 @@ class ShardRequestHandler {
     this.#buffers = new BufferBudget(options.inFlightBytesMax, options.clock);
   }
 
-  /** Never rejects. */
+  /** Authenticates, parses and serves one request, and responds to errors. Never rejects. */
   async handle(exchange: ShardExchange): Promise<void> {
     let parsed: ShardRequest | null = null;
     try {
@@ -134,7 +131,7 @@ class ShardRequestHandler {
       const role = this.#authorize(exchange);
       exchange.trust();
       const { method, target, headers } = exchange.head;
-      // A storage node has no map. It only reads, for a rebuild whose epoch it has checked.
+      // Storage nodes have no cluster map, and read only for rebuilds whose epoch they checked.
       if (role !== PULLING_ROLE)
         requireRecoveryEpoch(Number(headers.get('x-azimuth-recovery') ?? 0), this.#options.seen);
       parsed = parseShardRequest(method, target);
@@ -143,12 +140,12 @@ class ShardRequestHandler {
       const { status, code } = statusOf(error);
       if (parsed === null)
         this.#options.onTraffic({ operation: 'invalid', code, seconds: 0, ...NO_BYTES });
-      if (exchange.isAnswerBegun) exchange.destroy();
-      else exchange.answer(status, { 'x-azimuth-error': code });
+      if (exchange.isResponseBegun) exchange.destroy();
+      else exchange.respond(status, { 'x-azimuth-error': code });
     }
   }
 
-  /** Serves the request of a known sender. The caller answers errors. */
+  /** Serves an authenticated request. The caller turns a thrown error into a response. */
   async serve(role: Role | null, parsed: ShardRequest, exchange: Exchange): Promise<void> {
     const { clock, logger } = this.#options;
     const startedMs = clock.monotonicMs();
@@ -223,24 +220,24 @@ class ShardRequestHandler {
         return this.#put(store, parsed, exchange, isRepair);
       case 'cut':
         await this.uploads.cut(parsed, parsed.cut);
-        exchange.answer(201);
+        exchange.respond(201);
         return NO_BYTES;
       case 'get':
         return this.#get(store, parsed, exchange);
       case 'head': {
         const attributes = await store.stat(parsed.id);
         if (attributes === null) throw new StoreError('SHARD_NOT_FOUND');
-        exchange.answer(200, { 'x-azimuth-shard-size': attributes.shardSizeBytes });
+        exchange.respond(200, { 'x-azimuth-shard-size': attributes.shardSizeBytes });
         return NO_BYTES;
       }
       case 'delete':
         await store.delete(parsed.id);
-        exchange.answer(204);
+        exchange.respond(204);
         return NO_BYTES;
       case 'list': {
         const page = await store.list(parsed.pgId, parsed.afterBlobId, parsed.limit);
         const body = Buffer.from(JSON.stringify(page));
-        exchange.answer(200, { 'content-type': 'application/json' }, body);
+        exchange.respond(200, { 'content-type': 'application/json' }, body);
         return { receivedBytes: 0, sentBytes: body.byteLength };
       }
     }
@@ -260,7 +257,7 @@ class ShardRequestHandler {
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
     const acquire = (signal: AbortSignal) =>
       this.#buffers.acquire(diskId, UNWRITTEN_BYTES_MAX, signal);
-    // A single block arrives at once. Further blocks arrive at the pace of the S3 client.
+    // A single block arrives at once. Further blocks arrive only as fast as the S3 client sends.
     const isOneBlock = shardSizeBytes <= attributes.blockBytes + TAGS_BYTES_MAX;
     const release =
       this.#buffers.tryReserve(sender, heldBytes) ??
@@ -283,7 +280,7 @@ class ShardRequestHandler {
         remove();
         await writeThrough?.close();
       }
-      exchange.answer(201);
+      exchange.respond(201);
       return { receivedBytes: wireBytes, sentBytes: 0 };
     } finally {
       release?.();
@@ -332,8 +329,7 @@ class ShardRequestHandler {
 }
 
 /**
- * Refuses a request that was made from the metadata of lost nodes. It would delete shards that the
- * recovered metadata needs.
+ * Fences callers from before a metadata recovery, who could delete shards that are needed again.
  *
  * @throws StoreError UNAVAILABLE
  */
@@ -344,14 +340,14 @@ export function requireRecoveryEpoch(epoch: number, seen: ShardServerOptions['se
   });
 }
 
-/** The requests of roles that may not send all of them. */
+/** The request kinds allowed to each restricted role. Other authorised roles may send all. */
 const ALLOWED: Partial<Record<Role, readonly ShardRequest['kind'][]>> = {
   gateway: ['put', 'cut', 'get', 'head', 'delete', 'list'],
   replication: ['get'],
   [PULLING_ROLE]: ['get', 'sum'],
 };
 
-/** @throws StoreError PERMISSION_DENIED. */
+/** @throws StoreError PERMISSION_DENIED unless the role may send this kind of request */
 function checkRole(role: Role | null, kind: ShardRequest['kind']): void {
   const isAllowed = role === null || (ALLOWED[role]?.includes(kind) ?? true);
   if (!isAllowed) throw new StoreError('PERMISSION_DENIED', { kind });

@@ -47,7 +47,7 @@ const VERDICTS = {
   corrupt: 'CORRUPT',
 } as const satisfies Record<ShardVerdict, string>;
 
-/** Verification reads whole shards. More parallel reads would only add seeks on a hard disk. */
+/** Concurrent shard verifications per call. More would only add seeks on a hard disk. */
 const VERIFICATIONS_AT_A_TIME = 4;
 const VERIFY_SHARDS_MAX = 1000;
 const DIGEST_SHARDS_MAX = 65_536;
@@ -104,7 +104,7 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
       const totals = store.groupTotals();
-      // After a crash the counts may be behind, but none of these groups is empty.
+      // After a crash the counters may lag, but each listed placement group has at least one shard.
       const shardCounts = pgIds.map((pgId) => Math.max(1, totals.shardCounts.get(pgId) ?? 0));
       const groupBytes = pgIds.map((pgId) => Math.max(0, totals.groupBytes.get(pgId) ?? 0));
       return { pgIds, shardCounts, groupBytes, usedBytes: store.statistics().usedBytes };

@@ -6,15 +6,15 @@ import type { BodySink, ShardUpload } from '../store/shard-store';
 
 /** All uploads of the process receive into this buffer; `fill` copies from it before it returns. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** The most that an upload receives before it has memory. These bytes show that a block begins. */
+/** Most bytes that an upload receives before it acquires memory: enough to notice a block. */
 const FIRST_PIECE_BYTES = 2 * 1024;
-/** A gateway that freezes in the middle of a block must not keep memory that others wait for. */
+/** Longest hold on write buffers, so a gateway that stalls mid-block cannot starve others. */
 const HOLD_MS_MAX = 1_000;
-/** Without a reason, each abort builds an exception with a stack trace. */
+/** A shared abort reason. Without one, each abort builds an exception with a stack trace. */
 const CLOSED = new StoreError('CANCELLED');
 
 export interface WriteThroughOptions {
-  /** Must be `flushable`. */
+  /** The upload to write to. It must have been begun in mode `flushable`. */
   readonly upload: ShardUpload;
   readonly attributes: ShardAttributes;
   /** Waits for the memory of the upload's write buffers; resolves with the function to release it. */
@@ -39,7 +39,7 @@ export class WriteThroughUpload implements BodySink {
     this.#options = options;
   }
 
-  room(): Uint8Array {
+  writeBuffer(): Uint8Array {
     const { upload, attributes } = this.#options;
     const restBytes = attributes.blockBytes - (upload.receivedBytes % attributes.blockBytes);
     const bytesMax = this.#held === null ? FIRST_PIECE_BYTES : Infinity;
@@ -56,7 +56,7 @@ export class WriteThroughUpload implements BodySink {
     return this.#resuming;
   }
 
-  /** See `ShardUpload.finish`. */
+  /** Completes the upload, and resolves when the shard is durable. See `ShardUpload.finish`. */
   async finish(): Promise<void> {
     await this.#resuming;
     if (this.#failure !== null) throw this.#failure;
@@ -83,9 +83,9 @@ export class WriteThroughUpload implements BodySink {
     const { upload, attributes } = this.#options;
     let backpressure: Promise<void> | undefined;
     for (let from = 0; from < bytes.length;) {
-      const room = upload.room();
-      const piece = bytes.subarray(from, from + room.length);
-      room.set(piece);
+      const writeBuffer = upload.writeBuffer();
+      const piece = bytes.subarray(from, from + writeBuffer.length);
+      writeBuffer.set(piece);
       from += piece.length;
       backpressure = upload.fill(piece.length);
     }

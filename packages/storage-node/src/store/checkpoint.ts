@@ -1,13 +1,13 @@
 import type { StoredTotals } from '../index/index-totals';
 
 /**
- * What a start takes on trust. It is a value in the index, written after the index was synced. So
- * an index that goes back in time takes its checkpoint along.
+ * The state that recovery trusts without reading segments. It is stored in the shard index after a
+ * sync, so a rolled-back index has a matching checkpoint.
  *
  * K1 The tail is every segment from `nextNumber` on, those in `unsettled`, and every shared segment
- *    that is not in `shared`. The index has durably all records outside the tail.
- * K2 The totals are exact only after a stop on request. After a crash, they lack what has changed
- *    since the checkpoint, until the audit has counted again.
+ *    that is not in `shared`. All records outside the tail are durably indexed.
+ * K2 The totals are exact only after a clean shutdown. After a crash, they lack the changes since
+ *    the checkpoint until the audit has recounted.
  */
 export interface Checkpoint {
   readonly nextNumber: number;
@@ -18,14 +18,14 @@ export interface Checkpoint {
     sizeBytes: number,
     tombstoneBytes: number,
     minSequence: number,
-    /** 1.0.0 did not write it. */
+    /** Size of the segment's footer entries. Absent in checkpoints of release 1.0.0. */
     footerBytes?: number,
   ])[];
   readonly totals: StoredTotals;
   readonly isExact: boolean;
 }
 
-/** Without a checkpoint, all segments are the tail. */
+/** The empty checkpoint, with which recovery reads all segments. */
 export const NO_CHECKPOINT: Checkpoint = {
   nextNumber: 1,
   unsettled: [],

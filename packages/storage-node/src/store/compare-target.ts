@@ -9,9 +9,9 @@ import type { UploadTarget } from './wire-shard';
  * only compares the checksum table.
  */
 export function compareTarget(id: ShardId, readTable: () => Promise<Buffer>): UploadTarget {
-  const room = Buffer.allocUnsafe(PAGE_BYTES);
+  const writeBuffer = Buffer.allocUnsafe(PAGE_BYTES);
   return {
-    room: () => room,
+    writeBuffer: () => writeBuffer,
     fill: () => undefined,
     commit: async (table) => {
       if (!(await readTable()).equals(table)) throw new StoreError('SHARD_EXISTS', { ...id });

@@ -9,13 +9,13 @@ import type { SegmentName, SegmentTable } from '../segment/segment-table';
 
 const PAGE_KEYS = 1_000;
 
-/** A segment that had no footer at a start, so the index may know records that it has lost. */
+/** A segment that had no footer at startup. The index may point to records that it has lost. */
 export interface DoubtfulSegment extends SegmentName {
-  /** Those of its intact records. */
+  /** The offsets of the segment's intact records. */
   readonly offsets: ReadonlySet<number>;
-  /** True when it holds nothing that anybody has acknowledged, unless the index says otherwise. */
+  /** True if the segment has no records and no index entry points to it, so it can be removed. */
   isBlank: boolean;
-  /** False when the next start must read it again. */
+  /** True once the segment has a footer. Otherwise the next startup must scan it again. */
   isSealed: boolean;
 }
 
@@ -23,25 +23,25 @@ export interface IndexAuditOptions {
   readonly index: ShardIndex;
   readonly table: SegmentTable;
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
-  /** True when the totals must already match the entries. */
+  /** True after a clean shutdown, when totals that differ from the entries mean corruption. */
   readonly isExact: boolean;
   /** Reads a shard whose record seems to be missing, so that it becomes a finding. */
   check(location: ShardLocation): Promise<void>;
 }
 
 /**
- * Reads the whole index once after a start, in steps, while the disk serves. It finds damage of the
- * index and entries without a record (V3, V5), and corrects the totals (K2). Create it while no
- * change of the index is under way.
+ * Reads the entire shard index once after startup, in steps, while the disk serves. It detects
+ * index corruption and entries without a record (V3, V5), and corrects the totals (K2). Create it
+ * while no index change is in progress.
  */
 export class IndexAudit {
   readonly #options: IndexAuditOptions;
   readonly #scan: IndexScan;
   readonly #claimed: StoredTotals;
   readonly #counted = new IndexTotals();
-  /** For each run that was listed, a byte for each of its numbers: 1 when that file exists. */
+  /** For each listed run directory, one byte per segment number: 1 if that file exists. */
   readonly #runs = new Map<number, Uint8Array>();
-  /** The rest of the current page. */
+  /** The index entries of the current page that are not yet audited. */
   #locations: ShardLocation[] = [];
   #budget = 0;
 
@@ -68,7 +68,7 @@ export class IndexAudit {
       }
       const run = runOf(location.segment);
       if (location.segmentKind === 'own' && !this.#runs.has(run)) await this.#list(run);
-      // Before the check: a read error there must not make the audit repeat it for ever.
+      // Pop before checking, so that a read error cannot make the audit repeat an entry for ever.
       this.#locations.pop();
       this.#counted.count(location, 1);
       if (this.#hasRecord(location)) continue;

@@ -4,7 +4,7 @@ import { BUFFER_STEP_BYTES } from './buffer-pool';
 import type { BufferPool } from './buffer-pool';
 import type { UploadTarget } from './wire-shard';
 
-/** Collects a small shard in memory, and then stores it whole. */
+/** Buffers a small shard in memory, and then stores it in one write. */
 export function memoryTarget(
   sizeBytes: number,
   pool: BufferPool,
@@ -17,14 +17,14 @@ export function memoryTarget(
   const bytes = buffer.subarray(0, sizeBytes);
   let filledBytes = 0;
   return {
-    room: () => bytes.subarray(filledBytes),
+    writeBuffer: () => bytes.subarray(filledBytes),
     fill: (count) => {
       filledBytes += count;
       return undefined;
     },
     commit: async (table, shorter) => {
       await store(bytes.subarray(0, filledBytes), table, shorter);
-      // Only here: the socket of a discarded upload may still write into the buffer.
+      // Recycle the buffer only on commit: a discarded upload's socket may still write into it.
       if (isPooled) pool.give(buffer);
       release();
     },

@@ -19,8 +19,8 @@ import type { Checkpoint } from './checkpoint';
 import type { DoubtfulSegment } from './index-audit';
 
 /**
- * A start skips this many sequences and segment numbers. The index may name some that were given
- * out after the checkpoint, and whose records cannot be read now.
+ * Sequence numbers that recovery skips, as it does segment numbers. The index may name some that
+ * were allocated after the checkpoint, and whose records are unreadable now.
  */
 const SKIPPED_SEQUENCES = 2 ** 20;
 const SKIPPED_NUMBERS = 4 * RUN_LENGTH;
@@ -31,17 +31,17 @@ export interface RecoveryOptions {
   /** True for a fenced disk: recovery then seals, truncates and removes nothing. */
   readonly isReadOnly: boolean;
   /** True rebuilds the index from all segments. */
-  readonly isIndexDamaged: boolean;
+  readonly isIndexCorrupt: boolean;
   readonly logger: Logger;
 }
 
 export interface RecoveryResult {
   readonly maxSequence: number;
-  /** Shards that were acknowledged, or may have been, but are damaged or missing. */
+  /** Shards that were acknowledged, or may have been, but are corrupt or missing. */
   readonly findings: readonly Finding[];
-  /** By number. They stay in the tail until the audit has ended. */
+  /** Segments left incomplete by the last run, by number. Rescanned until the audit finishes. */
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
-  /** True when the totals of the index are (K2). */
+  /** True when the index totals are exact, as after a clean shutdown (K2). */
   readonly isExact: boolean;
 }
 
@@ -50,13 +50,13 @@ export interface RecoveryResult {
  * data: a disk can lose power while the machine keeps running, and a volume can be restored to an
  * older state.
  *
- * V1 The segments are the source of truth. Every start compares the index with the segments after
+ * V1 The segments are the source of truth. Every startup compares the index with the segments after
  *    its checkpoint. It adds missing entries, and removes entries that a tombstone or a newer
  *    record has superseded.
- * V2 A start reads no other segment and no other entry. The audit and the scrub do so later. This
+ * V2 Startup reads no other segment and no other entry. The audit and the scrub do so later. This
  *    is safe because every index entry was correct at some time, and segment numbers are never
  *    reused.
- * V3 An index that is damaged, or belongs to another disk, is rebuilt.
+ * V3 An index that is corrupt, or belongs to another disk, is rebuilt.
  * V4 The records of an unsealed segment are synced before they are served. A later PUT of the same
  *    bytes is acknowledged because the shard exists, so the shard must be durable by then. An
  *    intact footer proves that the records are durable, because it is written after their sync.
@@ -66,7 +66,7 @@ export interface RecoveryResult {
  * V6 A file is removed only if all its records are known to be dead, or belong to a write that was
  *    never acknowledged.
  *
- * @throws StoreError STATE_CORRUPT or SHARD_CORRUPT when it meets damage of the index
+ * @throws StoreError STATE_CORRUPT or SHARD_CORRUPT when it meets corruption of the index
  */
 export function recoverStore(options: RecoveryOptions): Promise<RecoveryResult> {
   return new Recovery(options).run();
@@ -78,7 +78,7 @@ class Recovery {
   readonly #doubtful = new Map<number, DoubtfulSegment>();
   /** Segments without an intact footer. These are few, because all others were sealed. */
   readonly #unsealed: (readonly [DoubtfulSegment, SegmentContent])[] = [];
-  /** The own segments of the tail that have a record. */
+  /** The intact single-shard segments written since the checkpoint, each with its record. */
   readonly #own: (readonly [SegmentName, RecordEntry])[] = [];
   #maxSequence = 0;
 
@@ -87,15 +87,15 @@ class Recovery {
   }
 
   async run(): Promise<RecoveryResult> {
-    const { index, context, isReadOnly, isIndexDamaged, logger } = this.#options;
+    const { index, context, isReadOnly, isIndexCorrupt, logger } = this.#options;
     const { table } = context;
     const state = (await index.readMeta('state').catch(nullIfCorrupt)) as { diskId: string } | null;
     const isOurs = state?.diskId === context.diskId;
-    const isSound = isOurs && !isIndexDamaged;
-    const stored = isSound ? ((await index.readMeta('checkpoint')) as Checkpoint | null) : null;
+    const isUsable = isOurs && !isIndexCorrupt;
+    const stored = isUsable ? ((await index.readMeta('checkpoint')) as Checkpoint | null) : null;
     const checkpoint = stored ?? NO_CHECKPOINT;
     const tail = await this.#listTail(checkpoint);
-    if (isSound) {
+    if (isUsable) {
       await this.#merge(tail, new Set(checkpoint.unsettled));
     } else {
       if (state !== null || tail.length > 0) {
@@ -103,8 +103,8 @@ class Recovery {
       }
       await this.#rebuildIndex(tail, isOurs);
     }
-    for (const [segment, content] of this.#unsealed) await this.#judge(segment, content);
-    if (!isReadOnly) await this.#tidy();
+    for (const [segment, content] of this.#unsealed) await this.#recoverUnsealed(segment, content);
+    if (!isReadOnly) await this.#queueDeadSegments();
     if (state !== null || tail.length > 0) {
       table.reserveNumber(table.nextNumber + SKIPPED_NUMBERS);
       this.#maxSequence += SKIPPED_SEQUENCES;
@@ -117,7 +117,7 @@ class Recovery {
     };
   }
 
-  /** Takes over what the checkpoint knows, and returns the other segments, ascending (K1). */
+  /** Loads the checkpoint, and returns the segments that it does not cover, ascending (K1). */
   async #listTail(checkpoint: Checkpoint): Promise<SegmentName[]> {
     const { index, context } = this.#options;
     const { table } = context;
@@ -154,18 +154,18 @@ class Recovery {
     const merge = new IndexMerge(index);
     for (const name of names) {
       const { content, sizeBytes } = await this.#read(name);
-      const { entries, damages, isSealed } = content;
+      const { entries, corruptions, isSealed } = content;
       const segment = { ...newSegment(name.number, name.kind), sizeBytes, isSealed: true };
       for (const entry of entries) {
         this.#maxSequence = Math.max(this.#maxSequence, entry.sequence);
         noteEntry(segment, entry);
-        if (name.kind === 'own' && damages.length === 0) this.#own.push([name, entry]);
+        if (name.kind === 'own' && corruptions.length === 0) this.#own.push([name, entry]);
       }
       if (name.kind === 'shared') context.table.add(segment);
       await merge.add(name, entries);
       if (isSealed && !unsettled.has(name.number)) continue;
       const offsets = new Set(entries.map(({ offsetBytes }) => offsetBytes));
-      const isBlank = entries.length + damages.length === 0;
+      const isBlank = entries.length + corruptions.length === 0;
       const doubtful = { ...name, offsets, isBlank, isSealed };
       this.#doubtful.set(name.number, doubtful);
       context.table.unsettle(name.number);
@@ -217,44 +217,44 @@ class Recovery {
     return acknowledged;
   }
 
-  /**
-   * If a segment cannot be read at all, it gets a damage entry, so that the store can still open.
-   */
+  /** Reads a segment. An unreadable one is reported as corrupt, so the store can still open. */
   async #read(name: SegmentName): Promise<{ content: SegmentContent; sizeBytes: number }> {
     const { context, logger } = this.#options;
-    const place = { diskId: context.diskId, segment: name.number };
+    const position = { diskId: context.diskId, segment: name.number };
     const file = await context.disk.open(segmentPath(name), 'read');
     let sizeBytes = 0;
     try {
       sizeBytes = await file.size();
-      return { content: await readSegment(file, place), sizeBytes };
+      return { content: await readSegment(file, position), sizeBytes };
     } catch (error) {
       if (!isSystemError(error, 'EIO')) throw error;
-      logger.error(place, 'segment cannot be read');
-      const damages = [{ segment: name.number, offsetBytes: 0, head: null, problem: 'read error' }];
+      logger.error(position, 'segment cannot be read');
+      const corruptions = [
+        { segment: name.number, offsetBytes: 0, head: null, problem: 'read error' },
+      ];
       const nothing = { binding: null, entries: [], torn: [], endBytes: SEGMENT_HEADER_BYTES };
-      return { content: { ...nothing, damages, isSealed: false }, sizeBytes };
+      return { content: { ...nothing, corruptions, isSealed: false }, sizeBytes };
     } finally {
       await file.close();
     }
   }
 
-  /** Reports the damaged records of an unsealed segment (V5), and seals it (V4). */
-  async #judge(segment: DoubtfulSegment, content: SegmentContent): Promise<void> {
+  /** Reports the corrupt records of an unsealed segment (V5), and seals it (V4). */
+  async #recoverUnsealed(segment: DoubtfulSegment, content: SegmentContent): Promise<void> {
     const { index, context, isReadOnly, logger } = this.#options;
     const kept: RecordEntry[] = [...content.entries];
-    for (const damage of [...content.damages, ...content.torn]) {
-      const { head, ...place } = damage;
-      const isDamage = content.damages.includes(damage);
-      if (isDamage) logger.error({ diskId: context.diskId, ...place }, 'segment is damaged');
+    for (const corruption of [...content.corruptions, ...content.torn]) {
+      const { head, ...position } = corruption;
+      const isCorruption = content.corruptions.includes(corruption);
+      if (isCorruption) logger.error({ diskId: context.diskId, ...position }, 'segment is corrupt');
       if (head?.kind !== 'shard') continue;
       const location = await index.get(head.id);
-      if (location?.segment === segment.number && location.offsetBytes === place.offsetBytes) {
-        // The record was acknowledged. It stays in the segment, although it is damaged.
+      if (location?.segment === segment.number && location.offsetBytes === position.offsetBytes) {
+        // The record was acknowledged. It stays in the segment, although it is corrupt.
         this.#report(location, 'record is damaged');
         kept.push(location);
-      } else if (isDamage && (await index.newestSequence(head.id)) < 0) {
-        this.#report(head, damage.problem);
+      } else if (isCorruption && (await index.newestSequence(head.id)) < 0) {
+        this.#report(head, corruption.problem);
       }
     }
     if (isReadOnly || kept.length === 0) return;
@@ -294,10 +294,10 @@ class Recovery {
   }
 
   /**
-   * Has the own segments of dead records removed (V6). Only now, because only now the records that
-   * replace theirs are durable. Compaction takes care of shared segments.
+   * Queues superseded single-shard segments for removal (V6). Runs last, when the records that
+   * replace them are durable. Compaction takes care of shared segments.
    */
-  async #tidy(): Promise<void> {
+  async #queueDeadSegments(): Promise<void> {
     const { index, context } = this.#options;
     await context.directorySync.run().catch(ignoreUnwritable);
     for (const [{ number: segment }, entry] of this.#own) {
@@ -308,7 +308,7 @@ class Recovery {
   }
 }
 
-/** The disk is now fenced or full. Its records are still readable. */
+/** Swallows the errors of a fenced or full disk, whose records are still readable. */
 function ignoreUnwritable(error: unknown): void {
   if (!hasCode(error, 'DISK_FENCED', 'DISK_FULL')) throw error;
 }
@@ -318,7 +318,7 @@ function nullIfCorrupt(error: unknown): null {
   throw error;
 }
 
-/** Reads the items up to the first damage. Data that a damaged index still returns is useful. */
+/** Salvages the items that a corrupt index returns before its first error. */
 async function asFarAsReadable<T>(
   items: AsyncIterable<T>,
   use: (item: T) => Promise<void> | void,

@@ -10,7 +10,7 @@ import type { RecordHead } from '../segment/segment-format';
 import type { BufferPool } from './buffer-pool';
 import type { ShardReader } from './shard-store';
 
-/** Size of one read, and of one returned piece. An object of 1 MiB fits with its tags. */
+/** Maximum size of one disk read. A 1 MiB object fits with its encryption tags. */
 export const READ_PIECE_BYTES = 1024 * 1024 + PAGE_BYTES;
 const NO_TABLE = Buffer.alloc(0);
 
@@ -20,7 +20,7 @@ export interface ReaderSource {
   readonly location: ShardLocation;
   readonly pool: BufferPool;
   release(): void;
-  /** Called when the shard turns out to be damaged. */
+  /** Called when the shard turns out to be corrupt. */
   onCorrupt(problem: string): void;
 }
 
@@ -57,10 +57,7 @@ export class SegmentShardReader implements ShardReader {
     this.#buffer = source.pool.take(Math.min(recordBytes, READ_PIECE_BYTES));
   }
 
-  /**
-   * Takes ownership of `source`. `close` releases its file; if `open` rejects, the file is already
-   * released.
-   */
+  /** Opens a reader that owns `source`. Its file is released by `close`, or if this rejects. */
   static async open(source: ReaderSource, range: ShardRange): Promise<SegmentShardReader> {
     const { location } = source;
     const { shardSizeBytes } = location.attributes;
@@ -83,7 +80,7 @@ export class SegmentShardReader implements ShardReader {
     return reader;
   }
 
-  /** Fills `table` and returns the header. A whole shard that fits in the buffer takes one call. */
+  /** Fills `table` and returns the record header. A small shard is read in the same call. */
   async #readHeaderAndTable(): Promise<Buffer> {
     const source = this.#source;
     const { offsetBytes, attributes } = source.location;
@@ -140,10 +137,7 @@ export class SegmentShardReader implements ShardReader {
     this.#source.release();
   }
 
-  /**
-   * If the range ends inside a page, cuts the page and replaces its checksum by that of the shorter
-   * page.
-   */
+  /** If the range ends inside a page, truncates that page and recomputes its checksum. */
   #cutToRange(piece: Buffer, from: number): Buffer {
     const endBytes = this.#offsetBytes + this.lengthBytes;
     if (from + piece.byteLength <= endBytes) return piece;
@@ -155,10 +149,7 @@ export class SegmentShardReader implements ShardReader {
   }
 }
 
-/**
- * True if the header on the disk belongs to this shard and this place. Detects stale and
- * misdirected writes.
- */
+/** True if the record header matches this shard and location. Detects misdirected writes. */
 function isHeaderOf(header: Buffer, location: ShardLocation, diskId: string): boolean {
   const salt = header.toString('hex', 72, 80);
   const binding = { diskId, segment: location.segment, salt };
@@ -186,10 +177,7 @@ export function isSameAttributes(a: ShardAttributes, b: ShardAttributes): boolea
   );
 }
 
-/**
- * An unreadable sector counts as damage of this shard. Readers use other shards, and repair
- * rebuilds it.
- */
+/** Fills `target`. An unreadable sector or a short read marks the shard as corrupt. */
 async function readOrCorrupt(
   source: ReaderSource,
   target: Uint8Array,

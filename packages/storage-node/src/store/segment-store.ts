@@ -15,11 +15,11 @@ import { KvError } from '@azimuth/kv';
 import { crc32c } from '@node-rs/crc32';
 
 import { AlignedBuffers } from '../disk/aligned-buffers';
-import { COPY_ROOM_PATH } from '../disk/copy-room';
 import { DiskHealth, FENCED_MARKER_PATH } from '../disk/disk-health';
 import { DiskQueue } from '../disk/disk-queue';
 import { DiskSpace } from '../disk/disk-space';
 import { GroupSync } from '../disk/group-sync';
+import { RESERVATION_PATH } from '../disk/space-reservation';
 import { locationOf, segmentOf } from '../index/index-record';
 import type { ShardLocation } from '../index/index-record';
 import { ShardIndex } from '../index/shard-index';
@@ -47,16 +47,16 @@ import type { ShardId } from '../segment/shard-id';
 import { hasIntactTrailer, readTable } from '../segment/stored-record';
 import { BufferPool } from './buffer-pool';
 import { compareTarget } from './compare-target';
-import { DamageReports } from './damage-reports';
+import { CorruptionReports } from './corruption-reports';
 import { KeyedMutex } from './keyed-mutex';
 import { memoryTarget } from './memory-target';
 import { recoverStore } from './recover-store';
 import { isSameAttributes, SegmentShardReader } from './segment-shard-reader';
 import type { ShardReader, ShardStoreStatistics, ShardUpload, ShardVerdict } from './shard-store';
 import { NO_ATTRIBUTES, requireValid, requireValidRange } from './shard-validity';
+import { MAINTENANCE_LIMITS, StoreMaintenance } from './store-maintenance';
+import type { MaintenanceAccess } from './store-maintenance';
 import type { SegmentStoreOptions } from './store-options';
-import { StoreUpkeep, UPKEEP_LIMITS } from './store-upkeep';
-import type { UpkeepAccess } from './store-upkeep';
 import { WireShardUpload } from './wire-shard';
 import type { UploadTarget } from './wire-shard';
 
@@ -65,7 +65,7 @@ export type { SegmentStoreOptions };
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
 export const LIST_LIMIT_MAX = 10_000;
 
-/** All disks of a process share these, so that it keeps buffers for its peak and not for each disk's. */
+/** Buffer pool shared by all disks, so it is sized for the process's peak, not each disk's. */
 const pieceBuffers = new BufferPool(IDLE_BUFFER_BYTES_MAX);
 const writeBuffers = new AlignedBuffers(WRITE_BYTES);
 
@@ -77,7 +77,7 @@ const writeBuffers = new AlignedBuffers(WRITE_BYTES);
  * S2 A lock for each shard covers every change, so that the index and the segments change in the
  *    same order.
  * S3 Shards are immutable. A PUT of other bytes under a stored id is refused, unless the stored
- *    shard is damaged.
+ *    shard is corrupt.
  */
 export class SegmentStore implements ScrubSource {
   readonly diskId: string;
@@ -88,7 +88,7 @@ export class SegmentStore implements ScrubSource {
   readonly #table: SegmentTable;
   readonly #index: ShardIndex;
   readonly #findings: Findings;
-  readonly #damage: DamageReports;
+  readonly #corruption: CorruptionReports;
   readonly #log: SegmentLog;
   readonly #mutex = new KeyedMutex();
   readonly #uploads = new Set<ShardUpload>();
@@ -99,9 +99,9 @@ export class SegmentStore implements ScrubSource {
    */
   readonly #expected = new Map<string, { isAbsent: boolean }>();
   #sequence = 0;
-  #upkeep: StoreUpkeep | null = null;
-  #maintenance: Promise<unknown> = Promise.resolve();
-  #isIndexDamaged = false;
+  #maintenance: StoreMaintenance | null = null;
+  #maintenanceRound: Promise<unknown> = Promise.resolve();
+  #isIndexCorrupt = false;
   #isClosed = false;
 
   private constructor(options: SegmentStoreOptions, index: ShardIndex) {
@@ -110,7 +110,7 @@ export class SegmentStore implements ScrubSource {
     this.diskId = identity.diskId;
     this.#index = index;
     this.#findings = new Findings(index);
-    this.#damage = new DamageReports({
+    this.#corruption = new CorruptionReports({
       diskId: this.diskId,
       index,
       findings: this.#findings,
@@ -154,15 +154,15 @@ export class SegmentStore implements ScrubSource {
       return store;
     } catch (error) {
       await index.close();
-      const isDamage = hasCode(error, 'STATE_CORRUPT', 'SHARD_CORRUPT');
-      if (!isDamage || options.isIndexDamaged === true) throw error;
-      return SegmentStore.open({ ...options, isIndexDamaged: true });
+      const isCorruption = hasCode(error, 'STATE_CORRUPT', 'SHARD_CORRUPT');
+      if (!isCorruption || options.isIndexCorrupt === true) throw error;
+      return SegmentStore.open({ ...options, isIndexCorrupt: true });
     }
   }
 
-  /** True when the whole index has been read since the start. */
+  /** True once the background audit has read the entire index since the store opened. */
   get isAudited(): boolean {
-    return this.#upkeep?.isAudited === true;
+    return this.#maintenance?.isAudited === true;
   }
 
   /**
@@ -182,7 +182,7 @@ export class SegmentStore implements ScrubSource {
     const [name, expected] = [shardName(id), { isAbsent: false }];
     this.#expected.set(name, expected);
     try {
-      const present = await this.#locateOrDamaged(id);
+      const present = await this.#locateOrReport(id);
       expected.isAbsent = present === null;
       const target = (await this.#isIntact(present, attributes))
         ? compareTarget(id, () => this.#readTable(present as ShardLocation))
@@ -220,7 +220,7 @@ export class SegmentStore implements ScrubSource {
   }
 
   /**
-   * A range past the end of the shard is shortened.
+   * Opens a reader for a range of a shard. A range past the shard's end is truncated.
    *
    * @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (offset in a page).
    */
@@ -239,7 +239,7 @@ export class SegmentStore implements ScrubSource {
           location,
           pool: pieceBuffers,
           release: () => opened.release(),
-          onCorrupt: (problem: string) => void this.#damage.met(location, problem),
+          onCorrupt: (problem: string) => void this.#corruption.reportRecord(location, problem),
         };
         return await SegmentShardReader.open(source, range);
       } catch (error) {
@@ -250,7 +250,7 @@ export class SegmentStore implements ScrubSource {
     throw await this.#lostFile(id);
   }
 
-  /** Returns null if the shard does not exist. @throws StoreError SHARD_CORRUPT. */
+  /** Returns a shard's attributes, or null if it is absent. @throws StoreError SHARD_CORRUPT. */
   async stat(id: ShardId): Promise<ShardAttributes | null> {
     return (await this.#index.get(id))?.attributes ?? null;
   }
@@ -259,9 +259,9 @@ export class SegmentStore implements ScrubSource {
   async delete(id: ShardId): Promise<void> {
     await this.#exclusive(id, async () => {
       this.#health.requireWritable();
-      const location = await this.#locateOrDamaged(id);
+      const location = await this.#locateOrReport(id);
       if (location === null && !this.#findings.has(id)) return;
-      if (location?.segmentKind === 'shared') await this.#upkeep?.admitDelete();
+      if (location?.segmentKind === 'shared') await this.#maintenance?.admitDelete();
       // Without a location, a record may still exist on the disk. The tombstone prevents a rebuild
       // from restoring it.
       const attributes = { ...(location?.attributes ?? NO_ATTRIBUTES), shardSizeBytes: 0 };
@@ -277,25 +277,22 @@ export class SegmentStore implements ScrubSource {
     });
   }
 
-  /**
-   * Lists shards of a group, oldest blob first, starting after `afterBlobId`. All shards of a blob
-   * are on the same page.
-   */
+  /** Lists a placement group's shards after `afterBlobId`, oldest first. No blob spans pages. */
   async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
     const shards: ShardListEntry[] = [];
     for await (const { id, location } of this.#index.groupEntries(pgId, afterBlobId)) {
       const isFull = shards.length >= Math.min(limit, LIST_LIMIT_MAX);
       if (isFull && shards.at(-1)?.blobId !== id.blobId) return { shards, isTruncated: true };
-      if (location === 'damaged') void this.#damage.metEntry(id);
+      if (location === 'corrupt') void this.#corruption.reportIndexEntry(id);
       // Skip an outdated group key: its shard was deleted, or now belongs to another group.
-      if (location === 'damaged' || location?.attributes.pgId !== pgId) continue;
+      if (location === 'corrupt' || location?.attributes.pgId !== pgId) continue;
       const { profile, blobSizeBytes, blockBytes, shardSizeBytes } = location.attributes;
       shards.push({ ...id, profile, blobSizeBytes, blockBytes, shardSizeBytes });
     }
     return { shards, isTruncated: false };
   }
 
-  /** Sums up a part of that list, so that disks can be compared without listing them. */
+  /** Hashes a range of shard ids, so that disks can be compared without listing them. */
   readonly digest: ShardIndex['digest'] = (query) => this.#index.digest(query);
 
   /** The placement groups of which the disk has shards, ascending. */
@@ -306,12 +303,12 @@ export class SegmentStore implements ScrubSource {
   /** Reads the whole shard from the disk and verifies all its checksums. */
   async verify(id: ShardId): Promise<ShardVerdict> {
     const location = await this.#index.find(id);
-    if (location === 'damaged') return 'corrupt';
+    if (location === 'corrupt') return 'corrupt';
     if (location === null) return this.#findings.has(id) ? 'corrupt' : 'absent';
     return (await this.#readsIntact(location)) ? 'intact' : 'corrupt';
   }
 
-  /** Damage that is not repaired yet, oldest first. */
+  /** Returns up to `limit` corrupt shards that are not repaired yet, oldest first. */
   findings(limit: number): readonly Finding[] {
     return this.#findings.list(limit);
   }
@@ -336,23 +333,24 @@ export class SegmentStore implements ScrubSource {
 
   /** Measures the free space, and does one round of checkpoint, compaction and audit. */
   maintain(): Promise<void> {
-    const round = this.#maintenance.then(async () => {
-      if (this.#isClosed || this.#isIndexDamaged) return;
+    const round = this.#maintenanceRound.then(async () => {
+      if (this.#isClosed || this.#isIndexCorrupt) return;
       await this.#space.measure();
       if (this.#health.isSuspended) {
         const canReopen =
-          this.#space.hasRoomForIndex && this.#options.process?.hasSpareDescriptors() !== false;
+          this.#space.hasSpaceForIndex && this.#options.process?.hasSpareDescriptors() !== false;
         if (this.#health.isReopeningDue(canReopen)) this.#options.onSpaceFreed?.();
         return;
       }
-      await this.#upkeep?.round().catch((error: unknown) => {
-        // LevelDB keeps such an error, and the scan of the audit has ended early.
+      await this.#maintenance?.round().catch((error: unknown) => {
+        // Suspend until reopened: LevelDB's errors are sticky, and the audit's scan has ended
+        // early.
         if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
-        throw hasCode(error, 'STATE_CORRUPT') ? this.#indexDamaged(error) : error;
+        throw hasCode(error, 'STATE_CORRUPT') ? this.#requestIndexRebuild(error) : error;
       });
     });
-    this.#maintenance = round.catch(() => undefined);
+    this.#maintenanceRound = round.catch(() => undefined);
     return round;
   }
 
@@ -360,13 +358,13 @@ export class SegmentStore implements ScrubSource {
     return scrubUnits(this.#table.all(), this.#index.totals.liveBytes);
   }
 
-  scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void> {
+  scrubSegment(number: number, throttle: (bytes: number) => Promise<void>): Promise<void> {
     return visitFiles(this.#context, number, async (file) => {
-      if (!this.#isClosed) await this.#scrubFile(file, pace);
+      if (!this.#isClosed) await this.#scrubFile(file, throttle);
     });
   }
 
-  async #scrubFile(name: SegmentName, pace: (bytes: number) => Promise<void>): Promise<void> {
+  async #scrubFile(name: SegmentName, throttle: (bytes: number) => Promise<void>): Promise<void> {
     const { number } = name;
     const content = await this.#table.withFile(name, (file) =>
       readSegment(file, { diskId: this.diskId, segment: number }),
@@ -377,11 +375,11 @@ export class SegmentStore implements ScrubSource {
       if (this.#isClosed) return;
       if (entry.kind === 'tombstone') continue;
       await this.#restoreIfLost(locationOf(name, entry));
-      const current = await this.#locateOrDamaged(entry.id);
+      const current = await this.#locateOrReport(entry.id);
       if (current?.segment !== number || current.offsetBytes !== entry.offsetBytes) continue;
       await this.#readsIntact(current);
       this.#options.observer.scrubbed(entryBytes(entry));
-      await pace(entryBytes(entry));
+      await throttle(entryBytes(entry));
     }
   }
 
@@ -391,9 +389,10 @@ export class SegmentStore implements ScrubSource {
     this.#isClosed = true;
     await Promise.all([...this.#uploads].map((upload) => upload.abort()));
     while (this.#operations.size > 0) await Promise.all(this.#operations);
-    await this.#maintenance;
+    await this.#maintenanceRound;
     await this.#log.close().catch(() => undefined);
-    if (withCheckpoint && !this.#isIndexDamaged) await this.#upkeep?.stop().catch(() => undefined);
+    if (withCheckpoint && !this.#isIndexCorrupt)
+      await this.#maintenance?.stop().catch(() => undefined);
     await this.#table.close();
     await this.#index.close();
   }
@@ -403,20 +402,20 @@ export class SegmentStore implements ScrubSource {
     const names = await disk.list('');
     const wasFenced = names.includes(FENCED_MARKER_PATH);
     if (wasFenced) this.#health.fence('an fsync failed in an earlier run');
-    else if (names.includes(COPY_ROOM_PATH))
-      await disk.unlink(COPY_ROOM_PATH).catch(() => undefined);
+    else if (names.includes(RESERVATION_PATH))
+      await disk.unlink(RESERVATION_PATH).catch(() => undefined);
     const result = await recoverStore({
       context: this.#context,
       index: this.#index,
       logger,
       isReadOnly: wasFenced,
-      isIndexDamaged: this.#options.isIndexDamaged === true,
+      isIndexCorrupt: this.#options.isIndexCorrupt === true,
     });
     this.#sequence = result.maxSequence;
     await this.#findings.load();
     for (const finding of result.findings) await this.#findings.add(finding);
-    this.#upkeep = new StoreUpkeep(this.#upkeepAccess(), result);
-    await this.#upkeep.start();
+    this.#maintenance = new StoreMaintenance(this.#maintenanceAccess(), result);
+    await this.#maintenance.start();
     await this.#space.measure();
   }
 
@@ -435,7 +434,7 @@ export class SegmentStore implements ScrubSource {
   async #ownTarget(head: RecordHead, release: () => void): Promise<UploadTarget> {
     const writer = await OwnSegmentWriter.create(this.#context, head);
     return {
-      room: () => writer.room(),
+      writeBuffer: () => writer.writeBuffer(),
       fill: (count) => writer.fill(count),
       flush: () => writer.flush(),
       commit: async (table, shorter) => {
@@ -453,15 +452,12 @@ export class SegmentStore implements ScrubSource {
     };
   }
 
-  /**
-   * Stores and indexes a received shard (S1, S2). Returns false if another PUT has stored the same
-   * bytes first.
-   */
+  /** Stores and indexes a shard (S1, S2). Returns false if another PUT stored the same bytes. */
   #commit(head: RecordHead, table: Buffer, write: () => Promise<Appended>): Promise<boolean> {
     const { id, attributes } = head;
     return this.#exclusive(id, async () => {
       const isAbsent = this.#expected.get(shardName(id))?.isAbsent === true;
-      const present = isAbsent ? null : await this.#locateOrDamaged(id);
+      const present = isAbsent ? null : await this.#locateOrReport(id);
       if (present !== null && !this.#findings.has(id)) {
         const isSame =
           isSameAttributes(present.attributes, attributes) &&
@@ -517,11 +513,11 @@ export class SegmentStore implements ScrubSource {
   /** Frees the space of a dead record at once, if it has its own segment. */
   async #discardRecord(location: ShardLocation | null): Promise<void> {
     if (location?.segmentKind !== 'own') return;
-    // The index remembers the file until its removal is durable, so the upkeep tries again.
+    // If this fails, maintenance retries: the index tracks the file until its removal is durable.
     await this.#table.remove(segmentOf(location)).catch(() => undefined);
   }
 
-  /** False for a shard that is absent or damaged (S3). @throws StoreError SHARD_EXISTS */
+  /** True if the shard is stored and intact (S3). Throws SHARD_EXISTS if its attributes differ. */
   async #isIntact(present: ShardLocation | null, attributes: ShardAttributes): Promise<boolean> {
     if (present === null || this.#findings.has(present.id)) return false;
     if (!(await this.#readsIntact(present))) return false;
@@ -530,15 +526,15 @@ export class SegmentStore implements ScrubSource {
   }
 
   /** Looks up a shard. An entry with a wrong checksum becomes a finding and counts as absent. */
-  async #locateOrDamaged(id: ShardId): Promise<ShardLocation | null> {
+  async #locateOrReport(id: ShardId): Promise<ShardLocation | null> {
     const location = await this.#index.find(id);
-    if (location !== 'damaged') return location;
-    void this.#damage.metEntry(id);
+    if (location !== 'corrupt') return location;
+    void this.#corruption.reportIndexEntry(id);
     return null;
   }
 
-  #requireFound(id: ShardId, location: ShardLocation | null | 'damaged'): ShardLocation {
-    if (location === 'damaged') void this.#damage.metEntry(id);
+  #requireFound(id: ShardId, location: ShardLocation | null | 'corrupt'): ShardLocation {
+    if (location === 'corrupt') void this.#corruption.reportIndexEntry(id);
     else if (location !== null) return location;
     if (this.#findings.has(id)) throw new StoreError('SHARD_CORRUPT', { ...id });
     throw new StoreError('SHARD_NOT_FOUND', { ...id });
@@ -547,7 +543,7 @@ export class SegmentStore implements ScrubSource {
   async #lostFile(id: ShardId): Promise<StoreError> {
     const location = this.#requireFound(id, await this.#index.find(id));
     const problem = 'segment file is missing';
-    await this.#damage.met(location, problem);
+    await this.#corruption.reportRecord(location, problem);
     return new StoreError('SHARD_CORRUPT', { ...id, problem });
   }
 
@@ -559,10 +555,7 @@ export class SegmentStore implements ScrubSource {
     return table;
   }
 
-  /**
-   * Reads the whole shard and its table. Damage becomes a finding; if there is no damage, an
-   * existing finding is cleared.
-   */
+  /** Reads and verifies a shard. Records a finding if it is corrupt, and otherwise clears one. */
   async #readsIntact(location: ShardLocation): Promise<boolean> {
     const known = this.#findings.get(location.id);
     let reader: ShardReader | null = null;
@@ -574,8 +567,8 @@ export class SegmentStore implements ScrubSource {
         crc32c(reader.table) === location.tableChecksum
           ? await this.#trailerProblem(location)
           : 'page checksum table';
-      if (problem !== null) await this.#damage.met(location, problem);
-      else if (known !== undefined) await this.#damage.over(known, location);
+      if (problem !== null) await this.#corruption.reportRecord(location, problem);
+      else if (known !== undefined) await this.#corruption.reportIntact(known, location);
       return problem === null;
     } catch (error) {
       if (!hasCode(error, 'SHARD_CORRUPT', 'SHARD_NOT_FOUND')) throw error;
@@ -593,10 +586,7 @@ export class SegmentStore implements ScrubSource {
     return isIntact === false ? 'record trailer' : null;
   }
 
-  /**
-   * Restores the index entry of a record if the index has nothing as new for its shard (X1 of
-   * `shard-index.ts`).
-   */
+  /** Restores a record's index entry if the index has lost it (X1 of `shard-index.ts`). */
   async #restoreIfLost(location: ShardLocation): Promise<void> {
     if (!(await this.#isLost(location))) return;
     await this.#exclusive(location.id, async () => {
@@ -625,8 +615,13 @@ export class SegmentStore implements ScrubSource {
     await this.#discardRecord(older);
   }
 
-  #upkeepAccess(): UpkeepAccess {
-    const { logger, segmentBytesMax, observer, upkeep: limits = UPKEEP_LIMITS } = this.#options;
+  #maintenanceAccess(): MaintenanceAccess {
+    const {
+      logger,
+      segmentBytesMax,
+      observer,
+      maintenance: limits = MAINTENANCE_LIMITS,
+    } = this.#options;
     return {
       logger,
       segmentBytesMax,
@@ -638,13 +633,13 @@ export class SegmentStore implements ScrubSource {
       index: this.#index,
       apply: (changes) => this.#applyOrFence(changes),
       restore: (location) => this.#restore(location),
-      damaged: ({ id, attributes }, problem) =>
-        this.#damage.note({ id, pgId: attributes.pgId, problem }),
+      reportCorrupt: ({ id, attributes }, problem) =>
+        this.#corruption.note({ id, pgId: attributes.pgId, problem }),
       sequence: () => this.#sequence,
       drain: () => Promise.all(this.#operations),
       compacted: (freedBytes) => observer.compacted(freedBytes),
       check: async ({ id, segment, offsetBytes }) => {
-        const now = await this.#locateOrDamaged(id);
+        const now = await this.#locateOrReport(id);
         if (now?.segment === segment && now.offsetBytes === offsetBytes)
           await this.#readsIntact(now);
       },
@@ -658,14 +653,14 @@ export class SegmentStore implements ScrubSource {
     } catch (error) {
       if (isOutOfSpace(error) || isResourceExhaustion(error)) throw this.#health.suspend(error);
       if (!hasCode(error, 'STATE_CORRUPT')) throw this.#health.fence('index write failed', error);
-      throw this.#indexDamaged(error);
+      throw this.#requestIndexRebuild(error);
     }
   }
 
-  /** Only a file of LevelDB is damaged, not the disk. The owner has the index rebuilt. */
-  #indexDamaged(cause: unknown): StoreError {
-    this.#isIndexDamaged = true;
-    this.#options.onIndexDamaged?.();
+  /** Requests an index rebuild after LevelDB corruption. The disk itself is not fenced. */
+  #requestIndexRebuild(cause: unknown): StoreError {
+    this.#isIndexCorrupt = true;
+    this.#options.onIndexCorrupt?.();
     return new StoreError('UNAVAILABLE', { reason: 'the index is being rebuilt' }, cause);
   }
 

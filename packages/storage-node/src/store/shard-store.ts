@@ -4,10 +4,10 @@ import type { DiskState } from '@azimuth/placement';
 /** The receiver of a request body. */
 export interface BodySink {
   /** The memory for the next bytes, valid until the next call. Empty only after the last byte. */
-  room(): Uint8Array;
+  writeBuffer(): Uint8Array;
   /**
-   * Accepts the first `count` bytes of the last `room()`. If it returns a promise, the sender must
-   * wait for it. The promise never rejects.
+   * Accepts the first `count` bytes of the last `writeBuffer()`. If it returns a promise, the
+   * sender must await it. The promise never rejects.
    *
    * @throws StoreError DISK_FULL · DISK_FENCED. A connection then skips the rest of the body.
    */
@@ -21,8 +21,8 @@ export interface BodySink {
 export interface ShardUpload extends BodySink {
   readonly receivedBytes: number;
   /**
-   * Writes the buffered bytes and frees their buffers, if the upload was begun as `flushable`. The
-   * last `room()` becomes invalid. Never rejects: the next `fill` or `finish` reports a failure.
+   * Writes and frees the buffers of a `flushable` upload, which invalidates the last
+   * `writeBuffer()`. Never rejects: the next `fill` or `finish` reports a failure.
    */
   flush(): Promise<void>;
   /**
@@ -33,7 +33,7 @@ export interface ShardUpload extends BodySink {
    */
   finish(): Promise<void>;
   /**
-   * Like `finish`, but stores the bytes so far as a `shorter` shard, whose size they must have.
+   * Like `finish`, but stores the bytes received so far as the truncated shard `shorter`.
    *
    * @param tableChecksum see `PageChecksums.tableChecksum`
    */
@@ -68,6 +68,6 @@ export interface ShardStoreStatistics {
   readonly capacityBytes: number;
   readonly usedBytes: number;
   readonly shardCount: number;
-  /** Shards that are known to be damaged and not repaired yet. */
+  /** Shards that are known to be corrupt and not repaired yet. */
   readonly corruptShards: number;
 }

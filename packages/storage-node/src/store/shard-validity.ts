@@ -15,7 +15,7 @@ export const NO_ATTRIBUTES: ShardAttributes = {
   shardSizeBytes: 0,
 };
 
-/** @throws StoreError INVALID_ARGUMENT. */
+/** Validates a shard's id and attributes. @throws StoreError INVALID_ARGUMENT. */
 export function requireValid(id: ShardId, attributes: ShardAttributes): void {
   const { profile, shardSizeBytes, blobSizeBytes, blockBytes, pgId } = attributes;
   const isValid =
@@ -31,7 +31,7 @@ export function requireValid(id: ShardId, attributes: ShardAttributes): void {
   throw new StoreError('INVALID_ARGUMENT', { ...id, reason: 'the shard attributes are not valid' });
 }
 
-/** @throws StoreError INVALID_ARGUMENT. */
+/** Requires a page-aligned range that starts in the shard. @throws StoreError INVALID_ARGUMENT. */
 export function requireValidRange(range: ShardRange, shardSizeBytes: number): void {
   const isValid =
     range.offsetBytes % PAGE_BYTES === 0 &&

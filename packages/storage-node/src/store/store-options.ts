@@ -5,8 +5,8 @@ import type { DiskIdentity } from '../disk/disk-identity';
 import type { DiskQueue } from '../disk/disk-queue';
 import type { DiskSpaceOptions } from '../disk/disk-space';
 import type { IndexBackend } from '../index/index-backend';
+import type { MaintenanceLimits } from './store-maintenance';
 import type { StoreObserver } from './store-observer';
-import type { UpkeepLimits } from './store-upkeep';
 
 /** The dependencies and limits of the store of one disk. */
 export interface SegmentStoreOptions {
@@ -20,19 +20,19 @@ export interface SegmentStoreOptions {
   readonly space: DiskSpaceOptions;
   /** A shared segment is sealed when it reaches this size. */
   readonly segmentBytesMax: number;
-  /** Larger shards get their own segment. */
+  /** Shards above this size are stored in a segment file of their own. */
   readonly ownSegmentAboveBytes: number;
-  /** The queue of `disk`, if it has one. The index shares it. */
+  /** The I/O queue that limits `disk`, if any. Index operations go through it too. */
   readonly queue?: DiskQueue;
-  /** Without it, the store assumes that descriptors never run out. */
+  /** Reports whether file descriptors are available. If absent, they are assumed to be. */
   readonly process?: Pick<Process, 'hasSpareDescriptors'>;
-  /** Limit of the cached descriptors of segments. */
+  /** Maximum number of cached segment file descriptors. */
   readonly openFilesMax?: number;
-  readonly upkeep?: UpkeepLimits;
+  readonly maintenance?: MaintenanceLimits;
   /** True rebuilds the index from all segments. */
-  readonly isIndexDamaged?: boolean;
-  /** The owner must then close this store, and open a new one with `isIndexDamaged`. */
-  readonly onIndexDamaged?: () => void;
-  /** The index has space and descriptors again. The owner must open the store again. */
+  readonly isIndexCorrupt?: boolean;
+  /** Called on index corruption. The owner must reopen the store with `isIndexCorrupt`. */
+  readonly onIndexCorrupt?: () => void;
+  /** Called when a suspended store has space and descriptors again. The owner must reopen it. */
   readonly onSpaceFreed?: () => void;
 }

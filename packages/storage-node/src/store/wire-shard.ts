@@ -4,9 +4,9 @@ import { assert, firstBytes, StoreError } from '@azimuth/common';
 
 import type { BodySink, ShardUpload } from './shard-store';
 
-const NO_ROOM = new Uint8Array();
+const NO_BUFFER = new Uint8Array();
 
-/** The destination of an upload's bytes. Its room may be longer than the rest of the shard. */
+/** The destination of an upload's bytes. Its buffer may extend past the end of the shard. */
 export interface UploadTarget extends BodySink {
   /** Stores the shard, or a `shorter` one. Called when its bytes have arrived and match `table`. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
@@ -25,7 +25,7 @@ export class WireShardUpload implements ShardUpload {
   readonly #checksums: PageChecksums;
   readonly #table: Buffer;
   #receivedBytes = 0;
-  #room: Uint8Array = NO_ROOM;
+  #writeBuffer: Uint8Array = NO_BUFFER;
   #state: 'receiving' | 'ended' = 'receiving';
 
   /** @param onEnded called when the shard is stored, and before it is discarded */
@@ -41,24 +41,24 @@ export class WireShardUpload implements ShardUpload {
     return this.#receivedBytes;
   }
 
-  room(): Uint8Array {
+  writeBuffer(): Uint8Array {
     if (this.#state === 'ended') throw new StoreError('CANCELLED');
     const missingBytes = this.#shardSizeBytes - this.#receivedBytes;
-    this.#room =
+    this.#writeBuffer =
       missingBytes > 0
-        ? firstBytes(this.#target.room(), missingBytes)
+        ? firstBytes(this.#target.writeBuffer(), missingBytes)
         : this.#table.subarray(-missingBytes);
-    return this.#room;
+    return this.#writeBuffer;
   }
 
   fill(count: number): Promise<void> | undefined {
     if (this.#state === 'ended') throw new StoreError('CANCELLED');
-    assert(count <= this.#room.byteLength, 'more bytes than there was room for');
+    assert(count <= this.#writeBuffer.byteLength, 'more bytes than the buffer holds');
     const isTable = this.#receivedBytes >= this.#shardSizeBytes;
     this.#receivedBytes += count;
     if (isTable) return undefined;
     // Compute the checksums now, while the bytes are still in the CPU cache.
-    this.#checksums.update(firstBytes(this.#room, count));
+    this.#checksums.update(firstBytes(this.#writeBuffer, count));
     return this.#target.fill(count);
   }
 

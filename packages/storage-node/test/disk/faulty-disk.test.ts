@@ -39,7 +39,7 @@ describe('a disk that fails when it is told to', () => {
     faults = { ...NO_FAULTS, isDiskFull: true };
     await expect(file.write([target], 0)).rejects.toMatchObject({ code: 'ENOSPC' });
     expect((await disk.freeSpace()).freeBytes).toBe(0);
-    // What a full disk took before is kept: a sync that failed would say that it is lost.
+    // A sync on a full disk succeeds, because a failure would mean that earlier writes are lost.
     await file.datasync();
     expect(await file.read(target, 0)).toBe(5);
     faults = { ...NO_FAULTS, diskDelayMs: 9 };

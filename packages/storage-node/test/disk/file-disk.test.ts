@@ -19,7 +19,7 @@ describe('files that bypass the page cache', () => {
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  it('hold aligned and other writes in their places, and read back at once', async () => {
+  it('hold aligned and other writes on their correct disks, and read back at once', async () => {
     const buffers = new AlignedBuffers(SIZE_BYTES);
     const [first, second] = [buffers.take().fill(1), buffers.take().fill(2)];
     const tail = Buffer.alloc(777, 3);

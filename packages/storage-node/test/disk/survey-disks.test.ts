@@ -44,7 +44,7 @@ it.each(['d1,d10', 'link,new', 'new/a,new/b'])('accepts the disks %s', async (na
 });
 
 it('takes a disk that cannot be read for neither an empty nor a wrong one', async () => {
-  writeFileSync(join(root, 'd1', 'disk.json'), 'rotten');
+  writeFileSync(join(root, 'd1', 'disk.json'), 'corrupt');
   expect([...(await check('d1,new')).unread.keys()]).toEqual([join(root, 'd1')]);
 });
 

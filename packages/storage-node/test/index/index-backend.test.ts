@@ -66,8 +66,8 @@ describe('the index in LevelDB', () => {
       (bytes) => bytes.subarray(0, -3),
       ['a', 'b'],
     ],
-    ['refuses rot in the part of the first sync', /\.log$/, flip(10), 'STATE_CORRUPT'],
-    ['refuses rot in the part of the second', /\.log$/, flip(35), 'STATE_CORRUPT'],
+    ['refuses corruption in the part of the first sync', /\.log$/, flip(10), 'STATE_CORRUPT'],
+    ['refuses corruption in the part of the second', /\.log$/, flip(35), 'STATE_CORRUPT'],
     [
       'refuses a log that has lost synced bytes',
       /\.log$/,
@@ -132,7 +132,7 @@ describe('the index in LevelDB', () => {
     await expect(backend.open()).rejects.toMatchObject({ code: 'STATE_CORRUPT' });
   });
 
-  it('replaces a damaged index only when nobody else has it open', async () => {
+  it('replaces a corrupt index only when nobody else has it open', async () => {
     const open = () => ShardIndex.open(indexBackendAt(systemHost, directory), new DiskQueue());
     const first = await open();
     writeFileSync(join(directory, 'SYNCED'), 'rot');
@@ -149,13 +149,13 @@ it('tells its backend of a failed write, until a sync has succeeded', async () =
   const database = await memory.open();
   const told: boolean[] = [];
   const sync = (hasFailed: boolean): Promise<void> =>
-    told.push(hasFailed) === 2 ? Promise.reject(new Error('no room')) : Promise.resolve();
+    told.push(hasFailed) === 2 ? Promise.reject(new Error('no space')) : Promise.resolve();
   const backend = { open: () => Promise.resolve(database), sync, destroy: () => memory.destroy() };
   const index = await ShardIndex.open(backend, new DiskQueue());
   await index.sync();
   await database.close();
   await expect(index.writeMeta('state', {})).rejects.toThrow();
-  await expect(index.sync()).rejects.toThrow('no room');
+  await expect(index.sync()).rejects.toThrow('no space');
   await index.sync();
   await index.sync();
   expect(told).toEqual([false, true, true, false]);

@@ -13,13 +13,13 @@ async function digestOf(shards: readonly Shard[], query: object = {}) {
   for (const [indexSlot, createdMs, shardIndex, pgId = 1] of shards) {
     const id = { blobId: blobIdBefore(indexSlot, createdMs), shardIndex };
     const attributes = { ...NO_ATTRIBUTES, pgId };
-    const place = { segment: 1, offsetBytes: 0, sequence: 1, tableChecksum: 0 };
+    const position = { segment: 1, offsetBytes: 0, sequence: 1, tableChecksum: 0 };
     const location: ShardLocation = {
       kind: 'shard',
       segmentKind: 'shared',
       id,
       attributes,
-      ...place,
+      ...position,
     };
     await index.apply([{ kind: 'put', location }]);
   }

@@ -26,7 +26,7 @@ import { MIB, openStore, OWNER, simMachine } from '../store-fixture';
 
 const tls = { caPem: Buffer.alloc(0), certPem: Buffer.alloc(0), keyPem: Buffer.alloc(0) };
 const random = seededRandom(99);
-/** Blobs of at least four times this have a page of theirs decoded twice. */
+/** The cross-check interval. Blobs of at least four times this size get a cross-check. */
 export const CROSS_CHECK_EVERY_BYTES = MIB;
 const codec = createCodec({ arenaBytes: 8 * MIB });
 
@@ -38,11 +38,11 @@ export interface RebuildNode {
   readonly store: SegmentStore;
   readonly server: ShardServer;
   readonly repair: RepairService;
-  /** Sums that it was asked for. */
+  /** The number of partial sums requested from this node. */
   sums: number;
   /** Runs before each sum. */
   beforeSum: () => Promise<void> | void;
-  /** Changes the bytes of each sum, under a right checksum. */
+  /** Corrupts each partial sum before its checksum is computed. */
   distort: (bytes: Uint8Array) => void;
 }
 
@@ -185,7 +185,7 @@ function tableOf(bytes: Uint8Array): Buffer {
 }
 
 /** Flips a byte of the shard's page as it lies on the disk. */
-export function damage(disk: TestDisk, shard: Buffer): void {
+export function corrupt(disk: TestDisk, shard: Buffer): void {
   for (const path of disk.paths().filter((name) => name.endsWith('.segment'))) {
     const at = disk.contentOf(path).indexOf(shard.subarray(0, 65_536));
     if (at >= 0) disk.flip(path, at + 40_000);

@@ -138,10 +138,10 @@ async function rebuild(role: Role) {
     sources: [1, 2, 3].map((shardIndex) => {
       const { incarnation, bulkPort, rpcPort } = nodes[shardIndex]!;
       const zone = ZONES[shardIndex]!;
-      const place = { diskId: storeOf(shardIndex).diskId, nodeId: `s${shardIndex}`, zone };
+      const location = { diskId: storeOf(shardIndex).diskId, nodeId: `s${shardIndex}`, zone };
       return {
         shardIndex,
-        ...place,
+        ...location,
         incarnation: incarnation(),
         host: '127.0.0.1',
         bulkPort,

@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
 
-import { CROSS_CHECK_EVERY_BYTES, damage, RebuildCluster } from './rebuild-cluster';
+import { CROSS_CHECK_EVERY_BYTES, corrupt, RebuildCluster } from './rebuild-cluster';
 
 let cluster: RebuildCluster;
 
@@ -60,7 +60,7 @@ describe('rebuilding from partial sums', () => {
     expect(await cluster.isIntact(blob, 0)).toBe(true);
   });
 
-  it('goes on without a helper that dies in the middle (P2)', async () => {
+  it('continues without a helper that dies in the middle (P2)', async () => {
     cluster = await RebuildCluster.start(6);
     const blob = await cluster.put({ k: 4, m: 2 }, 6 * 1024 * 1024, [0]);
     for (const node of [cluster.nodes[1]!, cluster.nodes[4]!]) {
@@ -92,7 +92,7 @@ describe('rebuilding from partial sums', () => {
   ])('finds a corrupt page of a source %s at its checksum (P1)', async (_, bad) => {
     cluster = await RebuildCluster.start(6);
     const blob = await cluster.put({ k: 4, m: 2 }, 3_000_000, [0]);
-    damage(cluster.nodes[bad]!.disk, blob.shards[bad]!.bytes);
+    corrupt(cluster.nodes[bad]!.disk, blob.shards[bad]!.bytes);
     const failed = await cluster.rebuild(blob, 0, [3, 1, 4, 2]);
     expect(failed).toEqual([{ shardIndex: bad, code: 'SHARD_CORRUPT' }]);
     expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
@@ -106,7 +106,7 @@ describe('rebuilding from partial sums', () => {
     expect(await cluster.nodes[0]!.store.stat(blob.shards[0]!.id)).toBeNull();
   });
 
-  it('asks a source that gives way to clients again', async () => {
+  it('retries an overloaded source', async () => {
     cluster = await RebuildCluster.start(6);
     const blob = await cluster.put({ k: 4, m: 2 }, 3_000, [0]);
     for (const node of [cluster.nodes[1]!, cluster.nodes[4]!]) {

@@ -3,7 +3,7 @@ import type { Logger } from '@azimuth/common';
 import { VirtualClock } from '@azimuth/testkit';
 
 import type { Disk } from '../../src/disk/disk';
-import type { ScrubPace } from '../../src/scrubber/scrub-run';
+import type { ScrubLimits } from '../../src/scrubber/scrub-run';
 import { Scrubber } from '../../src/scrubber/scrubber';
 import type { ScrubSource } from '../../src/scrubber/scrubber';
 import { simMachine } from '../store-fixture';
@@ -12,7 +12,7 @@ const SHARD_BYTES = 100;
 const SHARDS_PER_SEGMENT = 10;
 const SEGMENT_BYTES = SHARD_BYTES * SHARDS_PER_SEGMENT;
 const PERIOD_MS = 100_000;
-const PACE: ScrubPace = { periodMs: PERIOD_MS, floorBytesPerSecond: 1, capBytesPerSecond: 1e9 };
+const LIMITS: ScrubLimits = { periodMs: PERIOD_MS, floorBytesPerSecond: 1, capBytesPerSecond: 1e9 };
 
 /** A node with one disk, which can be stopped and started again. */
 class ScrubbedDisk implements ScrubSource {
@@ -24,32 +24,32 @@ class ScrubbedDisk implements ScrubSource {
   readonly visits: { readonly shard: string; readonly atMs: number }[] = [];
   readonly badSegments = new Set<number>();
   segments = [1, 2, 3, 4, 5];
-  /** How long the disk takes for a segment, whatever the pace asks for. */
+  /** How long the disk takes to read a segment, regardless of the rate limit. */
   readMs = 0;
-  scrubber = this.#make(PACE);
+  scrubber = this.#make(LIMITS);
 
-  #make(pace: ScrubPace): Scrubber {
+  #make(limits: ScrubLimits): Scrubber {
     const warn: Logger['warn'] = (_fields, text) => void this.warnings.push(text);
     const logger: Logger = { ...silentLogger, warn };
-    return new Scrubber(this, { pace, disk: this.disk, clock: this.clock, logger });
+    return new Scrubber(this, { limits, disk: this.disk, clock: this.clock, logger });
   }
 
   scrubSegments(): readonly { readonly number: number; readonly sizeBytes: number }[] {
     return this.segments.map((number) => ({ number, sizeBytes: SEGMENT_BYTES }));
   }
 
-  async scrubSegment(number: number, pace: (bytes: number) => Promise<void>): Promise<void> {
+  async scrubSegment(number: number, throttle: (bytes: number) => Promise<void>): Promise<void> {
     if (this.badSegments.has(number)) throw new Error('EIO');
     if (this.readMs > 0) await this.clock.sleep(this.readMs);
     for (let shard = 0; shard < SHARDS_PER_SEGMENT; shard += 1) {
       this.visits.push({ shard: `${number}/${shard}`, atMs: this.clock.monotonicMs() });
-      await pace(SHARD_BYTES);
+      await throttle(SHARD_BYTES);
     }
   }
 
-  /** A process that starts over the same disk. */
-  start(pace = PACE): void {
-    this.scrubber = this.#make(pace);
+  /** Starts a new scrubber on the same disk, like a restarted process. */
+  start(limits = LIMITS): void {
+    this.scrubber = this.#make(limits);
     this.scrubber.start();
   }
 
@@ -110,11 +110,11 @@ describe('a scrub', () => {
     expect(isLate).toBe(false);
   });
 
-  it('goes on after a restart where it was, and is in time all the same', async () => {
+  it('continues after a restart where it was, and is in time all the same', async () => {
     node.start();
     await node.runFor(0.5 * PERIOD_MS);
     await node.scrubber.stop();
-    // It stopped within the third segment, which is read again; the first two are not.
+    // The scrub stopped in the third segment, which is read again; the first two are not.
     const before = node.visits.length;
     expect(node.shards.at(-1)).toMatch(/^3\//u);
     await node.runFor(0.1 * PERIOD_MS);
@@ -169,12 +169,12 @@ describe('a scrub', () => {
 
   it('never reads faster than its cap, and says at once that its period is too short', async () => {
     const capBytesPerSecond = (5 * SEGMENT_BYTES) / (2 * (PERIOD_MS / 1_000));
-    node.start({ ...PACE, capBytesPerSecond });
+    node.start({ ...LIMITS, capBytesPerSecond });
     await node.runFor(1_000);
     expect(node.warnings).toEqual(['scrub cannot keep its period at the highest rate allowed']);
     expect(node.scrubber.progress.isLate).toBe(true);
     await node.runFor(2.1 * PERIOD_MS);
-    // Whatever the window, one second of burst and one shard on top (T1).
+    // Every window stays within the rate, plus one second of burst and one shard (T1).
     for (const [index, first] of node.visits.entries()) {
       for (const [count, last] of node.visits.slice(index).entries()) {
         const allowed = (capBytesPerSecond * (last.atMs - first.atMs + 1_000)) / 1_000;
@@ -186,11 +186,11 @@ describe('a scrub', () => {
 
   it('makes up for what a restart cost by a higher rate, within the cap', async () => {
     const capBytesPerSecond = (10 * SEGMENT_BYTES) / (PERIOD_MS / 1_000);
-    node.start({ ...PACE, capBytesPerSecond });
+    node.start({ ...LIMITS, capBytesPerSecond });
     await node.runFor(0.2 * PERIOD_MS);
     await node.scrubber.stop();
     await node.runFor(0.35 * PERIOD_MS);
-    node.start({ ...PACE, capBytesPerSecond });
+    node.start({ ...LIMITS, capBytesPerSecond });
     await node.runFor(0.445 * PERIOD_MS);
     expect(node.scrubber.progress).toMatchObject({ share: 1, isLate: false });
   });

@@ -3,8 +3,8 @@ import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
 import type { SegmentStore, SegmentStoreOptions } from '../../src/store/segment-store';
+import { CORRUPTION_RETRY_ROUNDS } from '../../src/store/store-maintenance';
 import { silentObserver } from '../../src/store/store-observer';
-import { DAMAGE_ROUNDS } from '../../src/store/store-upkeep';
 import { MIB, openStore, simMachine } from '../store-fixture';
 import type { SimMachine } from '../store-fixture';
 
@@ -61,7 +61,7 @@ describe('compaction', () => {
   });
 
   it.each([
-    ['with room leaves', 4_000_000, false],
+    ['with free space leaves', 4_000_000, false],
     ['that is nearly full frees some of', 1_080_000, true],
   ])('on a disk %s the dead third of its segments', async (_, capacityBytes, isFreed) => {
     const store = await openStore(simMachine(1), {
@@ -182,7 +182,7 @@ describe('compaction', () => {
       await store.close();
     });
 
-    it('gives back the room that a crash has left held', async () => {
+    it('gives back the space that a crash has left held', async () => {
       const { machine, store } = await filled();
       await store.close();
       machine.disk.replace('copy-room', Buffer.alloc(1_000));
@@ -191,7 +191,7 @@ describe('compaction', () => {
     });
   });
 
-  it('finishes on disks that share a file system with room for only one copy', async () => {
+  it('finishes on disks that share a file system with free space for only one copy', async () => {
     const machines = [1, 2, 3, 4].map((seed) => simMachine(seed));
     const alone = machines.map(({ disk }) => disk.freeSpace.bind(disk));
     const usedBytes = async (): Promise<number> => {
@@ -237,12 +237,12 @@ describe('compaction', () => {
   };
 
   it.each<[string, (machine: SimMachine) => unknown]>([
-    ['a rotten record', ({ disk }) => disk.flip(FIRST, 64 + 128 + 50)],
+    ['a corrupt record', ({ disk }) => disk.flip(FIRST, 64 + 128 + 50)],
     ['a bad sector in a record', withBadSector((offsetBytes) => offsetBytes === 64)],
     ['a bad sector in its header', withBadSector((offsetBytes) => offsetBytes === 0)],
     ['no file', ({ disk }) => disk.unlink(FIRST)],
   ])(
-    'goes on with the other segments when the emptiest has %s, and then rests',
+    'continues with the other segments when the emptiest has %s, and then rests',
     async (_, harm) => {
       const { machine, store, kept } = await filled();
       for (const { id } of kept.splice(1, 2)) await store.delete(id);
@@ -264,7 +264,7 @@ describe('compaction', () => {
     isBad = false;
     await compactAll(store);
     expect(machine.disk.paths()).toContain(FIRST);
-    for (let round = 0; round < DAMAGE_ROUNDS; round += 1) await store.maintain();
+    for (let round = 0; round < CORRUPTION_RETRY_ROUNDS; round += 1) await store.maintain();
     expect(machine.disk.paths()).not.toContain(FIRST);
     await store.close();
   });
@@ -290,7 +290,7 @@ describe('compaction', () => {
     const [deleted, ...kept] = shardsOf(10) as [ShardFixture, ...ShardFixture[]];
     const shortLived = shardsOf(10);
     for (const shard of [deleted, ...kept]) await putShard(store, shard);
-    // The tombstone lies among shards that die, behind a segment that stays.
+    // Put the tombstone in a segment that gets compacted, after an older segment that stays.
     await store.delete(deleted.id);
     for (const shard of shortLived) await putShard(store, shard);
     for (const shard of shortLived) await store.delete(shard.id);
@@ -375,7 +375,7 @@ describe('compaction', () => {
     await reopened.close();
   });
 
-  it('leaves a segment with a damaged record alone and reports the shard', async () => {
+  it('leaves a segment with a corrupt record alone and reports the shard', async () => {
     const { machine, store, kept } = await filled();
     const first = kept[0] as ShardFixture;
     machine.disk.flip(FIRST, 64 + 128 + 50);

@@ -8,10 +8,10 @@ import { RequestConnection } from '../../src/server/request-connection';
 import type { ShardExchange } from '../../src/server/request-connection';
 import type { BodySink } from '../../src/store/shard-store';
 
-/** A socket that the test plays. It notes what the connection does with it. */
+/** A fake socket that records what the connection does with it. */
 class PlayedSocket extends EventEmitter {
   readonly calls: string[] = [];
-  /** Confirms the writes so far. */
+  /** Completion callbacks of the writes so far. */
   readonly sent: (() => void)[] = [];
 
   setNoDelay(): void {}
@@ -50,7 +50,7 @@ class Scene implements BodySink {
   /** What became of each body that was received. */
   readonly bodies: string[] = [];
   readonly connection: RequestConnection;
-  readonly #room = Buffer.alloc(8);
+  readonly #writeBuffer = Buffer.alloc(8);
   #filledBytes = 0;
   onFill: (filledBytes: number) => Promise<void> | undefined = () => undefined;
   #reader: InPlaceReader | null = null;
@@ -105,8 +105,8 @@ class Scene implements BodySink {
     return exchange;
   }
 
-  room(): Uint8Array {
-    return this.#room;
+  writeBuffer(): Uint8Array {
+    return this.#writeBuffer;
   }
 
   fill(count: number): Promise<void> | undefined {
@@ -185,7 +185,7 @@ const STATES: readonly Row[] = [
     onExpiry: CUT,
   },
   {
-    state: 'skips a body that failed, before the answer',
+    state: 'skips a body that failed, before the response',
     reach: (scene) => {
       scene.onFill = failAt(1);
       scene.receive(10);
@@ -196,15 +196,15 @@ const STATES: readonly Row[] = [
     onExpiry: CUT,
   },
   {
-    state: 'skips a short body after the answer',
-    reach: (scene) => scene.request(10).answer(409),
+    state: 'skips a short body after the response',
+    reach: (scene) => scene.request(10).respond(409),
     deadlineMs: 30_000,
     onByte: [[], 30_010],
     onExpiry: CUT,
   },
   {
-    state: 'reads the rest of a long body after the answer',
-    reach: (scene) => scene.request(MIB + 1).answer(409),
+    state: 'reads the rest of a long body after the response',
+    reach: (scene) => scene.request(MIB + 1).respond(409),
     deadlineMs: 1000,
     onByte: [[], 1000],
     onExpiry: ['end'],
@@ -217,14 +217,14 @@ const STATES: readonly Row[] = [
     onExpiry: ['end'],
   },
   {
-    state: 'owes an answer',
+    state: 'owes a response',
     reach: (scene) => scene.request(0),
     deadlineMs: NEVER,
     onByte: [CUT, NEVER],
     onExpiry: CUT,
   },
   {
-    state: 'sends the last answer',
+    state: 'sends the last response',
     reach: (scene) => scene.request(0, CLOSE).begin(200, {}, [], false),
     deadlineMs: 30_000,
     onByte: [CUT, NEVER],
@@ -232,7 +232,7 @@ const STATES: readonly Row[] = [
   },
   {
     state: 'has ended its side',
-    reach: (scene) => scene.request(0, CLOSE).answer(200),
+    reach: (scene) => scene.request(0, CLOSE).respond(200),
     deadlineMs: 30_000,
     onByte: [[], 30_000],
     onExpiry: CUT,
@@ -267,13 +267,13 @@ describe.each([
   });
 
   it.each<[name: string, play: (scene: Scene) => unknown, deadlineMs: number, bodies: string[]]>([
-    ['a request without a body', (scene) => scene.request(0).answer(200), 65_000, []],
+    ['a request without a body', (scene) => scene.request(0).respond(200), 65_000, []],
     [
       'a body',
       (scene) => {
         const exchange = scene.receive(9);
         scene.send('123456789');
-        exchange.answer(201);
+        exchange.respond(201);
       },
       65_000,
       ['whole'],
@@ -284,34 +284,34 @@ describe.each([
         scene.onFill = failAt(3);
         const exchange = scene.receive(3);
         scene.send('123');
-        exchange.answer(507);
+        exchange.respond(507);
       },
       65_000,
       ['DISK_FULL'],
     ],
     [
-      'a failed body that was skipped before the answer',
+      'a failed body that was skipped before the response',
       (scene) => {
         scene.onFill = failAt(1);
         const exchange = scene.receive(3);
         scene.send('1');
         scene.send('23');
-        exchange.answer(507);
+        exchange.respond(507);
       },
       65_000,
       ['DISK_FULL'],
     ],
     [
-      'a refused body that was skipped after the answer',
+      'a refused body that was skipped after the response',
       (scene) => {
-        scene.request(3).answer(409);
+        scene.request(3).respond(409);
         scene.send('123');
       },
       65_000,
       [],
     ],
     [
-      'an answer in two pieces',
+      'a response in two pieces',
       (scene) => {
         const exchange = scene.request(0);
         void exchange.begin(200, {}, [], false);
@@ -326,7 +326,7 @@ describe.each([
     const scene = new Scene(isInPlace);
     play(scene);
     expect(scene.connection.deadlineMs).toBe(deadlineMs);
-    scene.request(0).answer(204);
+    scene.request(0).respond(204);
     expect(scene.takeCalls().at(-1)).toBe('HTTP/1.1 204 No Content');
     expect(scene.connection.isDestroyed).toBe(false);
     await Promise.resolve();
@@ -335,7 +335,7 @@ describe.each([
 
   it('ends its side once the rest of a long body has arrived', () => {
     const scene = new Scene(isInPlace);
-    scene.request(MIB + 1).answer(409);
+    scene.request(MIB + 1).respond(409);
     scene.takeCalls();
     scene.send('.'.repeat(MIB + 1));
     expect([scene.takeCalls(), scene.connection.deadlineMs]).toEqual([['end'], 30_000]);
@@ -350,7 +350,7 @@ describe.each([
     const exchange = scene.receive(3);
     scene.takeCalls();
     scene.send('123');
-    exchange.answer(201);
+    exchange.respond(201);
     await Promise.resolve();
     expect(scene.takeCalls()).toEqual(CUT);
     expect([scene.bodies, exchange.isCut]).toEqual([['CANCELLED'], true]);

@@ -44,7 +44,7 @@ it('lends a limited amount of memory to readers that keep them, and copies for t
 
 it('does not acknowledge a shard whose sync fails', async () => {
   const shards = localShards(async (_, exchange) => {
-    await exchange.receive({ room: () => Buffer.alloc(3), fill: () => undefined });
+    await exchange.receive({ writeBuffer: () => Buffer.alloc(3), fill: () => undefined });
     throw new StoreError('DISK_FENCED');
   }, systemClock);
   const writer = shards.openShard(ADDRESS, ATTRIBUTES);

@@ -15,7 +15,7 @@ describe('request head', () => {
       method: 'PUT',
       target: '/shards/a?pg=1',
       contentLength: 12,
-      canStay: true,
+      isKeepAlive: true,
       headers: [
         ['host', 'node:1'],
         ['content-length', '12'],
@@ -26,11 +26,10 @@ describe('request head', () => {
 
   it('takes a request without length as one without body, and a wish to close', () => {
     const parsed = parseRequestHead(head('GET / HTTP/1.1', 'host: n', 'connection: Close'));
-    expect([parsed.contentLength, parsed.canStay]).toEqual([0, false]);
+    expect([parsed.contentLength, parsed.isKeepAlive]).toEqual([0, false]);
   });
 
-  // Where two readers could disagree about the end of a request, a stranger's bytes become another
-  // request (RFC 9112, 11.2).
+  // Parsers that disagree about the end of a request allow request smuggling (RFC 9112, 11.2).
   const [line = '', host = '', length = ''] = GOOD;
   it.each([
     ['no request line', ''],

@@ -44,7 +44,7 @@ afterEach(async () => {
 });
 
 /** A client whose request has reached the server. */
-async function ask(head: string): Promise<Socket> {
+async function sendRequest(head: string): Promise<Socket> {
   const client = connect(listener.port, '127.0.0.1');
   clients.push(client);
   client.on('error', () => undefined);
@@ -58,24 +58,24 @@ const GET = 'GET /x HTTP/1.1\r\nhost: n\r\n\r\n';
 
 describe('shard listener', () => {
   it('ends a connection that was idle for too long, and no other', async () => {
-    const idle = await ask(GET);
-    exchanges[0]?.answer(200);
-    const busy = await ask(GET);
+    const idle = await sendRequest(GET);
+    exchanges[0]?.respond(200);
+    const busy = await sendRequest(GET);
     const isIdleClosed = once(idle, 'close');
     await clock.runUntil(65_000);
     expect(idle.closed).toBe(false);
     await clock.runUntil(67_000);
     idle.resume();
     await isIdleClosed;
-    exchanges[1]?.answer(200);
-    const [answer] = (await once(busy, 'data')) as [Buffer];
-    expect(answer.toString()).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
+    exchanges[1]?.respond(200);
+    const [response] = (await once(busy, 'data')) as [Buffer];
+    expect(response.toString()).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
   });
 
   it('cuts a body that stands still for 20 minutes', async () => {
-    await ask('PUT /x HTTP/1.1\r\nhost: n\r\ncontent-length: 9\r\n\r\n1234');
-    const room = Buffer.alloc(9);
-    const cut = exchanges[0]?.receive({ room: () => room, fill: () => undefined });
+    await sendRequest('PUT /x HTTP/1.1\r\nhost: n\r\ncontent-length: 9\r\n\r\n1234');
+    const writeBuffer = Buffer.alloc(9);
+    const cut = exchanges[0]?.receive({ writeBuffer: () => writeBuffer, fill: () => undefined });
     const isCut = expect(cut).rejects.toMatchObject({ code: 'CANCELLED' });
     await clock.runUntil(19 * 60_000);
     expect(exchanges[0]?.isCut).toBe(false);
@@ -84,7 +84,7 @@ describe('shard listener', () => {
   });
 
   it('cuts everything when it closes', async () => {
-    const client = await ask(GET);
+    const client = await sendRequest(GET);
     const { port } = listener;
     const isClosed = once(client, 'close');
     client.resume();

@@ -212,7 +212,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
   }
 }
 
-/** A shard whose size the stripe arithmetic leaves as it is. */
+/** A shard whose size the stripe layout does not round. */
 function shardOf(sizeBytes: number): ShardFixture {
   return makeShard(random, { sizeBytes: Math.ceil(sizeBytes / 16) * 16 });
 }
@@ -285,7 +285,7 @@ describe('shard server and storage client', () => {
     expect(Buffer.from(repaired).equals(shard.bytes)).toBe(true);
   });
 
-  it('cuts the connection when damage shows after the answer began', async () => {
+  it('cuts the connection when corruption shows after the response began', async () => {
     const shard = shardOf(3 * MIB);
     await put(shard);
     machine.disk.flip('segments/run-0000000003ff/own-000000000001.segment', 2 * MIB + 5_000);
@@ -342,7 +342,7 @@ describe('a shard that is cut', () => {
   it('is refused when its bytes were changed on the way', async () => {
     const shard = makeShard(random, { sizeBytes: MIB });
     const upload = await store.beginPut(shard.id, shard.attributes);
-    upload.room();
+    upload.writeBuffer();
     await upload.fill(65_536);
     const shorter = { ...shard.attributes, blobSizeBytes: 65_536, shardSizeBytes: 65_536 };
     await expect(upload.cut(shorter, 1)).rejects.toMatchObject({ code: 'CHECKSUM_MISMATCH' });
@@ -395,7 +395,7 @@ describe('bodies that are not what they say', () => {
     expect(machine.disk.paths().filter((path) => path.includes('own-'))).toEqual([]);
   });
 
-  it('takes a shard of repair piece by piece: other repair has its turn in between', async () => {
+  it('takes a shard of repair piece by piece: other repair runs in between', async () => {
     let nowMs = 0;
     const slept: number[] = [];
     const clock = {
@@ -407,7 +407,7 @@ describe('bodies that are not what they say', () => {
         return Promise.resolve();
       },
     };
-    // As a node of 128 MiB/s at its floor, and a shard of 100 s, made small.
+    // A scaled-down model of a 128 MiB/s node at its lowest repair rate, with a 100 s shard.
     const limiter = new RateLimiter(clock, { bytesPerSecond: MIB, operationsPerSecond: 1_000 });
     const slow = await startServer(8 * MIB, limiter);
     const first = [server, session, node] as const;
@@ -425,7 +425,7 @@ describe('bodies that are not what they say', () => {
       expect(Buffer.from(read).equals(small.bytes)).toBe(true);
       await writer.write(large.bytes.subarray(4 * MIB));
       await writer.finish();
-      // Nothing waited for as long as it is refused for, and the rate was kept all the same.
+      // No wait reached the rejection limit, and the rate limit still held.
       expect(Math.max(...slept)).toBeLessThan(1_500);
       expect(nowMs).toBeGreaterThanOrEqual(4_000);
     } finally {
@@ -549,7 +549,7 @@ it('leaves memory to the other disks when one hangs', async () => {
 describe.each(['local', 'remote'])('backpressure for a %s gateway', (kind) => {
   let small: ShardServer;
   beforeEach(async () => {
-    // Too little for any reservation, and one block at a time.
+    // The memory is too small for any reservation, and fits one block at a time.
     small = await startServer(MIB / 2);
     node = { ...node, bulkPort: small.port };
   });

@@ -15,7 +15,7 @@ interface Client {
   readonly knowledge: Map<ShardFixture, Knowledge>;
 }
 
-/** So small that the work below fills shared segments and makes own ones. */
+/** Limits so small that the workload fills shared segments and creates single-shard ones. */
 const SMALL = { ...AS_IF_LARGE, segmentBytesMax: 40_000, ownSegmentAboveBytes: 64_000 };
 
 const SHARDS = [40, 17_000, 5000, 90_000, 16_384, 60_000, 65_537].map((sizeBytes) =>
@@ -27,7 +27,7 @@ function makeClient(): Client {
   return { shards: SHARDS, knowledge: new Map(SHARDS.map((shard) => [shard, 'deleted'])) };
 }
 
-/** Puts, deletes and compacts until something fails; knows afterwards what was acknowledged. */
+/** Puts, deletes and compacts until something fails, recording what was acknowledged. */
 async function work(store: SegmentStore, client: Client): Promise<void> {
   const note = async (shard: ShardFixture, end: Knowledge, run: Promise<void>): Promise<void> => {
     const before = client.knowledge.get(shard);
@@ -81,7 +81,7 @@ async function crashAt(
     hasCrashed = machine.disk.isCrashed;
     expect(hasCrashed).toBe(true);
   }
-  // What still runs of the dead process ends: every operation fails until the machine is up again.
+  // Stop the crashed store. Every disk operation fails until the machine is up again.
   await store.close().catch(() => undefined);
   restart(machine);
 
@@ -137,7 +137,7 @@ describe('crash points', () => {
       await putShard(store, shard);
       client.knowledge.set(shard, 'stored');
     }
-    // What an open segment holds is read again in any case; of a sealed one only the index tells.
+    // Recovery always rescans an open segment, but trusts the index for a sealed one.
     const isShared = (name: string): boolean => name.startsWith('shared-');
     while ((await machine.disk.list(SEGMENT_DIRECTORY)).filter(isShared).length < 3) {
       await putShard(store, makeShard(random, { sizeBytes: 30_000 }));
@@ -145,7 +145,7 @@ describe('crash points', () => {
     machine.disk.inject({ atOperation: 1, kind: 'crash' });
     await putShard(store, makeShard(random, { sizeBytes: 40 })).catch(() => undefined);
     await store.close().catch(() => undefined);
-    // A power cut may spare all that was written to the segments; what LevelDB lost is lost.
+    // A power cut may keep all segment writes, while LevelDB loses its unsynced ones.
     machine.disk.kill();
     const database = await machine.indexBackend.open();
     const lost = Buffer.from(client.shards[0]?.id.blobId ?? '', 'hex');

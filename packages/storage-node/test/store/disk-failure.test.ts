@@ -211,7 +211,7 @@ describe('a full disk', () => {
 });
 
 describe('a failed write of the index', () => {
-  /** As classic-level 3.0.0 fails on Linux. */
+  /** Makes the index fail with the errors that classic-level 3.0.0 produces on Linux. */
   function failIndex({ indexBackend }: SimMachine, errorCode: KvError['code']): void {
     const error = new KvError(errorCode, 'IO error');
     jest.spyOn(indexBackend.database, 'write').mockRejectedValueOnce(error);
@@ -221,7 +221,7 @@ describe('a failed write of the index', () => {
     for (let round = 0; round < ROUNDS_BEFORE_REOPENING; round += 1) await store.maintain();
   }
 
-  it('keeps an index that has no room to open', async () => {
+  it('keeps an index that has no space to open', async () => {
     const machine = simMachine(9);
     const error = new KvError('ENOSPC', 'IO error');
     jest.spyOn(machine.indexBackend, 'open').mockRejectedValueOnce(error);
@@ -255,7 +255,7 @@ describe('a failed write of the index', () => {
     await store.close();
   });
 
-  it('only suspends writes when the file system is full, until there is room again', async () => {
+  it('only suspends writes when the file system is full, until there is free space again', async () => {
     const machine = simMachine(10, 8 * MIB);
     const onSpaceFreed = jest.fn();
     const space = { lowSpaceBytes: MIB, capacityBytes: null };

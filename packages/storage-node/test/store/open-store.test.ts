@@ -26,7 +26,7 @@ describe('a shard index that ends the process', () => {
   const random = seededRandom(9);
   let discards = 0;
 
-  /** A start of the node over the same disk; `indexBackend` may never answer. */
+  /** Starts the node again on the same disk. `indexBackend` may hang. */
   async function start(
     indexBackend: IndexBackend,
   ): Promise<{ readonly store: SegmentStore; readonly starts: CrashLoopDetector }> {

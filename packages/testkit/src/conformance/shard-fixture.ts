@@ -67,10 +67,10 @@ export async function putShard(
 export async function copyIntoUpload(upload: ShardUpload, bytes: Uint8Array): Promise<void> {
   let from = 0;
   while (from < bytes.byteLength) {
-    const room = upload.room();
-    if (room.byteLength === 0) throw new StoreError('SHARD_SIZE_MISMATCH');
-    const to = Math.min(bytes.byteLength, from + room.byteLength);
-    room.set(bytes.subarray(from, to));
+    const buffer = upload.writeBuffer();
+    if (buffer.byteLength === 0) throw new StoreError('SHARD_SIZE_MISMATCH');
+    const to = Math.min(bytes.byteLength, from + buffer.byteLength);
+    buffer.set(bytes.subarray(from, to));
     await upload.fill(to - from);
     from = to;
   }

@@ -23,10 +23,7 @@ export interface ShardStoreCase {
 
 const PAGE = 64 * 1024;
 const MIB = 1024 * 1024;
-/**
- * Sizes at which the behaviour changes: one byte, around a page, and around the limit for own
- * segments.
- */
+/** Boundary shard sizes: one byte, around a page, and around the limit for a dedicated segment. */
 const SIZES = [1, 16, PAGE - 1, PAGE, PAGE + 1, 3 * PAGE + 17, MIB, MIB + 16, 3 * MIB + 5];
 
 export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [
@@ -118,7 +115,7 @@ export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [
     },
   },
   {
-    name: 'answers a repeated PUT of the same shard with success',
+    name: 'responds to a repeated PUT of the same shard with success',
     async run({ store }, random) {
       for (const sizeBytes of [100, 2 * MIB]) {
         const shard = makeShard(random, { sizeBytes });

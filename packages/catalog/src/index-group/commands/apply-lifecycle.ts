@@ -4,7 +4,7 @@ import { awaitsCopy, INTELLIGENT_TIERING, lifecycleStamp } from '@azimuth/s3-pro
 
 import { LIFECYCLE } from '../../command-context';
 import type { CommandContext } from '../../command-context';
-import { checkEncryption, checkSize } from '../blob-ledger';
+import { checkEncryption, checkSize } from '../blob-references';
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import type { StoredVersion } from '../record-codec';
@@ -14,8 +14,9 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 type Args = IndexCommands['ApplyLifecycle']['args'];
 
 /**
- * ApplyLifecycle. The curator has evaluated the rules on an earlier state, so everything that they
- * depend on is checked again here (L-16, L-17, L-20). Other regions get none of the effects.
+ * Applies one lifecycle action. The curator evaluated the rules on an earlier state, so their
+ * inputs are checked again here (L-16, L-17, L-20). The effects are not replicated to other
+ * regions.
  */
 export function applyLifecycle(state: IndexState, args: Args, entry: CommandContext): void {
   const { versionId, versioning, effect, data } = args;
@@ -74,7 +75,7 @@ function stillApplies(
 }
 
 /**
- * Gives a version other bytes, if there are any, and returns the head that the caller must store.
+ * Replaces a version's body with `data`, if given, and returns the head for the caller to store.
  * The old blobs become garbage in the same apply, unless other versions share them.
  */
 export function replaceData(
@@ -91,7 +92,7 @@ export function replaceData(
   blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
-  // The index of a log entry is below every sequence, and no other body of the key has it.
+  // The log index is a unique body id within the key: it is below every version sequence.
   const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
   state.releaseBody(at, head, nowMs);
   bodies.put(at, bodyIdOf(replaced), { ...data, parts });

@@ -11,7 +11,7 @@ import type {
 
 import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
-import { checkSize } from '../blob-ledger';
+import { checkSize } from '../blob-references';
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { sizeOfParts } from '../upload-store';
@@ -20,7 +20,7 @@ import { acceptRepeatedCopy } from './repeated-copy';
 type Args = IndexCommands['CompleteUpload']['args'];
 type Result = IndexCommands['CompleteUpload']['result'];
 
-/** CompleteUpload: M-3, M-6, M-7, C-11. */
+/** Joins the parts of a multipart upload into a new version (M-3, M-6, M-7, C-11). */
 export function completeUpload(state: IndexState, args: Args, context: CommandContext): Result {
   const at = addressOf(args);
   const { draft, uploadId } = args;
@@ -29,7 +29,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   const upload = state.uploads.require(at, uploadId);
   state.usage.checkOpen(args.bucketId);
   state.region.check(draft.replica);
-  // A refusal can be repeated without end, so it reads only the parts that the command names.
+  // Read only the named parts: a client can repeat a rejected completion indefinitely.
   const chosen = chooseParts(args.parts, (number) => {
     const part = state.uploads.part(at, uploadId, number);
     // The client must upload a lost part again, or we would acknowledge an unreadable object.
@@ -52,7 +52,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
       ? state.putVersion(at, args, version, context)
       : { commit: replicated, owner: null };
   if (owner !== null) for (const blob of body.blobs) state.blobs.own(blob, owner);
-  // The parts of a repeated replica are not needed.
+  // A duplicate replica creates no version, so all of its parts are released.
   const used = owner === null ? [] : chosen;
   const chosenNumbers = new Set(used.map(({ partNumber }) => partNumber));
   const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
@@ -64,7 +64,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   return result;
 }
 
-/** @throws StoreError PART_NOT_FOUND, INVALID_ARGUMENT */
+/** Looks up and validates the listed parts. @throws StoreError PART_NOT_FOUND, INVALID_ARGUMENT */
 function chooseParts(
   wanted: Args['parts'],
   find: (partNumber: number) => PartRecord | null,
@@ -82,7 +82,7 @@ function chooseParts(
   });
 }
 
-/** @throws StoreError INVALID_ARGUMENT when the parts do not have the size of the draft */
+/** Builds the body from the parts. @throws StoreError INVALID_ARGUMENT on a size mismatch */
 function bodyOf(
   chosen: readonly PartRecord[],
   whole: WholeBody | undefined,

@@ -4,14 +4,12 @@ import type { IndexCommands } from '@azimuth/records';
 
 import { refused } from '../../command-context';
 import type { CommandContext } from '../../command-context';
-import { checkSize } from '../blob-ledger';
+import { checkSize } from '../blob-references';
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { bodyOwner } from '../versions/version-bodies';
 
-/**
- * MoveBody. It does not touch the head of the version, so no client and no consumer learns of it.
- */
+/** Moves an inline body to a blob. The head is unchanged, so clients and consumers see nothing. */
 export function moveBody(
   { bodies, blobs, fences }: IndexState,
   args: IndexCommands['MoveBody']['args'],

@@ -12,11 +12,11 @@ import { updateVersion } from './update-version';
 type Copy = VersionAttributes & { readonly etag: string };
 
 /**
- * Handles the copy of a version that this region has already, or had until somebody deleted it
- * (R-19). Null when the copy creates a version, as that of a repair does after a deletion (R-27).
+ * Deduplicates a replicated version that this region already has, or has deleted (R-19). Returns
+ * null if the copy must create a version, as a repair does after a deletion (R-27).
  *
- * The repeated copy can bring a later change of tags or ACL, because its sender does not know that
- * the first copy arrived. Of two versions with the id `null`, the one that was written last stays.
+ * A duplicate can carry newer tags or a newer ACL, because its sender does not know that the first
+ * copy arrived. Between two `null` versions, the last write wins.
  *
  * @throws StoreError PRECONDITION_FAILED when another version has the same id, before any change
  */

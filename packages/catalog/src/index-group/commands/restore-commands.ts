@@ -1,6 +1,6 @@
 /**
- * A restore changes only the head of its version, because the data path reads archived blobs as
- * they are. So no crash can lose a restored copy, and the end of a restore removes no bytes.
+ * The commands that restore archived versions. They change only the head, since archived blobs are
+ * read in place. So no crash can lose a restored copy, and an expiring restore deletes no data.
  */
 import { StoreError } from '@azimuth/common';
 import { checkDecision } from '@azimuth/records';

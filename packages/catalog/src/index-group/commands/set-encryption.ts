@@ -7,7 +7,7 @@ import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { replaceData } from './apply-lifecycle';
 
-/** SetEncryption. Id, time, ETag and lock of the version stay, and no other region learns of it. */
+/** Changes a version's encryption, in this region only. Its id, time, ETag and lock stay. */
 export function setEncryption(
   state: IndexState,
   args: IndexCommands['SetEncryption']['args'],

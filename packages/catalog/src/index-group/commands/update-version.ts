@@ -32,20 +32,20 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 
 type Args = IndexCommands['UpdateVersion']['args'];
 
-/** Changes tags, ACL, lock or the states of the copies of a version, and keeps everything else. */
+/** Updates a version's tags, ACL, Object Lock or replication states. */
 export function updateVersion(
   { versions, usage, events, region, locks, imports }: IndexState,
   args: Args,
   context: CommandContext,
 ): { readonly versionId: string } {
   usage.checkOpen(args.bucketId);
-  // A change that another region made, and the state of a copy, are not writes of a client.
+  // The region fence blocks only clients, not replicated changes or replication states.
   if (changesAttributes(args) && typeof args.change !== 'object') region.check(undefined);
   const at = addressOf(args);
   const version = findVersion(versions, at, args);
   const { head } = version;
   const { versionId } = head;
-  // A marker has nothing to change but the states of its copies.
+  // Only the replication states of a delete marker can change.
   if (head.isDeleteMarker && (changesAttributes(args) || args.replication === undefined)) {
     throw new StoreError('DELETE_MARKER', { versionId });
   }
@@ -70,7 +70,7 @@ function findVersion(versions: VersionStore, at: KeyAddress, args: Args): Stored
   const isSame =
     args.sequence === undefined ||
     version?.head.sequence === args.sequence ||
-    // Another region knows the sequence that it has there.
+    // The origin region identifies the version by its own sequence.
     version?.head.replica?.sequence === args.sequence;
   if (version === null || !isSame) throw new StoreError('KEY_NOT_FOUND');
   return version;
@@ -86,7 +86,7 @@ function changesAttributes({ tags, acl, retention, releasesEventHold, isHeld }: 
   return [tags, acl, retention, releasesEventHold, isHeld].some((value) => value !== undefined);
 }
 
-/** Returns the lock that the command asks for; null when it leaves the lock alone. */
+/** Returns the requested Object Lock state and whether it is allowed; null for no change. */
 function decideLock(
   head: VersionHead,
   { retention, releasesEventHold, isHeld, remoteLock, change }: Args,
@@ -116,7 +116,7 @@ function decideLock(
   return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, trustedMs) };
 }
 
-/** Of a change from another region that comes too late, only the lock counts. */
+/** Applies attribute changes. Of a stale change from another region, only the lock is merged. */
 function withAttributes(
   head: VersionHead,
   args: Args,
@@ -129,7 +129,7 @@ function withAttributes(
     return withChange(locked, args, context);
   }
   if (lock === undefined || head.replica !== undefined) return locked;
-  // Third regions need the merged lock. The new time voids the answers to copies without it.
+  // Other regions need the merged lock. A newer time invalidates in-flight copies that lack it.
   const changed = { ...last, timeMs: last.timeMs + 1 };
   return { ...locked, ...pendingAgain(head.replication), changed };
 }
@@ -147,7 +147,7 @@ function isRequest({ status, isOverdue }: ReplicationState): boolean {
   return status === 'PENDING' && isOverdue !== true;
 }
 
-/** The events of S3 replication (R-14). A copy that arrives in time has none. */
+/** Returns the S3 replication events for a state change (R-14). A timely copy has none. */
 function copyOutcomes(before: VersionHead, after: VersionHead): readonly VersionEventKind[] {
   return Object.entries(after.replication ?? {}).flatMap(([name, state]): VersionEventKind[] => {
     const old = lookUp(before.replication, name);
@@ -162,19 +162,19 @@ function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): V
   const { tags = head.tags, acl = head.acl, change } = args;
   const changed = { ...head, tags, acl };
   if (change === undefined) return changed;
-  // The region where the version was written sends every change to all regions that have a copy.
-  // Another region may have none yet, and then gets the old tags from here.
+  // The origin region forwards each change to all destinations. One that had no copy when the
+  // change was made would otherwise end up with the old tags.
   if (typeof change === 'object') {
     const copies = head.replica === undefined ? head.replication : undefined;
     return { ...changed, ...pendingAgain(copies), changed: change };
   }
-  // Later than the change before, also with a slow clock.
+  // Change times must increase, even with a slow clock.
   const timeMs = Math.max(nowMs, (head.changed?.timeMs ?? 0) + 1);
   const copies = head.replica === undefined ? head.replication : args.replicaCopies;
   return { ...changed, ...pendingAgain(copies), changed: { timeMs, region: change } };
 }
 
-/** Every region that has the version, or will get it, also gets the change (V-23). */
+/** Resets all replication states to PENDING, so that each destination gets a change (V-23). */
 function pendingAgain(states: VersionHead['replication'] = {}): Pick<VersionHead, 'replication'> {
   const pending = Object.entries(states).map(
     ([destination, { rule, copyIds, isRepair }]): [string, ReplicationState] => [
@@ -185,7 +185,7 @@ function pendingAgain(states: VersionHead['replication'] = {}): Pick<VersionHead
   return pending.length === 0 ? {} : { replication: Object.fromEntries(pending) };
 }
 
-/** Two regions decide in the same way which of two changes stays. */
+/** Last-writer-wins order of attribute changes. The region name breaks ties. */
 function isLater(change: AttributeChange, last: AttributeChange): boolean {
   if (change.timeMs > last.timeMs) return true;
   return change.timeMs === last.timeMs && change.region > last.region;
@@ -203,7 +203,7 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
       const next = isRepair ? { ...state, isRepair } : state;
       return [[destination, withCopyIds(next, old, state)] as const];
     }
-    // The answer comes too late, but its copy exists, and needs the changes that follow.
+    // The result is stale, but its copy exists: record the copy's ids for later changes.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
   });
   if (accepted.length === 0) return head;
@@ -220,7 +220,7 @@ function withCopyIds(
   return copyIds.length === 0 ? state : { ...state, copyIds };
 }
 
-/** A late or repeated answer never changes COMPLETED (R-12). */
+/** True if `state` may replace `old`. A late or duplicate result never changes COMPLETED (R-12). */
 function mayFollow(state: ReplicationState, old: ReplicationState | undefined): boolean {
   return old?.status === 'PENDING' || (old?.status === 'FAILED' && state.isOverdue !== true);
 }

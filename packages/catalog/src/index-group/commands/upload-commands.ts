@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 
 import { refused } from '../../command-context';
-import { checkEncryption, checkSize } from '../blob-ledger';
+import { checkEncryption, checkSize } from '../blob-references';
 import { addressOf, isCopy } from '../index-state';
 import type { IndexHandlers } from '../index-state';
 import { sizeOfParts } from '../upload-store';

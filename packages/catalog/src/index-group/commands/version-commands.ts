@@ -6,7 +6,7 @@ import {
 } from '@azimuth/records';
 import type { VersionBody } from '@azimuth/records';
 
-import { checkEncryption, checkSize } from '../blob-ledger';
+import { checkEncryption, checkSize } from '../blob-references';
 import { addressOf } from '../index-state';
 import type { IndexHandlers } from '../index-state';
 import { acceptRepeatedCopy } from './repeated-copy';
@@ -52,13 +52,13 @@ export const VERSION_COMMANDS = {
     // A quota never refuses to delete what it counts.
     const sealBytesMax = target === null ? args.budget?.bytes : undefined;
     if (versionId !== null) {
-      state.imports.requireRoom(at, sealBytesMax);
+      state.imports.requireCapacity(at, sealBytesMax);
       const removed = state.deleteVersion(at, versionId, args.owner, context);
       state.imports.seal(at, context.nowMs);
       return { versionId, isDeleteMarker: removed?.isDeleteMarker ?? false };
     }
     if (args.versioning === 'unversioned' && (replica ?? imported) === undefined) {
-      state.imports.requireRoom(at, sealBytesMax);
+      state.imports.requireCapacity(at, sealBytesMax);
       state.deleteObject(at, context);
       return { versionId: null, isDeleteMarker: false };
     }

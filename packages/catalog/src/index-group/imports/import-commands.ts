@@ -7,7 +7,7 @@ import { withoutField } from '../../without-field';
 import { addressOf } from '../index-state';
 import type { IndexHandlers, IndexState } from '../index-state';
 import type { KeyAddress } from '../versions/version-store';
-import { importRefused } from './imported-place';
+import { importRefused } from './imported-position';
 
 export const IMPORT_COMMANDS = {
   OpenImport: ({ imports }, { bucketId }) => imports.open(bucketId),
@@ -30,7 +30,7 @@ export const IMPORT_COMMANDS = {
     }
     const after = { ...withoutField(before, 'retention', 'legalHold'), ...attributes };
     if (!isDeepStrictEqual(lockOf(before), lockOf(after))) {
-      // The source has let somebody bypass GOVERNANCE. COMPLIANCE holds against the source too.
+      // The import source may have allowed a GOVERNANCE bypass. COMPLIANCE is still enforced.
       const isAllowed = mayChangeRetention(before, after, context.trustedMs, true);
       state.locks.enforce(at, { versionId, action: 'change', isAllowed, before, after }, context);
     }

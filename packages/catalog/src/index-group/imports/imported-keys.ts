@@ -14,7 +14,7 @@ import {
 } from '../record-keys';
 import type { KeyAddress } from '../versions/version-store';
 
-/** For each bucket: some ten million keys. A client can delete any number of absent keys. */
+/** Seal bytes per bucket, some ten million keys: clients can delete any number of absent keys. */
 const SEALS_BYTES_MAX = 2 ** 30;
 const BYTES_PER_SEAL = 48;
 
@@ -49,13 +49,13 @@ export class ImportedKeys {
     return this.#sealsBytes(at.bucketId) === null || this.#read(at)[0] !== null;
   }
 
-  /** The size of the seals of a bucket. */
+  /** Returns the bytes that a bucket's seals (keys closed to its import) occupy. */
   sizeBytes(bucketId: string): number {
     return this.#sealsBytes(bucketId) ?? 0;
   }
 
-  /** Call it before a client deletes. @throws StoreError INVALID_ARGUMENT with `detail.limit` */
-  requireRoom(at: KeyAddress, bytesMax = Infinity): void {
+  /** Checks that a client's delete may add a seal. @throws StoreError INVALID_ARGUMENT if full */
+  requireCapacity(at: KeyAddress, bytesMax = Infinity): void {
     if (this.sizeBytes(at.bucketId) < Math.min(bytesMax, SEALS_BYTES_MAX) || this.isSealed(at))
       return;
     throw new StoreError('INVALID_ARGUMENT', { limit: 'deleted keys during an import' });
@@ -83,7 +83,7 @@ export class ImportedKeys {
     });
   }
 
-  /** Null when the bucket has no open import. */
+  /** Returns the size of the bucket's seal records; null if it has no open import. */
   #sealsBytes(bucketId: string): number | null {
     return this.#records.getRecord(importKey(bucketId)) as number | null;
   }

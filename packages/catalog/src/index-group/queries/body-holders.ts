@@ -1,9 +1,9 @@
 import type { IndexQueries, VersionHead } from '@azimuth/records';
 import { lockOf } from '@azimuth/s3-protocol';
 
+import { decodeRemoved } from '../history/removed-versions';
 import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
-import { decodeRemoved } from '../past/removed-versions';
 import { decodeVersion } from '../record-codec';
 import { invertedSequence, pastAddress, recordKey } from '../record-keys';
 import { bodyIdOf } from '../versions/version-bodies';
@@ -15,8 +15,8 @@ type Query = IndexQueries['ListBodyHolders'];
 type Holder = Query['result'][number];
 
 /**
- * The query `ListBodyHolders`. A body is normally named after the sequence of its only version.
- * Only after a rewind or a transition must the versions of the key be searched.
+ * Lists the versions that reference a body. A body id is normally its only version's sequence, so
+ * the key's other versions are searched only after a rewind or a transition.
  */
 export async function listBodyHolders(
   { records, versions, bodies }: IndexState,

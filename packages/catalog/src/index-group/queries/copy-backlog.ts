@@ -7,12 +7,12 @@ import type { IndexState } from '../index-state';
 
 const READ_EVENTS = 500;
 /**
- * A worker stores its position after a short while, and some versions wait while others are copied.
- * So the first events may be of versions that have arrived.
+ * Events to search for the oldest pending copy. The first may be replicated already: replication
+ * workers checkpoint their position with a delay, and finish copies out of order.
  */
 const ARRIVED_EVENTS_MAX = 10_000;
 
-/** Returns what replication still has to copy of the versions of a bucket. */
+/** Returns a bucket's replication backlog: counts per rule, oldest copy per destination. */
 export async function copyBacklog(state: IndexState, bucketId: string): Promise<CopyBacklog> {
   const rules = await state.versions.copies.read(bucketId);
   const destinations = new Set(
@@ -26,7 +26,7 @@ export async function copyBacklog(state: IndexState, bucketId: string): Promise<
   return { rules, oldest };
 }
 
-/** Returns the first event from the position of the consumer on whose version is still PENDING. */
+/** Finds the oldest unconsumed event whose version is still PENDING for `destination`. */
 async function oldestPending(
   { events, versions, slots }: IndexState,
   bucketId: string,
@@ -34,7 +34,7 @@ async function oldestPending(
 ): Promise<PendingCopy | null> {
   const log = events.find(bucketId);
   const consumer = log?.consumers.find(({ name }) => name === REPLICATION_CONSUMER + destination);
-  // After a loss of events, the oldest copy may have none.
+  // If the event log has overflowed, the oldest pending copy may have no event.
   if (log === null || consumer === undefined || consumer.position < log.first) return null;
   let { position } = consumer;
   for (let read = 0; read < ARRIVED_EVENTS_MAX; read += READ_EVENTS) {

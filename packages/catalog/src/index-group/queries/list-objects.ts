@@ -34,7 +34,7 @@ class ListScan {
   readonly #after: Buffer | null;
   readonly range: CheckedRange;
   readonly #entries: ListEntry[] = [];
-  /** Null when the caller wants entries instead of encoded rows. */
+  /** Encodes the page as binary rows. Null when the caller wants decoded entries. */
   readonly #rows: ListRowWriter | null;
   #entriesCount = 0;
   readonly #commonPrefixes: string[] = [];
@@ -92,7 +92,7 @@ class ListScan {
     };
   }
 
-  /** Takes one record. False when the page was already full. */
+  /** Adds one record to the page, or skips it. False if the page was already full. */
   #take(key: Buffer, content: Buffer): boolean {
     if (this.#passing !== null) {
       if (startsWith(key, this.#passing)) return true;

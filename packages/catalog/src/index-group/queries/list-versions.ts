@@ -23,7 +23,7 @@ import {
   recordKey,
 } from '../record-keys';
 import { NULL_VERSION_ID } from '../versions/version-id';
-import { endOfPlace, isForeignId } from '../versions/version-order';
+import { endOfPosition, isForeignId } from '../versions/version-order';
 import { VersionStore } from '../versions/version-store';
 import { boundedLimit, commonPrefixOf, PAGE_BYTES_MAX, startsWith } from './paging';
 import { RecordCursor } from './record-cursor';
@@ -33,9 +33,9 @@ type Result = IndexQueries['ListVersions']['result'];
 
 /**
  * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). The current version of a key
- * is a `k` record, the older versions are `v` records. One reader reads both places in turn, so
- * that everything comes from the same state. Every record that is read becomes an entry, or a seek
- * skips it with all others under its common prefix.
+ * is a `k` record, the older versions are `v` records. One reader reads both key ranges
+ * alternately, so that everything comes from the same state. Every record that is read becomes an
+ * entry, or a seek skips it with all others under its common prefix.
  *
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */
@@ -55,7 +55,7 @@ export async function listVersions(
 }
 
 /**
- * Refuses a marker whose id no version of the key can have had. Only its group can tell.
+ * Rejects a version-id marker that the key cannot have had. Only its own index group can tell.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -76,7 +76,7 @@ class VersionScan {
   readonly #older: RecordCursor;
   readonly #entries: ListVersionEntry[] = [];
   readonly #commonPrefixes: string[] = [];
-  /** Null when the caller wants entries instead of encoded rows. */
+  /** Encodes the page as binary rows. Null when the caller wants decoded entries. */
   readonly #rows: ListRowWriter | null;
   #rowsBytes = 0;
   #versionsCount = 0;
@@ -97,14 +97,14 @@ class VersionScan {
     this.#current = new RecordCursor(this.range, from, pastPrefix(from));
     this.#older = new RecordCursor(this.range, olderFrom, pastPrefix(olderFrom));
     this.#passMarker();
-    // The first record may be that of the marker, and the last one shows that the list goes on.
+    // Read two extra records: the marker's own, and one to detect truncation.
     if (args.withRows === true) this.#current.expect(args.limit + 2);
   }
 
-  /** Takes the next keys. False when the page is complete. */
+  /** Adds the next keys to the page. False when the page is complete. */
   async step(): Promise<boolean> {
     if ((await this.#current.peek()) === null) return false;
-    // Most keys have one version. A wait for each would cost more than the rest of the work.
+    // Most keys have one version, and an `await` per key would cost more than the work itself.
     for (let pair = this.#current.take(); pair !== null; pair = this.#current.take()) {
       const [key, content] = [keyBytesOf(pair[0]), pair[1]];
       const commonPrefix = commonPrefixOf(key, this.#prefix, this.#delimiter);
@@ -121,7 +121,7 @@ class VersionScan {
     // K-3: an earlier page had every common prefix that is not greater than the marker.
     const isPassed = this.#after !== null && Buffer.compare(commonPrefix, this.#after) <= 0;
     if (isPassed) return true;
-    if (!this.#hasRoom()) return false;
+    if (!this.#hasCapacity()) return false;
     const text = commonPrefix.toString('utf8');
     this.#commonPrefixes.push(text);
     this.#last = text;
@@ -148,9 +148,7 @@ class VersionScan {
     else this.#current.skipTo(position);
   }
 
-  /**
-   * Takes the versions of a key, newest first. False when the page became full before the last one.
-   */
+  /** Adds a key's versions to the page, newest first. False if the page filled up first. */
   async #takeKey(key: Buffer, content: Buffer): Promise<boolean> {
     const text = key.toString('utf8');
     const current = decodeVersion(text, content);
@@ -158,9 +156,9 @@ class VersionScan {
     if (current.head.sequence < before && !this.#takeVersion(key, content, true)) return false;
     if (current.olderSequence === 0) return true;
     const address = recordKey('v', encodeAddress(this.#args.bucketId, text));
-    const isWhole = before > current.head.sequence;
+    const isComplete = before > current.head.sequence;
     this.#older.skipTo(
-      isWhole ? address : pastPrefix(Buffer.concat([address, invertedSequence(before)])),
+      isComplete ? address : pastPrefix(Buffer.concat([address, invertedSequence(before)])),
     );
     for (;;) {
       const pair = await this.#older.peek();
@@ -171,10 +169,9 @@ class VersionScan {
   }
 
   /**
-   * Returns the sequence above all remaining versions of the key. The place follows from the
-   * version id, so it marks the position even after the version was removed. For `null` and
-   * imported ids it does not. The list then starts again with the first version of the key, because
-   * a repeated version is better than a missing one.
+   * Returns the sequence below which a key's listing resumes after the version-id marker. An id
+   * encodes its position, so this works even for a deleted version. A deleted `null` or imported id
+   * has none, so the key is listed again from the top: a duplicate is better than a gap.
    */
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;
@@ -184,11 +181,11 @@ class VersionScan {
     if (versionId === current.head.versionId) return current.head.sequence;
     const at = addressOf({ bucketId: this.#args.bucketId, key: current.head.key });
     const found = this.#versions.find(at, versionId);
-    return found?.head.sequence ?? endOfPlace(versionId);
+    return found?.head.sequence ?? endOfPosition(versionId);
   }
 
   #takeVersion(key: Buffer, content: Buffer, isLatest: boolean): boolean {
-    if (!this.#hasRoom()) return false;
+    if (!this.#hasCapacity()) return false;
     this.#versionsCount += 1;
     this.#last = [key, content];
     if (this.#rows === null) {
@@ -218,7 +215,7 @@ class VersionScan {
   }
 
   /** Returns false, and marks the page as truncated, when no further entry fits. */
-  #hasRoom(): boolean {
+  #hasCapacity(): boolean {
     this.#isTruncated =
       this.#versionsCount + this.#commonPrefixes.length === this.#args.limit ||
       this.#rowsBytes >= PAGE_BYTES_MAX;

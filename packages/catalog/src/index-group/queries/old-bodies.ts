@@ -6,7 +6,7 @@ import { BUCKET_ID_BYTES, keyBytesOf, sequenceOf } from '../record-keys';
 
 type Query = IndexQueries['NextOldBodies'];
 
-/** The value files are in the order of age, so no write has to keep a queue for this. */
+/** Returns the next oldest inline bodies. Value files are in age order, so no queue is needed. */
 export function nextOldBodies({ records }: IndexState, args: Query['args']): Query['result'] {
   const pairs = records.nextOldBodies(args);
   const bodies = (pairs ?? []).flatMap(([key, content]) => {

@@ -1,13 +1,13 @@
 import { StoreError } from '@azimuth/common';
 
 export const QUERY_LIMIT_MAX = 1_000;
-/** A head may have 50 KB, so a number of them is no bound. */
+/** Byte limit of a result page. A count alone is no bound, since one head can take 50 KB. */
 export const PAGE_BYTES_MAX = 1024 * 1024;
-/** A list doubles the number of records that it reads at once, until a seek skips some. */
+/** A listing's initial read-ahead, in records. It doubles with each read; a seek resets it. */
 export const READ_SIZE_MIN = 16;
 export const READ_SIZE_MAX = QUERY_LIMIT_MAX + 1;
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Validates and returns a page size. @throws StoreError INVALID_ARGUMENT */
 export function boundedLimit(limit: number): number {
   if (limit < 0 || limit > QUERY_LIMIT_MAX) throw new StoreError('INVALID_ARGUMENT', { limit });
   return limit;

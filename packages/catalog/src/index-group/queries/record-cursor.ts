@@ -2,9 +2,7 @@ import type { CheckedRange } from '../../engine/checked-store';
 import type { KeyValuePair } from '../../engine/key-value-store';
 import { READ_SIZE_MAX, READ_SIZE_MIN } from './paging';
 
-/**
- * Reads one of several parts of a range in ascending order. The parts take turns with one reader.
- */
+/** A buffered, ascending cursor over part of a key range. Several cursors share one reader. */
 export class RecordCursor {
   readonly #range: CheckedRange;
   readonly #to: Buffer;
@@ -30,7 +28,7 @@ export class RecordCursor {
     return this.#buffered.pop() ?? null;
   }
 
-  /** Makes the next read ask for this many records. */
+  /** Sets the number of records that the next read fetches. */
   expect(count: number): void {
     this.#readSize = count;
   }

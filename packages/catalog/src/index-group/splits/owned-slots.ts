@@ -7,14 +7,14 @@ import { pastRecordsOfKey, slotOfRecord } from './record-slots';
 
 const KEY = Buffer.from('S');
 
-/** The last split that a group has taken part in. Parent and child store the same. */
+/** The last split that an index group took part in. Parent and child store the same record. */
 export interface LastSplit {
-  /** The number of index groups after it. */
+  /** The split's number, which is the count of index groups after the split. */
   readonly split: number;
-  /** The log index of its entry. */
+  /** Log index of the split entry. */
   readonly index: number;
   readonly incarnations: readonly string[];
-  /** The sweep goes on at this record key. Null when no record of the other group is left. */
+  /** The record key where deletion of the other group's records resumes; null when finished. */
   readonly sweepFrom: Uint8Array | null;
 }
 
@@ -41,7 +41,7 @@ export class OwnedSlots {
     return this.#last;
   }
 
-  /** 0 for a group that has never taken part in a split. */
+  /** The number of this index group's last split; 0 if it never took part in one. */
   get split(): number {
     return this.#last?.split ?? 0;
   }
@@ -63,16 +63,16 @@ export class OwnedSlots {
     return this.#last === null || indexGroupOfSlot(slot, this.#last.split) === this.#group;
   }
 
-  /** False for a record of the other group. Records without a slot belong to both. */
+  /** False if the record's index slot has moved away. Records without a slot always stay. */
   ownsRecord(key: Buffer, content: Buffer): boolean {
     const slot = slotOfRecord(key, content);
     return slot === null || this.owns(slot);
   }
 
   /**
-   * S2. Checks a request that concerns the given slots, or with null the whole group.
+   * Checks that this group owns a request's index slots (S2). Null slots mean the entire group.
    *
-   * @param split the last split of this group that the caller knows
+   * @param split the last split of this index group that the caller knows
    * @throws StoreError WRONG_GROUP; `detail.group` is where to send a request for one slot
    */
   check(slotsOf: () => readonly number[] | null, split = 0): void {
@@ -94,7 +94,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** S3. Range reads see only what is written, so call this again after the write of a sweep. */
+  /** Hides foreign records from range reads (S3). Call again once a sweep has been written. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

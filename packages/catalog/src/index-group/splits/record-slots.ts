@@ -12,7 +12,7 @@ import {
 
 const ADDRESSED: ReadonlySet<string> = new Set(ADDRESS_KINDS);
 
-/** Returns the slot that a record belongs to; null for a record of the whole group. */
+/** Returns a record's index slot; null for a record that belongs to the entire index group. */
 export function slotOfRecord(key: Buffer, content: Buffer): number | null {
   const kind = key.toString('latin1', 0, 1);
   if (ADDRESSED.has(kind)) return slotOfAddress(key, 1);
@@ -33,14 +33,14 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
     case 'z':
       return slotOfAddress(key, key.indexOf(0) + 9);
     default:
-      // A `q` record goes with its entry of the outbox.
+      // A pending-work pointer (`q`) needs no slot: it is deleted with its outbox entry.
       return null;
   }
 }
 
 /**
- * The end of the records that have the kind and the object key of this one, and so its slot. A key
- * may have millions of versions. Null for a record of another form.
+ * Returns the seek target after all records with this kind and object key, which share an index
+ * slot and may number millions. Null for a record without an object key.
  */
 export function pastRecordsOfKey(key: Buffer): Buffer | null {
   if (!ADDRESSED.has(key.toString('latin1', 0, 1))) return null;
@@ -54,7 +54,7 @@ function slotOfAddress(key: Buffer, start: number): number {
   return indexSlotOfKey(bucketId, keyBytesOf(key.subarray(start - 1)).toString());
 }
 
-/** The arguments by which commands and queries name what they concern. */
+/** The request arguments that identify objects or blobs, and so determine index slots. */
 interface Addresses {
   readonly bucketId?: string;
   readonly key?: string;
@@ -64,7 +64,7 @@ interface Addresses {
   readonly missing?: readonly { readonly blobId: string }[];
 }
 
-/** They are right whichever slots the group has, or check that themselves. */
+/** Requests exempt from the index slot check: they are valid for any slots, or check themselves. */
 const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'ReserveRoom',
   'CloseScan',
@@ -72,7 +72,7 @@ const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'SweepGroup',
 ]);
 
-/** Returns the slots that a command or query concerns; null when it concerns all of the group. */
+/** Returns the index slots that a request touches; null if it addresses the entire group. */
 export function slotsOfRequest(name: string, args: unknown): readonly number[] | null {
   if (FOR_ANY_SLOTS.has(name)) return [];
   const { upload, blob, blobIds, missing } = args as Addresses;

@@ -6,7 +6,7 @@ import { ALL_RECORDS } from '../../engine/state-scan';
 import type { IndexHandlers, IndexState } from '../index-state';
 import { idOfEntryKey } from '../outbox';
 
-/** A record can have 8 KiB, and a key 2 KiB. */
+/** Records examined per sweep command. A record can take 8 KiB, and its key 2 KiB. */
 const RECORDS_PER_SWEEP = 500;
 
 export const SPLIT_COMMANDS = {
@@ -25,7 +25,7 @@ export const SPLIT_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** It trusts no key that the command names: a record of this group always stays. */
+/** Deletes a record that a split moved away. Checks ownership rather than trust the command. */
 function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void {
   const content = records.get(key);
   if (content === null) return;
@@ -38,8 +38,8 @@ function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void
 }
 
 /**
- * Reads the next step of the sweep, because applying an entry reads no range. Null when the sweep
- * is over. @throws StoreError STATE_CORRUPT
+ * Builds the next `SweepGroup` command, since apply cannot read ranges. Null when finished.
+ * @throws StoreError STATE_CORRUPT
  */
 export async function nextSweep({
   records,

@@ -5,7 +5,7 @@ import type { RuleBacklog, VersionHead } from '@azimuth/records';
 import type { CheckedStore } from '../../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey, shareKey } from '../record-keys';
 
-/** The reason of copies that are PENDING. Those that have FAILED have another one. */
+/** The failure reason under which PENDING copies are counted. FAILED ones have a real reason. */
 const PENDING = '';
 const UNKNOWN_REASON = 'Unknown';
 
@@ -50,7 +50,7 @@ export class CopyCounts {
     else this.#records.putRecord(key, after);
   }
 
-  /** The counts of a bucket that are not 0, by destination and rule. */
+  /** Returns a bucket's non-zero replication backlog counts, by destination and rule. */
   async read(bucketId: string): Promise<readonly RuleBacklog[]> {
     const from = plainKey('h', bucketBytes(bucketId));
     const rules = new Map<string, RuleBacklog>();

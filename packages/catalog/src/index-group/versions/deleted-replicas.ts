@@ -5,33 +5,32 @@ import type { CheckedStore } from '../../engine/checked-store';
 import { ExpiringRecords } from '../expiring-records';
 import type { Holder } from '../expiring-records';
 import { recordKey, uploadSuffix } from '../record-keys';
-import { isFromElsewhere, placeOf } from './version-order';
+import { isFromElsewhere, positionOf } from './version-order';
 import type { KeyAddress } from './version-store';
 
-/** A region that was cut off for longer may bring back what was deleted here meanwhile. */
+/** Lifetime of a replica tombstone. A region that is cut off for longer may undo deletes. */
 export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
-/** For all accounts. A record and its place in a queue take about 350 bytes together. */
+/** Maximum replica tombstones over all accounts. Each takes about 350 bytes with its expiry. */
 const DELETED_MAX = 4_000_000;
-/** Anyone who may delete can invent version ids. These alone must not stop replication. */
+/** Budget share for tombstones of absent versions, so that made-up ids cannot stop replication. */
 const ABSENT_SHARE = 1 / 2;
 
 interface Deletion {
   readonly versionId: string;
-  /** Null when the version was not here. */
+  /** The deleted version's head; null if this region did not have the version. */
   readonly head: VersionHead | null;
-  /** The account that the record counts against. A replica could name any, so not its owner. */
+  /** The account charged for the tombstone. Not the version's owner, which a replica can forge. */
   readonly account: Holder;
 }
 
 /**
- * The versions of other regions that were deleted here by their id.
+ * Tombstones for replicated versions that were deleted here by id.
  *
- * A region sends a copy again when it did not get the answer, and that can be long after the first
- * copy. The version must then not come back. A deletion is forgotten after `OUTAGE_MS_MAX`, or when
- * later ones fill the share of its account. A replica that has been here for `OUTAGE_MS_MAX` leaves
- * no record when it is deleted, so the expiry of old versions costs nothing.
+ * A region resends a copy if it got no response, possibly much later, and that must not resurrect
+ * the version. A tombstone is evicted after `OUTAGE_MS_MAX`, or when newer ones fill its account's
+ * share. A replica older than `OUTAGE_MS_MAX` leaves none, so expiring old versions costs nothing.
  *
- * A size quota never evicts these records. It refuses what could add more of them.
+ * A size quota never evicts these tombstones. It rejects requests that could add more.
  */
 export class DeletedReplicas {
   readonly #records: CheckedStore;
@@ -53,7 +52,7 @@ export class DeletedReplicas {
     throw new StoreError('INVALID_ARGUMENT', { limit, isQuota: true });
   }
 
-  /** Notes the deletion of a version. @throws as `requireBudget`, only if it was not here */
+  /** Adds a tombstone if a copy could still arrive. Checks the budget only for absent versions. */
   add(
     at: KeyAddress,
     { versionId, head, account }: Deletion,
@@ -69,14 +68,14 @@ export class DeletedReplicas {
     const key = deletedKey(at, versionId);
     const isKnown = this.#records.get(key) !== null;
     if (head === null && !isKnown) this.requireBudget(budget, ABSENT_SHARE);
-    this.#records.putRecord(key, head === null ? 0 : placeOf(head.replica ?? head));
+    this.#records.putRecord(key, head === null ? 0 : positionOf(head.replica ?? head));
     if (!isKnown) this.expiry.add(key, account, nowMs);
   }
 
   /** True when this version was deleted here, or a later one with the same id `null`. */
   has(at: KeyAddress, replica: ReplicaOrigin): boolean {
-    const place = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
-    return place !== null && (place === 0 || placeOf(replica) <= place);
+    const position = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
+    return position !== null && (position === 0 || positionOf(replica) <= position);
   }
 }
 

@@ -16,7 +16,7 @@ export class LockedKeys {
     this.#records = records;
   }
 
-  /** Follows a head that comes, changes or goes. */
+  /** Updates the index when a version is added, changed or removed. */
   change(address: Buffer, before: VersionHead | null, after: VersionHead | null): void {
     const [old, next] = [entryOf(address, before), entryOf(address, after)];
     if (old !== null && next !== null && old.key.equals(next.key)) return;
@@ -24,7 +24,7 @@ export class LockedKeys {
     if (next !== null) this.#records.putRecord(next.key, next.endMs);
   }
 
-  /** Holds the key of a version while a recovery window keeps it. `serial` names its removal. */
+  /** Pins or unpins the KMS key of a version in the recovery window, removed at `serial`. */
   hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
     const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
     if (entry === null) return;
@@ -32,7 +32,7 @@ export class LockedKeys {
     else this.#records.delete(entry.key);
   }
 
-  /** Returns the end of the longest lock, as `lockEndMs`. */
+  /** Returns when the last Object Lock under a KMS key ends (see `lockEndMs`); 0 if none. */
   async endMs(keyArn: string): Promise<number> {
     const from = prefixOf(keyArn);
     const to = Buffer.concat([from, invertedSequence(0)]);
@@ -49,8 +49,8 @@ function entryOf(
   if (head?.encryption?.keyArn === undefined) return null;
   const endMs = heldUntilMs ?? lockEndMs(head);
   if (endMs <= 0) return null;
-  const place = [invertedSequence(endMs), address, invertedSequence(head.sequence)];
-  return { key: Buffer.concat([prefixOf(head.encryption.keyArn), ...place]), endMs };
+  const suffix = [invertedSequence(endMs), address, invertedSequence(head.sequence)];
+  return { key: Buffer.concat([prefixOf(head.encryption.keyArn), ...suffix]), endMs };
 }
 
 function prefixOf(keyArn: string): Buffer {

@@ -40,12 +40,12 @@ export class VersionBodies {
     return this.#others(at, holder) > 0;
   }
 
-  /** Counts one more holder. */
+  /** Increments a body's reference count. */
   share(at: KeyAddress, holder: Required<Holder>): void {
     this.#records.putRecord(keyOf('D', at, holder.bodyId), this.#others(at, holder) + 1);
   }
 
-  /** Counts one holder less. After the last one, deletes the body and returns it. */
+  /** Decrements a body's reference count. At zero, deletes the body and returns it. */
   release(at: KeyAddress, holder: Holder): VersionBody | null {
     const [bodyId, others] = [bodyIdOf(holder), this.#others(at, holder)];
     if (others > 1) this.#records.putRecord(keyOf('D', at, bodyId), others - 1);

@@ -2,15 +2,15 @@ import { crc32c } from '@node-rs/crc32';
 
 const ALL_ONES = 0xffff_ffff_ffff_ffffn;
 const FORMAT = /^[0-9a-v]{32}$/;
-/** Five bytes are eight digits of base 32, and fit into a number. */
+/** An id is four chunks of five bytes. Each is eight base32 digits, and fits in a number. */
 const GROUPS = [0, 1, 2, 3];
 
 /** The id of the only version that an unversioned or suspended bucket writes. */
 export const NULL_VERSION_ID = 'null';
 
 /**
- * V-3: 32 characters of base32 over inverted time (8 bytes), inverted log index (8 bytes) and a
- * CRC-32C of both, so that the newest version sorts first. Clients must not rely on this format.
+ * Builds a version id (V-3): 32 base32 characters over inverted time (8 bytes), inverted log index
+ * (8 bytes) and their CRC-32C, so the newest sorts first. Clients must not rely on this format.
  */
 export function encodeVersionId(nowMs: number, sequence: number): string {
   const bytes = Buffer.allocUnsafe(20);

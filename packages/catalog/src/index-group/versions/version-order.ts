@@ -3,7 +3,7 @@ import {
   isVersionId,
   REPLICA_AHEAD_MS_MAX,
   SEQUENCES_PER_MS,
-  SEQUENCES_PER_PLACE,
+  SEQUENCES_PER_POSITION,
 } from '@azimuth/records';
 import type { ReplicaOrigin, VersionHead } from '@azimuth/records';
 
@@ -13,51 +13,50 @@ import { decodeVersionId, NULL_VERSION_ID } from './version-id';
 import type { VersionIdParts } from './version-id';
 
 /**
- * The order of the versions of a key, when some of them come from another region.
+ * The order of a key's versions, including those replicated from other regions.
  *
- * The id of a version has a time in ms, its log index, and 8 bits of the bucket's id, which mostly
- * differ between regions. Time and bits are the place of the version. It has a few sequences.
+ * A version id holds a time in ms, a log index, and 8 bits of the bucket id, which mostly differ
+ * between regions. Time and bits give the version's position: a small range of sequences.
  *
- * O1 Every region computes the same place from an id. So a version is found by its id alone, and a
- *    replica that arrives late or twice still gets its own place.
- * O2 A version gets a greater time than the newest version of its key, and than every version of
- *    its bucket that was deleted by its id. So the newest version that one region wrote stays the
- *    current one, also with a slow clock, and in a region that still has the deleted versions. A
- *    tenant chooses the times of replicas, so no time passes from one bucket to another.
- * O3 Two regions whose bits are equal can write versions with the same place. The first version
- *    that arrives gets the sequence in the middle. The others go above it when their id is newer,
- *    else below it. So all regions end with the same order. Three regions always have enough
- *    sequences.
- * O4 The id of an imported version tells nothing. Its place is that of its sequence, as for `null`.
+ * O1 Every region computes the same position from an id. So a version is found by its id alone, and
+ *    a late or duplicate replica still gets its own position.
+ * O2 A version gets a greater time than its key's newest version, and than every version in its
+ *    bucket that was deleted by id. So a region's latest write stays current, even with a slow
+ *    clock, and in a region that still has the deleted versions. Tenants choose the times of
+ *    replicas, so no time passes from one bucket to another.
+ * O3 Two regions with equal bits can write versions at the same position. The first to arrive gets
+ *    the middle sequence. Others go above it if their id is newer, else below. So all regions
+ *    converge on one order. Three regions always have enough sequences.
+ * O4 An imported version's id encodes nothing. Its sequence gives its position, as for `null`.
  */
 
-/** From the middle of a place to its ends, which no version has. */
-export const HALF_PLACE = SEQUENCES_PER_PLACE / 2;
-/** September 2001. No replica is older, and no place comes near 0, which means no version. */
+/** Half the sequence range of one position in the version order. Both ends stay unused. */
+export const HALF_POSITION = SEQUENCES_PER_POSITION / 2;
+/** The lowest valid sequence (September 2001), far from 0, which means "no version". */
 const SEQUENCE_MIN = 1e12 * SEQUENCES_PER_MS;
-const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_PLACE;
+const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 
-/** What all regions know of a version. */
+/** The fields that identify a version across regions. */
 type VersionIdentity = Pick<ReplicaOrigin, 'versionId' | 'sequence' | 'lastModifiedMs'>;
 
-/** Returns the sequence in the middle of the place of a version whose id has these parts. */
+/** Returns the default sequence for a version id: the middle of its position's range. */
 export function sequenceOf({ timeMs, sequence }: VersionIdParts): number {
   const first = timeMs * SEQUENCES_PER_MS;
-  return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_PLACE + HALF_PLACE;
+  return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_POSITION + HALF_POSITION;
 }
 
-/** Returns the sequence of a version in every region, unless another version has it there. */
-export function placeOf({ versionId, sequence, lastModifiedMs }: VersionIdentity): number {
+/** Returns a version's position: the sequence that it gets in any region, barring a collision. */
+export function positionOf({ versionId, sequence, lastModifiedMs }: VersionIdentity): number {
   const parts = decodeVersionId(versionId);
   if (parts !== null) return sequenceOf(parts);
-  // The id `null` has no time. The version of a sender without sequences goes by its own.
+  // The id encodes no time. Use the sender's sequence, or else the modification time.
   if (sequence >= SEQUENCE_MIN) return sequence;
   return sequenceOf({ timeMs: lastModifiedMs, sequence: 0 });
 }
 
 /** Returns the time in ms by which a version is ordered. */
 export function orderTimeOf(head: VersionHead): number {
-  return timeOfSequence(head.isImported === true ? head.sequence : placeOf(head));
+  return timeOfSequence(head.isImported === true ? head.sequence : positionOf(head));
 }
 
 export function timeOfSequence(sequence: number): number {
@@ -71,34 +70,34 @@ export function createdMsOf(
   return head.replica?.receivedMs ?? head.existsSinceMs ?? head.lastModifiedMs;
 }
 
-/** Returns a sequence above that of every version whose order has this time or an earlier one. */
+/** Returns a sequence above all versions whose ordering time is at most `orderTimeMs`. */
 export function sequenceAfter(orderTimeMs: number): number {
   return (orderTimeMs + 1) * SEQUENCES_PER_MS;
 }
 
-/** Compares two versions with the same place. The ids of newer versions are smaller. */
+/** Breaks the tie between versions at the same position. Newer versions have smaller ids. */
 export function isOlderId(versionId: string, other: string): boolean {
   return versionId === NULL_VERSION_ID || (other !== NULL_VERSION_ID && versionId > other);
 }
 
-/** Returns the place of a replica; null when it would need an impossible time. */
-export function placeOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
+/** Returns a replica's position in the version order; null if its id or time is invalid. */
+export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
   const { versionId, sequence, lastModifiedMs } = replica;
   if (isNumericVersionId(versionId) && replica.hasNumericId !== true) return null;
   if (isForeignId(versionId) && !(isVersionId(versionId) && sequence >= SEQUENCE_MIN)) return null;
-  const place = placeOf(replica);
+  const position = positionOf(replica);
   const isAhead = lastModifiedMs > nowMs + REPLICA_AHEAD_MS_MAX;
-  return isPossiblePlace(place, nowMs) && !isAhead ? place : null;
+  return isValidPosition(position, nowMs) && !isAhead ? position : null;
 }
 
-/** True when a version may have the place around this sequence. */
-export function isPossiblePlace(middle: number, nowMs: number): boolean {
-  // The whole place must be timed, because a replica may get any sequence in it (O3).
-  const isTimed = middle - HALF_PLACE >= SEQUENCE_MIN;
+/** True if the position around `middle` is neither too old nor too far in the future. */
+export function isValidPosition(middle: number, nowMs: number): boolean {
+  // Check the low end of the range, because a replica may get any sequence in it (O3).
+  const isTimed = middle - HALF_POSITION >= SEQUENCE_MIN;
   return isTimed && middle <= (nowMs + REPLICA_AHEAD_MS_MAX) * SEQUENCES_PER_MS;
 }
 
-/** True for an id that another kind of store has made. */
+/** True for a version id that another object store generated. */
 export function isForeignId(versionId: string): boolean {
   return versionId !== NULL_VERSION_ID && decodeVersionId(versionId) === null;
 }
@@ -110,12 +109,12 @@ export function isForeignId(versionId: string): boolean {
  */
 export function compareWritten(a: VersionHead, b: VersionIdentity & { etag: string }): number {
   if (a.versionId !== NULL_VERSION_ID) return 0;
-  const difference = placeOf(a.replica ?? a) - placeOf(b);
+  const difference = positionOf(a.replica ?? a) - positionOf(b);
   if (difference !== 0 || a.etag === b.etag) return difference;
   return a.etag > b.etag ? 1 : -1;
 }
 
-/** True for the id of a version that another region wrote after `sinceMs`, as far as the id tells. */
+/** True if the id suggests that another region wrote the version after `sinceMs`. */
 export function isFromElsewhere(versionId: string, bucketId: string, sinceMs: number): boolean {
   const parts = decodeVersionId(versionId);
   if (parts === null || parts.timeMs < sinceMs) return false;
@@ -146,22 +145,22 @@ export function possibleSequences(versionId: string, current: StoredVersion): re
   const parts = decodeVersionId(versionId);
   if (parts === null) return [];
   const middle = sequenceOf(parts);
-  const isNewer = middle - HALF_PLACE >= current.head.sequence;
+  const isNewer = middle - HALF_POSITION >= current.head.sequence;
   // Anybody can make up an id, with any time.
   if (isNewer || middle < SEQUENCE_MIN) return [];
   return [middle, ...OTHER_SEQUENCES.map((offset) => middle + offset)];
 }
 
-/** In the order in which a place is filled. */
+/** Offsets from a position's middle sequence, in the order in which collisions use them. */
 const OTHER_SEQUENCES = [2, -2, 1, -1, 3, -3];
 
 /**
- * Returns a sequence above the place of a version that is gone, so that a list can go on after it.
- * Infinity when the id does not tell the place.
+ * Returns a sequence just above a deleted version's position, where a listing can resume. Infinity
+ * if the id encodes no position.
  */
-export function endOfPlace(versionId: string): number {
+export function endOfPosition(versionId: string): number {
   const parts = decodeVersionId(versionId);
   if (parts === null) return Infinity;
-  const end = sequenceOf(parts) + HALF_PLACE;
+  const end = sequenceOf(parts) + HALF_POSITION;
   return Number.isSafeInteger(end) ? end : Infinity;
 }

@@ -10,12 +10,12 @@ import { CopyCounts } from './copy-counts';
 import { LockedKeys } from './locked-keys';
 import { TieringIndex } from './tiering-index';
 import { NULL_VERSION_ID } from './version-id';
-import { VersionLandmarks } from './version-landmarks';
-import { HALF_PLACE, isForeignId, isOlderId, possibleSequences } from './version-order';
+import { HALF_POSITION, isForeignId, isOlderId, possibleSequences } from './version-order';
+import { VersionSkipList } from './version-skip-list';
 
-/** On its way to its place, a replica passes this many newer versions before it asks for a landmark. */
-const PASSED_BEFORE_LANDMARK = 8;
-/** So many versions in a row are without a landmark with a probability of 2^-47. */
+/** Versions that a search walks linearly before it consults the skip list. */
+const PASSED_BEFORE_SKIP_LIST = 8;
+/** Limit of a linear search. A longer run without a skip list node has probability 2^-47. */
 const PASSED_MAX = 512;
 
 /** An object key as commands address it. `address` is the common part of all its record keys. */
@@ -34,18 +34,19 @@ type HeadListener = (at: KeyAddress, before: VersionHead | null, after: VersionH
  * K1 The current version, marker or not, is the `k` record. All others are `v` records. A list
  *    therefore reads one record for each key, however many versions there are.
  * K2 The versions of a key are a doubly linked list by sequence, newest first. Each change
- *    therefore needs a fixed number of exact reads, and applying entries reads no range. A replica
- *    that arrives late finds its place by landmarks, with some hundred reads at most.
+ *    therefore needs a fixed number of point reads, and applying entries reads no range. A replica
+ *    that arrives late finds its position by a skip list, with some hundred reads at most.
  * K3 At most one version is `null`, and the current version knows its sequence (V-5, V-7).
- * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of copies,
- *    the tiering index, the locked keys and the indexes of uploads and imported ids are exact.
+ * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of
+ *    copies, the tiering index, the locked keys and the indexes of uploads and imported ids are
+ *    exact.
  */
 export class VersionStore {
   readonly #records: CheckedStore;
   readonly copies: CopyCounts;
   readonly tiering: TieringIndex;
   readonly lockedKeys: LockedKeys;
-  readonly #landmarks: VersionLandmarks;
+  readonly #skipList: VersionSkipList;
   readonly #onChange: HeadListener | undefined;
 
   constructor(records: CheckedStore, onChange?: HeadListener) {
@@ -54,7 +55,7 @@ export class VersionStore {
     this.copies = new CopyCounts(records);
     this.tiering = new TieringIndex(records);
     this.lockedKeys = new LockedKeys(records);
-    this.#landmarks = new VersionLandmarks(records);
+    this.#skipList = new VersionSkipList(records);
   }
 
   current(at: KeyAddress): StoredVersion | null {
@@ -75,7 +76,7 @@ export class VersionStore {
     return sequence === null ? null : this.#older(at, sequence);
   }
 
-  /** Like `find`, but null means the current version. */
+  /** Returns the version with this id, or the current version if `versionId` is null. */
   findOrCurrent(at: KeyAddress, versionId: string | null): StoredVersion | null {
     return versionId === null ? this.current(at) : this.find(at, versionId);
   }
@@ -91,16 +92,16 @@ export class VersionStore {
   }
 
   /**
-   * Returns the sequence for a replica: the middle of its place, or one between the versions that
-   * other regions wrote at the same place (O3). Null when nothing is free.
+   * Returns the sequence for a replica: the middle of its position, or one between the versions
+   * that other regions wrote at the same position (O3). Null when nothing is free.
    *
    * @throws StoreError PRECONDITION_FAILED when too many versions are newer
    */
   freeSequence(at: KeyAddress, middle: number, versionId: string): number | null {
-    let above = middle + HALF_PLACE;
-    let below = middle - HALF_PLACE;
+    let above = middle + HALF_POSITION;
+    let below = middle - HALF_POSITION;
     let version = this.newestBefore(at, above);
-    while (version !== null && version.head.sequence > middle - HALF_PLACE) {
+    while (version !== null && version.head.sequence > middle - HALF_POSITION) {
       const { head } = version;
       if (isOlderId(versionId, head.versionId)) above = Math.min(above, head.sequence);
       else below = Math.max(below, head.sequence);
@@ -111,7 +112,7 @@ export class VersionStore {
     return sequence > below ? sequence : null;
   }
 
-  /** Returns the newest version whose sequence is smaller. */
+  /** Returns the key's newest version whose sequence is below `sequence`. */
   newestBefore(at: KeyAddress, sequence: number): StoredVersion | null {
     const current = this.current(at);
     if (current === null || current.head.sequence < sequence) return current;
@@ -128,7 +129,7 @@ export class VersionStore {
     } else {
       this.#insertCurrent(at, previous, head);
     }
-    if (previous !== null) this.#landmarks.add(at, head.sequence);
+    if (previous !== null) this.#skipList.add(at, head.sequence);
     this.#track(at, null, head);
   }
 
@@ -167,9 +168,9 @@ export class VersionStore {
       const older = this.predecessor(at, newer);
       if (older === null || older.head.sequence <= sequence) return newer;
       newer = older;
-      if (passed !== PASSED_BEFORE_LANDMARK) continue;
-      const landmark = this.#landmarks.above(at, sequence);
-      if (landmark < newer.head.sequence) newer = required(this.#older(at, landmark), 'landmark');
+      if (passed !== PASSED_BEFORE_SKIP_LIST) continue;
+      const indexed = this.#skipList.above(at, sequence);
+      if (indexed < newer.head.sequence) newer = required(this.#older(at, indexed), 'landmark');
     }
     const condition = 'replica: too many versions are newer';
     throw new StoreError('PRECONDITION_FAILED', { condition });
@@ -196,7 +197,7 @@ export class VersionStore {
    */
   remove(at: KeyAddress, version: StoredVersion): void {
     const current = required(this.current(at), 'current version');
-    this.#landmarks.remove(at, version.head.sequence);
+    this.#skipList.remove(at, version.head.sequence);
     const isNull = version.head.versionId === NULL_VERSION_ID;
     const nullSequence = isNull ? 0 : current.nullSequence;
     if (version.head.sequence === current.head.sequence) {
@@ -263,7 +264,7 @@ export class VersionStore {
   }
 }
 
-/** O4. Another region gets an imported version as a replica. */
+/** True if the id encodes no position and needs a lookup record: imports, their replicas (O4). */
 function needsIdRecord(head: VersionHead | null): head is VersionHead {
   if (head === null || head.versionId === NULL_VERSION_ID) return false;
   return head.isImported === true || (head.replica !== undefined && isForeignId(head.versionId));

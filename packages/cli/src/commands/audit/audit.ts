@@ -97,7 +97,7 @@ async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly an
   const { files } = admin.context;
   const isNew = file !== undefined && !files.existsSync(file);
   const input = { anchors: file === undefined || isNew ? [] : readAnchors(files, file) };
-  // A typing error or a missing mount looks the same as the first run.
+  // Warn about a missing anchors file: a typo or a missing mount looks like a first run.
   if (isNew)
     await admin.show([], () => `${file} does not exist, so no earlier anchors are compared`);
   const result = await admin.call('VerifyLockTrail', input, {

@@ -17,11 +17,11 @@ import { encryptCommand } from '../kms';
 import { inventoryCommand } from './inventory';
 import { quotaCommand, rateLimitCommand } from './limits';
 import { notificationCommand } from './notification';
-import { addPastCommands, recoveryWindowCommand } from './rewind';
+import { addRewindCommands, recoveryWindowCommand } from './rewind';
 
 const RECONNECT_MS = 2_000;
 
-/** `azimuth bucket`: what an operator does with a bucket that has no S3 operation. */
+/** `azimuth bucket`: bucket administration for which S3 has no operation. */
 export function bucketCommand(context: CliContext): CliCommand {
   const command = new CliCommand('bucket', context);
   command
@@ -29,7 +29,7 @@ export function bucketCommand(context: CliContext): CliCommand {
     .summary('choose how writes behave while a zone or node is out')
     .description(
       'With `reduced`, writes use a reduced profile, with full redundancy over the remaining ' +
-        'nodes. With `strict`, writes answer 503 until a normal placement group is whole.',
+        'nodes. With `strict`, writes return 503 until a normal placement group is intact.',
     )
     .addArgument(new Argument('<policy>').choices(['strict', 'reduced']))
     .calls('SetOutagePolicy', {
@@ -69,7 +69,7 @@ export function bucketCommand(context: CliContext): CliCommand {
       fields: { timeLimit: 'timeLimitSeconds' },
       text: (usage) => [...renderUsage(usage, usage.versionsStored), ...describeKept(usage.kept)],
     });
-  addPastCommands(command);
+  addRewindCommands(command);
   return command
     .summary('explain, rewind, limit and encrypt buckets: what S3 has no operation for')
     .addCommand(explainCommand(context))
@@ -119,7 +119,7 @@ async function follow(admin: AdminSession, input: InputOf<'FollowBucket'>): Prom
       await admin.call('FollowBucket', input, output);
       return;
     } catch (error) {
-      // The program that read our output has ended, for example `head`.
+      // The reader of standard output, such as `head`, has exited.
       if (isSystemError(error, 'EPIPE')) return;
       if (input.once === true || !(error instanceof StoreError && error.isRetryable)) throw error;
       // The position of the consumer is durable, so a restart of the server loses nothing.

@@ -34,8 +34,8 @@ interface RewindOptions extends Partial<Omit<InputOf<'RewindBucket'>, 'bucket'>>
   readonly timeLimit: number;
 }
 
-/** Adds the commands for the past of a bucket to `azimuth bucket`. */
-export function addPastCommands(bucket: CliCommand): void {
+/** Adds `azimuth bucket rewind|history|undelete|purge`. */
+export function addRewindCommands(bucket: CliCommand): void {
   const alone = (flags: string, description: string, ...others: string[]): Option =>
     new Option(flags, description).conflicts(['to', 'prefix', 'dryRun', 'wait', ...others]);
   bucket

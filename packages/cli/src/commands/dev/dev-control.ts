@@ -16,7 +16,7 @@ import { numberWhere } from '../../option-parsers';
 
 const ACTION_SUMMARY: Readonly<Record<ControlAction, string>> = {
   kill: 'kill its processes with SIGKILL; they stay stopped until you start them',
-  freeze: 'stop its processes with SIGSTOP; they keep their connections but do not answer',
+  freeze: 'stop its processes with SIGSTOP; they keep their connections but do not respond',
   thaw: 'continue its frozen processes with SIGCONT',
   start: 'start its stopped processes and wait until they are ready',
   separate: 'move its gateway, curator or replication worker into a server of its own',
@@ -179,7 +179,7 @@ function controls(
     });
 }
 
-/** Describes the nodes, with the details that the next command needs. */
+/** Describes newly added nodes. For a metadata node, includes the command that adds it. */
 function describe({ data, region }: Target, nodes: readonly string[]): string[] {
   const { regions } = readClusterDocument(data);
   const own = regions.find(({ name }) => name === region) ?? regions[0];

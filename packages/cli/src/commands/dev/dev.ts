@@ -65,8 +65,8 @@ export function devCommand(context: CliContext): CliCommand {
     .summary('run a development cluster on this machine')
     .description(
       'Runs a whole cluster on this machine. Each zone has a metadata node, storage nodes, a ' +
-        'gateway and a curator, in one server process. A front door forwards requests to the ' +
-        'gateways that answer. The data stays in --data, and the next start uses it again. ' +
+        'gateway and a curator, in one server process. A load balancer forwards requests to the ' +
+        'gateways that respond. The data stays in --data, and the next startup uses it again. ' +
         'DIR/cluster.json lists all processes and addresses for scripts. Killed processes stay ' +
         'stopped until you start them: see `azimuth dev zone --help`.',
     )
@@ -106,22 +106,22 @@ export function devCommand(context: CliContext): CliCommand {
   return command;
 }
 
-/** Options for the number of nodes and groups. */
+/** Adds the options for the number of zones, nodes, index groups and workers. */
 function addLayoutOptions(command: CliCommand): CliCommand {
   return command
     .option(
       '--zones <count>',
-      'number of zones; fixed at the first start (default: 3)',
+      'number of zones; fixed at the first startup (default: 3)',
       integer(1, ZONES_MAX),
     )
     .option(
       '--storage-per-zone <count>',
-      'storage nodes in each zone; fixed at the first start ' + '(default: 2)',
+      'storage nodes in each zone; fixed at the first startup ' + '(default: 2)',
       integer(1, STORAGE_PER_ZONE_MAX),
     )
     .option(
       '--index-groups <count>',
-      'Raft groups for object metadata; fixed at the first start (default: 1, or one per zone ' +
+      'Raft groups for object metadata; fixed at the first startup (default: 1, or one per zone ' +
         'with nine or more storage nodes)',
       integer(1, INDEX_GROUPS_MAX),
     )
@@ -132,7 +132,7 @@ function addLayoutOptions(command: CliCommand): CliCommand {
     )
     .option(
       '--separate-roles',
-      'run each node in a server of its own; storage nodes only if given at the first start',
+      'run each node in a server of its own; storage nodes only if given at the first startup',
       false,
     );
 }
@@ -157,7 +157,7 @@ function addTestOptions(command: CliCommand): CliCommand {
     )
     .option(
       '--lifecycle-day-seconds <seconds>',
-      'length of a day for lifecycle rules and restores; fixed at the first start',
+      'length of a day for lifecycle rules and restores; fixed at the first startup',
     )
     .option(
       '--config-override <role.key=value>',
@@ -192,7 +192,7 @@ function addEndpointOptions(command: CliCommand): CliCommand {
     .option('--identities <file>', 'JSON file with accounts and users; SIGHUP reloads it')
     .option(
       '--buckets <names>',
-      'create these buckets at the start, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
+      'create these buckets at startup, unless they exist: a,b (env: AZIMUTH_BUCKETS)',
     )
     .option('--minio-compatibility', 'accept requests that MinIO accepts and AWS rejects')
     .option('--allow-lock-without-digest', 'take locked uploads without a digest, as MinIO does')
@@ -246,8 +246,8 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
 }
 
 /**
- * @throws StoreError INVALID_ARGUMENT for a certificate without a key, or a key without a
- *   certificate.
+ * Converts the flags of `azimuth dev` to gateway settings.
+ * @throws StoreError INVALID_ARGUMENT when only one of HTTPS certificate and key is given
  */
 function gatewaySettings(flags: DevFlags): DevGatewaySettings {
   // Use absolute paths, because the settings may be read from another directory.
@@ -269,7 +269,7 @@ function gatewaySettings(flags: DevFlags): DevGatewaySettings {
   return { httpsCertificate, httpsKey, identitiesFile, ...checks };
 }
 
-/** A cluster whose regions cannot be paired is still useful. */
+/** Sets up replication between the two development regions. A StoreError is only printed. */
 async function pair(data: string, context: CliContext): Promise<void> {
   const { clock, print } = context;
   const [one, two] = readClusterDocument(data).regions.map((document) => ({
@@ -326,7 +326,7 @@ function printWelcome(
   print(`Stop with Ctrl-C or kill ${process.pid}. The data stays in ${directory}.`);
 }
 
-/** How to try the bucket that both regions have, and a failover. */
+/** Prints example commands for the replicated bucket and for a region failover. */
 function printPair(cluster: DevCluster, directory: string, print: CliContext['print']): void {
   const { regions, activeEndpoint } = cluster;
   const [one, two] = regions;
@@ -343,7 +343,7 @@ function printPair(cluster: DevCluster, directory: string, print: CliContext['pr
   print(`  ./azimuth region failover --to ${two.name} --data ${directory}`);
 }
 
-/** Removes our own environment settings: the cluster must use only its configuration files. */
+/** Drops AZIMUTH_* and AWS_* variables, so that child servers use only their settings files. */
 function childEnvironment(env: CliContext['env']): Record<string, string | undefined> {
   const kept = Object.entries(env).filter(([name]) => !/^(AZIMUTH_|AWS_)/.test(name));
   return Object.fromEntries(kept);

@@ -11,7 +11,7 @@ import { renderTime } from '../../output/table';
 
 interface SwitchValues {
   readonly to: string;
-  /** `failback` has no such option, because it always drains. */
+  /** Whether to drain the replication backlog first. Absent for `failback`, which always does. */
   readonly drain?: boolean;
   readonly timeLimit: number;
 }
@@ -36,7 +36,7 @@ export function regionCommand(context: CliContext): CliCommand {
   switchCommand(region, 'failover')
     .summary('move the writes to another region')
     .description(
-      'Moves the writes to another region at once. The other regions that answer take only copies ' +
+      'Moves the writes to another region at once. The other regions that respond take only copies ' +
         'from then on. The command reports which versions had not arrived. --drain first waits ' +
         'for them, so that nothing is missing; it needs all regions.',
     )

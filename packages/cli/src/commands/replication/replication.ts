@@ -7,7 +7,7 @@ import { renderComparison, renderReplication } from '../../output/replication-te
 import { renderBytes } from '../../output/table';
 import { addTargetCommands } from './replication-target';
 
-/** Adds the subcommands of operators to the command of the role. */
+/** Adds the admin subcommands of `azimuth replication`. */
 export function addReplicationCommands(role: CliCommand): void {
   role
     .command('status')
@@ -18,13 +18,13 @@ export function addReplicationCommands(role: CliCommand): void {
   requestsCopies(
     role.command('backfill').summary('copy the versions that are older than the rules of a bucket'),
     'BackfillCopies',
-    'Replication rules copy only what is written after them. This command asks for copies of ' +
+    'Replication rules copy only what is written after them. This command requests copies of ' +
       'the earlier versions that match a rule. Replicas are not copied.',
   );
   requestsCopies(
     role.command('retry').summary('copy the versions again whose copy has failed'),
     'RetryCopies',
-    'Asks again for the copies that are FAILED. Do this after you have mended the cause that ' +
+    'Re-requests the copies that are FAILED. Do this after you have fixed the cause that ' +
       '`azimuth replication status` shows.',
   );
   role
@@ -38,7 +38,7 @@ export function addReplicationCommands(role: CliCommand): void {
         'when the copies have arrived.',
     )
     .argument('[destination]', 'destination bucket (default: all destinations of the rules)')
-    .option('--repair', 'ask again for the copies that are missing, different or failed', false)
+    .option('--repair', 're-request the copies that are missing, different or failed', false)
     .json('print a JSON document for each line')
     .runs((admin, { repair, ...input }: InputOf<'VerifyCopies'> & { repair: boolean }) =>
       admin.call(repair ? 'RepairCopies' : 'VerifyCopies', input, {
@@ -67,7 +67,7 @@ function requestsCopies(
   command
     .description(
       `${description} The curator does it in the background, and this command waits until ` +
-        'it has asked for all copies. The copies themselves take longer.',
+        'it has requested all copies. The copies themselves take longer.',
     )
     .argument('<bucket>')
     .option(...TIME_LIMIT)
@@ -75,6 +75,6 @@ function requestsCopies(
     .calls(operation, {
       fields: { timeLimit: 'timeLimitSeconds' },
       text: ({ versions, bytes }) =>
-        `asked for copies of ${counted(versions, 'version')}, ${renderBytes(bytes)}`,
+        `requested copies of ${counted(versions, 'version')}, ${renderBytes(bytes)}`,
     });
 }

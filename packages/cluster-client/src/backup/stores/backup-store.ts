@@ -4,14 +4,14 @@ import type { Clock } from '@azimuth/common';
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 500;
 
-/** A place for backups: a flat set of named objects. It sees only ciphertext. */
+/** A backup destination: a flat set of named objects. It sees only ciphertext. */
 export interface BackupStore {
-  /** Names the place in messages. It contains no secret. */
+  /** Identifies the store in messages. Contains no secret. */
   readonly name: string;
   list(): Promise<readonly string[]>;
   /** Returns null when the object is absent. */
   read(name: string): Promise<Buffer | null>;
-  /** Creates or replaces an object as a whole. It is durable when the promise resolves. */
+  /** Atomically creates or replaces an object. It is durable when the promise resolves. */
   write(name: string, bytes: Buffer): Promise<void>;
   /** Does nothing when the object is absent. */
   remove(name: string): Promise<void>;
@@ -23,8 +23,8 @@ export async function retried<T>(clock: Clock, call: () => Promise<T>): Promise<
     try {
       return await call();
     } catch (error) {
-      const isPassing = error instanceof StoreError && error.isRetryable;
-      if (!isPassing || error.code === 'DISK_FULL' || attempt === ATTEMPTS_MAX) throw error;
+      const isTransient = error instanceof StoreError && error.isRetryable;
+      if (!isTransient || error.code === 'DISK_FULL' || attempt === ATTEMPTS_MAX) throw error;
       await clock.sleep(attempt * RETRY_MS);
     }
   }

@@ -3,16 +3,16 @@ import { hash } from 'node:crypto';
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { Clock, FileSystem, NetworkContext } from '@azimuth/common';
 import { encodeKey, listBucket, S3Session, textOf } from '@azimuth/s3-protocol';
-import type { S3Answer, S3Call } from '@azimuth/s3-protocol';
+import type { S3ClientResponse, S3Call } from '@azimuth/s3-protocol';
 
 import { awsCredentialChain } from '../../adapters/aws-credentials';
 import { isObjectName } from '../backup-format';
 import { retried } from './backup-store';
 import type { BackupStore } from './backup-store';
 
-const SILENT_MS_MAX = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
-/** Keeps the objects under a prefix of an S3 bucket. It signs with the AWS credential chain. */
+/** A backup store under a prefix of an S3 bucket. Uses the AWS credential chain. */
 export class BucketStore implements BackupStore {
   readonly name: string;
   readonly #bucket: string;
@@ -43,7 +43,7 @@ export class BucketStore implements BackupStore {
     this.#clock = context.clock;
     const credentials = awsCredentialChain(env);
     this.#session = new S3Session({ url, region, credentials }, context, {
-      silentMsMax: SILENT_MS_MAX,
+      idleTimeoutMs: IDLE_TIMEOUT_MS,
       ...(caFile !== undefined && { ca: context.files.readFileSync(caFile).toString() }),
     });
   }
@@ -79,14 +79,14 @@ export class BucketStore implements BackupStore {
     return `/${this.#bucket}/${encodeKey(this.#prefix + name)}`;
   }
 
-  #send(call: S3Call): Promise<S3Answer> {
+  #send(call: S3Call): Promise<S3ClientResponse> {
     return retried(this.#clock, async () => {
-      const answer = await this.#session.send(call);
-      if (answer.status < 300) return answer;
-      const code = textOf(String(answer.body), 'Code');
-      if (code === 'NoSuchKey') return answer;
-      const reason = `${this.name} answers ${answer.status} ${code}`;
-      throw new StoreError(answer.status < 500 ? 'INVALID_ARGUMENT' : 'UNAVAILABLE', { reason });
+      const response = await this.#session.send(call);
+      if (response.status < 300) return response;
+      const code = textOf(String(response.body), 'Code');
+      if (code === 'NoSuchKey') return response;
+      const reason = `${this.name} returned ${response.status} ${code}`;
+      throw new StoreError(response.status < 500 ? 'INVALID_ARGUMENT' : 'UNAVAILABLE', { reason });
     });
   }
 }

@@ -17,8 +17,8 @@ import type { BackupStore } from './backup-store';
 export const BACKUP_FOLDER = 'backups';
 
 /**
- * Keeps each object in a file. It creates the directory, but not its parent, which may be a missing
- * mount. It ignores files with other names.
+ * A backup store with one file per object; files with other names are ignored. Creates its
+ * directory but not the parent, which may be a missing mount.
  */
 export class DirectoryStore implements BackupStore {
   readonly name: string;
@@ -46,25 +46,25 @@ export class DirectoryStore implements BackupStore {
     return this.access(async () => {
       const path = this.#path(name);
       const found = await this.#files.stat(path).catch(nullIfMissing);
-      // Only a regular file is sure to end.
+      // Read only regular files: a pipe or a device might never reach EOF.
       if (found?.kind !== 'file' || found.sizeBytes > OBJECT_BYTES_MAX) return null;
       return this.#files.readFile(path).catch(nullIfMissing);
     });
   }
 
   write(name: string, bytes: Buffer): Promise<void> {
-    // A draft that a crash leaves behind is listed, and removed like any object that nothing names.
-    const draft = this.#path(`${name}.${secureBytes(4).toString('hex')}`);
+    // If a crash leaves this temporary file behind, it is pruned like any unreferenced object.
+    const temporary = this.#path(`${name}.${secureBytes(4).toString('hex')}`);
     return this.access(async () => {
       if ((await this.#files.stat(this.name).catch(nullIfMissing)) === null) {
         await this.#files.mkdir(this.name, { mode: 0o700 }).catch(unlessExists);
         await this.#files.syncDirectory(dirname(this.name));
       }
       try {
-        await this.#files.writeFile(draft, bytes, { mode: 0o600, flush: true });
-        await this.#files.rename(draft, this.#path(name));
+        await this.#files.writeFile(temporary, bytes, { mode: 0o600, flush: true });
+        await this.#files.rename(temporary, this.#path(name));
       } finally {
-        await this.#files.rm(draft, { force: true });
+        await this.#files.rm(temporary, { force: true });
       }
       await this.#files.syncDirectory(this.name);
     });
@@ -95,7 +95,7 @@ export class DirectoryStore implements BackupStore {
   }
 }
 
-/** Another write has created it meanwhile. */
+/** Rethrows all errors but EEXIST: a concurrent write may have created the directory. */
 function unlessExists(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
 }

@@ -14,11 +14,11 @@ const TIMEOUT_MS = 60_000;
 /** What a disk reports about its space for backups. */
 export interface BackupSpace {
   readonly diskId: string;
-  /** The size of the backups on it. */
+  /** Total size of the backups on the disk. */
   readonly usedBytes: number;
-  /** How much more they may take. */
+  /** Free space that backups may still use. */
   readonly roomBytes: number;
-  /** True when it is nearly full, so that nothing should be kept on it for backups. */
+  /** True when the disk is too full to retain anything for backups. */
   readonly isNearlyFull: boolean;
 }
 
@@ -60,7 +60,7 @@ export async function openDisks(
   }));
 }
 
-/** Returns the disks of all storage nodes that answer. */
+/** Returns the backup stores on the disks of all reachable storage nodes. */
 export async function findDisks(
   map: ClusterMap,
   open: DiskOpener,
@@ -75,9 +75,8 @@ export async function findDisks(
 }
 
 /**
- * Chooses the disks for the copies of a backup: one in each zone, or two in the only zone. Among
- * those with room for `sizeBytes`, a disk that has backups comes first, because it needs only the
- * changes. Pure.
+ * Chooses the disks for a backup's copies: one per zone, or two in the only zone. Among disks with
+ * `sizeBytes` free, prefers one that has backups, because it needs only the changes. Pure.
  */
 export function chooseDisks<Disk extends BackupSpace>(
   map: ClusterMap,

@@ -64,7 +64,7 @@ const OPENERS: Record<ChecksumAlgorithm, (sizeBytes: number) => Digest | Promise
   XXHASH128: () => openXxHash('XXHASH128'),
 };
 
-/** OpenSSL is faster for a single upload, and the lanes are faster for uploads that overlap. */
+/** Opens an MD5: OpenSSL's for a lone upload, or multi-buffer SIMD when uploads overlap. */
 function largeMd5Digest(): Digest {
   const digest = latest === null ? hashDigest('md5') : (lanes ??= new Md5Lanes()).open();
   latest = digest;

@@ -4,19 +4,19 @@ import { instantiateWasm } from '@azimuth/erasure';
 import { KERNEL_WASM_BASE64 } from '../../gen/md5-wasm';
 
 const BLOCK_BYTES = 64;
-/** Room for a megabyte of each lane. */
+/** Kernel memory in WASM pages of 64 KiB: 1 MiB per SIMD lane. */
 const PAGES = 128;
 const LANES = 8;
-/** The streams take turns after this many bytes, so that they run out together. */
-const TURN_BYTES = 64 * 1024;
-/** These limit the bookkeeping when many clients send tiny chunks. */
+/** Most bytes hashed per stream in one batch, so that the streams' queues drain evenly. */
+const BATCH_BYTES = 64 * 1024;
+/** Most queued streams, and pieces per stream. Bounds the bookkeeping for tiny chunks. */
 const WAITING_MAX = 32;
 const PIECES_MAX = 256;
-/** The layout of kernel/md5.ts. The first two are indexes of u32 words. */
+/** Memory layout of kernel/md5.ts. `STATES` and `SOURCES` are indexes of u32 words. */
 const STATES = 64;
 const SOURCES = 96;
 const INPUT_OFFSET = 2048;
-/** RFC 1321, 3.3. */
+/** MD5's initial state words (RFC 1321, 3.3). */
 const INITIAL_STATE = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476];
 
 type Kernel = Readonly<Record<'md5x1' | 'md5x4' | 'md5x8', (lengthBytes: number) => void>>;
@@ -32,9 +32,9 @@ interface Stream {
 }
 
 /**
- * Computes the MD5 of several uploads side by side. `update` only queues a copy of the bytes. They
- * are hashed when the memory is full, or when a stream finishes. So no stream waits for another,
- * and an abandoned stream needs no clean-up.
+ * Computes the MD5 of several uploads in parallel SIMD lanes. `update` only queues a copy of the
+ * bytes. They are hashed when the memory is full or a stream finishes. So no stream waits for
+ * another, and an abandoned stream needs no clean-up.
  *
  * @see Guilford et al., "Processing Multiple Buffers in Parallel to Increase Performance on Intel
  *   Architecture Processors", 2010
@@ -43,7 +43,7 @@ export class Md5Lanes {
   readonly #kernel: Kernel;
   readonly #memory: Uint8Array;
   readonly #words: Uint32Array;
-  /** The streams that have pieces. */
+  /** The streams with queued bytes that are not hashed yet. */
   #waiting: Stream[] = [];
   #freeFrom = INPUT_OFFSET;
 
@@ -53,7 +53,7 @@ export class Md5Lanes {
     this.#kernel = exports as Kernel;
     this.#memory = memory;
     this.#words = new Uint32Array(memory.buffer);
-    // RFC 1321, 3.4.
+    // Fill MD5's table of sine constants (RFC 1321, 3.4).
     for (let step = 0; step < 64; step += 1)
       this.#words[step] = Math.abs(Math.sin(step + 1)) * 2 ** 32;
   }
@@ -76,7 +76,7 @@ export class Md5Lanes {
     stream.sizeBytes += bytes.length;
     while (tailBytes + rest.length >= BLOCK_BYTES) {
       while (this.#freeFrom === this.#memory.length || this.#waiting.length > WAITING_MAX)
-        this.#turn();
+        this.#hashBatch();
       const from = this.#freeFrom;
       const wholeBytes = Math.floor((tailBytes + rest.length) / BLOCK_BYTES) * BLOCK_BYTES;
       const pieceBytes = Math.min(wholeBytes, this.#memory.length - from);
@@ -86,25 +86,25 @@ export class Md5Lanes {
       if (stream.queuedBytes === 0) this.#waiting.push(stream);
       stream.pieces.push({ from, to: this.#freeFrom });
       stream.queuedBytes += pieceBytes;
-      while (stream.pieces.length > PIECES_MAX) this.#turn(stream);
+      while (stream.pieces.length > PIECES_MAX) this.#hashBatch(stream);
       rest = rest.subarray(pieceBytes - tailBytes);
       tailBytes = 0;
     }
     stream.tail.set(rest, tailBytes);
   }
 
-  /** RFC 1321, 3.1 and 3.2: a one bit, zeroes, and the length in bits. */
+  /** Appends the padding and the bit length (RFC 1321, 3.1 and 3.2), and returns the digest. */
   #finish(stream: Stream): Buffer {
     const padding = Buffer.alloc(BLOCK_BYTES - ((stream.sizeBytes + 8) % BLOCK_BYTES) + 8);
     padding[0] = 0x80;
     padding.writeBigUInt64LE(8n * BigInt(stream.sizeBytes), padding.length - 8);
     this.#update(stream, padding);
-    while (stream.queuedBytes > 0) this.#turn(stream);
+    while (stream.queuedBytes > 0) this.#hashBatch(stream);
     return Buffer.from(stream.state.buffer);
   }
 
   /** Hashes some bytes of `urgent` and of the streams with the longest queues. */
-  #turn(urgent?: Stream): void {
+  #hashBatch(urgent?: Stream): void {
     const need = (stream: Stream): number => (stream === urgent ? Infinity : stream.queuedBytes);
     const waiting = this.#waiting.sort((a, b) => need(b) - need(a));
     this.#advance(waiting.slice(0, LANES));
@@ -114,7 +114,7 @@ export class Md5Lanes {
 
   #advance(streams: readonly Stream[]): void {
     const words = this.#words;
-    let lengthBytes = TURN_BYTES;
+    let lengthBytes = BATCH_BYTES;
     // An unused lane hashes the start of the memory, and nobody reads its result.
     words.fill(0, SOURCES, SOURCES + LANES);
     streams.forEach(({ state, pieces }, lane) => {

@@ -7,7 +7,7 @@ export type XxHashAlgorithm = Extract<ChecksumAlgorithm, 'XXHASH64' | 'XXHASH3' 
 /** One hash of the xxHash family, with seed 0. Its digest is in canonical form: big-endian. */
 export interface XxHash {
   update(bytes: Uint8Array): void;
-  /** Call it once, as the last call. */
+  /** Returns the digest. The hash must not be used afterwards. */
   finish(): Buffer;
 }
 
@@ -19,15 +19,12 @@ const CREATORS: Readonly<Record<XxHashAlgorithm, () => Promise<IHasher>>> = {
 
 const sharedHashers = new Map<XxHashAlgorithm, SharedHasher>();
 
-/**
- * Opens a hash. Any number may be open at the same time. The first of each algorithm compiles its
- * WASM.
- */
+/** Opens a hash; any number may be open. The first use of an algorithm compiles its WASM. */
 export async function openXxHash(algorithm: XxHashAlgorithm): Promise<XxHash> {
   let hasher = sharedHashers.get(algorithm);
   if (hasher === undefined) {
     const created = new SharedHasher(await CREATORS[algorithm]());
-    // Another caller may have created it while we waited.
+    // Another caller may have created the hasher while we waited.
     hasher = sharedHashers.get(algorithm) ?? created;
     sharedHashers.set(algorithm, hasher);
   }

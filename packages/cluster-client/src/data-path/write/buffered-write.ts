@@ -86,7 +86,7 @@ async function attemptOnce(
     return { blob: writer.blob, ...(await writer.finish()) };
   } catch (error) {
     writer.abort();
-    context.discarder.discardCutOff(writer.blob);
+    context.discarder.discardAborted(writer.blob);
     throw error;
   } finally {
     parity.free();

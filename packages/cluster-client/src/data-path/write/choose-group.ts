@@ -1,5 +1,5 @@
 import { hasCode, noQuorum, StoreError } from '@azimuth/common';
-import { chooseWriteGroup, hasWholeGroup, kindOfProfile, mapOfClass } from '@azimuth/placement';
+import { chooseWriteGroup, hasWritableGroup, kindOfProfile, mapOfClass } from '@azimuth/placement';
 import type { ClusterMap, GroupKind, Spread } from '@azimuth/placement';
 
 import { WATCH_AGE_MAX_MS } from '../../view/cluster-view';
@@ -8,30 +8,26 @@ import type { WriteOptions } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
 import type { ChosenGroup } from './stripe-writer';
 
-/**
- * The time that the leader needs to notice a dead zone and to open groups in the remaining zones.
- */
+/** How long a write waits for the leader to detect a dead zone and open new placement groups. */
 export const GROUP_WAIT_MS = 10_000;
-/** The leader marks a silent node down after 3 s. A suspect that is still up then may be healthy. */
+/** How long a write avoids suspect disks. The leader marks a dead node down after 3 s. */
 const SUSPECT_WAIT_MS = 4_000;
 const POLL_MS = 200;
 
-/** A body that becomes a blob. */
+/** The options for writing a body as a blob, rather than inline. */
 export interface BlobWrite extends WriteOptions {
   readonly kind: GroupKind;
   readonly bodyDigests: BodyDigests;
 }
 
 /**
- * Chooses a group for a new blob, and waits while no group can take a zone-safe write. After
- * `SUSPECT_WAIT_MS` it also tries suspect disks and the groups where this body failed before,
- * because the suspicions may be wrong. A strict bucket does not wait for the end of an outage: the
- * write is refused when the map shows one.
+ * Chooses a placement group for a new blob, and waits while none can take a zone-safe write. After
+ * `SUSPECT_WAIT_MS` it also tries suspect disks and `excluded` groups, because the suspicions may
+ * be wrong. A write to a strict bucket fails at once when the map shows an outage.
  *
- * @param excluded groups in which a write of this body has failed.
- * @param deadlineMs by the monotonic clock.
- * @throws StoreError QUORUM_NOT_REACHED; UNAVAILABLE when the view of the cluster stays stale;
- *   CANCELLED.
+ * @param excluded placement groups in which a write of this body has failed
+ * @param deadlineMs by the monotonic clock
+ * @throws StoreError QUORUM_NOT_REACHED; UNAVAILABLE when the cluster view stays stale; CANCELLED
  */
 export async function chooseGroup(
   context: DataPathContext,
@@ -45,15 +41,21 @@ export async function chooseGroup(
   const cautious = { isSuspect: (diskId: string) => view.isSuspect(diskId), excluded };
   const lastResort = { isSuspect: () => false };
   const lastResortMs = Math.min(deadlineMs, clock.monotonicMs() + SUSPECT_WAIT_MS);
-  const wholeOnly = request.outagePolicy === 'strict';
+  const fullyWritableOnly = request.outagePolicy === 'strict';
   for (;;) {
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
     const map = freshMap(context, request);
     const nowMs = clock.monotonicMs();
     if (map !== null) {
-      if (wholeOnly) requireWholeGroup(map, kind, request.spread);
+      if (fullyWritableOnly) requireHealthyGroup(map, kind, request.spread);
       for (const choice of nowMs < lastResortMs ? [cautious] : [cautious, lastResort]) {
-        const group = chooseWriteGroup(map, { kind, wholeOnly, oneZoneFrom, random, ...choice });
+        const group = chooseWriteGroup(map, {
+          kind,
+          fullyWritableOnly,
+          oneZoneFrom,
+          random,
+          ...choice,
+        });
         if (group !== null) return { map, group, kind, isSuspect: choice.isSuspect };
       }
     }
@@ -66,17 +68,17 @@ export async function chooseGroup(
 }
 
 /**
- * Checks that the map has a whole group, as a strict bucket requires. In a cluster that stores only
- * copies, this is a group of copies.
+ * Checks that the map has a fully available placement group, as the `strict` outage policy
+ * requires. In a cluster without erasure coding, this is a replicated group.
  *
  * @throws StoreError QUORUM_NOT_REACHED
  */
-export function requireWholeGroup(map: ClusterMap, kind: GroupKind, spread?: Spread): void {
+export function requireHealthyGroup(map: ClusterMap, kind: GroupKind, spread?: Spread): void {
   const { erasureProfile } = map.settings;
   const stored = kind === 'erasure' ? kindOfProfile(erasureProfile) : kind;
-  if (hasWholeGroup(map, stored, spread)) return;
+  if (hasWritableGroup(map, stored, spread)) return;
   throw new StoreError('QUORUM_NOT_REACHED', {
-    reason: 'no whole group for a strict bucket',
+    reason: 'no healthy placement group for a strict bucket',
     kind,
   });
 }

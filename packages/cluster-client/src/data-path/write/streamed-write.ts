@@ -12,12 +12,12 @@ import { StripePipeline } from './stripe-pipeline';
 import { StripeWriter } from './stripe-writer';
 import type { ChosenGroup, UnsafeBlob, WrittenBlob } from './stripe-writer';
 
-/** The groups that one body may try after its first. Each costs a copy of what it has so far. */
+/** Most moves of one upload to another placement group. Each copies the bytes written so far. */
 const MOVES_MAX = 8;
-/** After a second failure in a row, the leader gets this time to mark the node down. */
+/** Pause after a failed move, which gives the leader time to mark the node down. */
 const RETRY_PAUSE_MS = 500;
 
-/** Stores a body stripe by stripe, and moves it to another group when its own fails. */
+/** Stores a body stripe by stripe, and moves it to another placement group if its own fails. */
 export async function writeStreamed(
   context: DataPathContext,
   source: ByteSource,
@@ -57,13 +57,13 @@ async function stream(
 }
 
 /**
- * One body on its way into one blob (docs/decisions/0030). When the blob cannot be safe any more,
- * the disks that are left store its stripes so far. A new blob in another group begins with a copy
- * of these, and takes the rest of the body. The source waits meanwhile.
+ * A streamed upload into one blob (docs/decisions/0030). When the blob can no longer become
+ * zone-safe, the remaining disks persist its stripes so far. A new blob in another placement group
+ * starts with a copy of these, and takes the rest of the body. The source waits meanwhile.
  *
- * M1: only the last blob is returned, so the whole body meets W1 of `StripeWriter` in one group.
- * M2: the old stripes are kept until the new blob has them all, so a failed copy can be repeated.
- * M3: a move begins between two stripes, so the new blob can take over the stripe buffer.
+ * M1 Only the last blob is returned, so the entire body meets W1 of `StripeWriter` in one group.
+ * M2 The old stripes are kept until the new blob has them all, so a failed copy can be retried.
+ * M3 A move begins between two stripes, so the new blob can take over the stripe buffer.
  */
 class StreamedWrite {
   readonly #context: DataPathContext;
@@ -74,7 +74,7 @@ class StreamedWrite {
   #pipeline: StripePipeline;
   #missingBytes: number;
   #moves = 0;
-  /** The push that waits for a move, if any. */
+  /** The pending `push` that waits for a move to another placement group, if any. */
   #moving: Promise<void> | null = null;
 
   constructor(
@@ -96,7 +96,7 @@ class StreamedWrite {
     this.#missingBytes -= chunk.length;
     this.#options.bodyDigests.update(chunk);
     const pipeline = this.#pipeline;
-    if (pipeline.writer.canBeSafe || chunk.length <= pipeline.stripeRoomBytes) {
+    if (pipeline.writer.canBeSafe || chunk.length <= pipeline.stripeFreeBytes) {
       return pipeline.push(chunk);
     }
     this.#moving = this.#pushAcrossMove(chunk);
@@ -124,12 +124,12 @@ class StreamedWrite {
     await this.#discard(this.#pipeline);
   }
 
-  /** M3. */
+  /** Completes the current stripe, moves to another placement group, and pushes the rest (M3). */
   async #pushAcrossMove(chunk: Uint8Array): Promise<void> {
-    const { stripeRoomBytes } = this.#pipeline;
-    await this.#pipeline.push(chunk.subarray(0, stripeRoomBytes));
+    const { stripeFreeBytes } = this.#pipeline;
+    await this.#pipeline.push(chunk.subarray(0, stripeFreeBytes));
     await this.#move();
-    await this.#pipeline.push(chunk.subarray(stripeRoomBytes));
+    await this.#pipeline.push(chunk.subarray(stripeFreeBytes));
   }
 
   async #move(): Promise<void> {
@@ -152,7 +152,7 @@ class StreamedWrite {
     this.#context.logger.info({ from, to, pushedBytes }, 'write moved to another placement group');
   }
 
-  /** Returns false when the new group has failed too, or the old stripes cannot be read now. */
+  /** Copies the written stripes to a new placement group. False if reading or writing fails. */
   async #copyToNewGroup(
     written: UnsafeBlob | null,
     excluded: ReadonlySet<number>,
@@ -189,6 +189,6 @@ class StreamedWrite {
 
   async #discard(pipeline: StripePipeline): Promise<void> {
     await pipeline.abort();
-    this.#context.discarder.discardCutOff(pipeline.writer.blob);
+    this.#context.discarder.discardAborted(pipeline.writer.blob);
   }
 }

@@ -16,7 +16,7 @@ export class StripeBuffer {
     this.#sender = sender;
   }
 
-  /** Waits for the memory. @throws StoreError OVERLOADED, CANCELLED */
+  /** Waits for upload memory and returns the buffer. @throws StoreError OVERLOADED, CANCELLED */
   static async admit(
     memory: BodyMemory,
     sizeBytes: number,

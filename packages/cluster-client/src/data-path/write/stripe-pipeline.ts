@@ -46,13 +46,13 @@ export class StripePipeline {
     return this.writer.layout.sizeBytes - this.#missingBytes;
   }
 
-  /** The bytes that the current stripe lacks; 0 between two stripes. */
-  get stripeRoomBytes(): number {
+  /** Free bytes in the current stripe; 0 between two stripes. */
+  get stripeFreeBytes(): number {
     return this.#stripe === null ? 0 : this.#stripe.dataBytes - this.#stripe.filledBytes;
   }
 
   push(chunk: Uint8Array): Promise<void> | undefined {
-    // A decoder may still hold bytes when its source fails. The buffer may have a new owner.
+    // Reject a decoder's late bytes after an abort: the buffer may already have a new owner.
     if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
     const stripe = this.#stripe;
     if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {
@@ -68,7 +68,7 @@ export class StripePipeline {
     return this.#sending;
   }
 
-  /** Gives up the shards, and resolves when no write uses the buffer any more. */
+  /** Aborts the shard writes, and resolves when none uses the buffer any more. */
   async abort(): Promise<void> {
     this.writer.abort();
     this.#abort.abort();

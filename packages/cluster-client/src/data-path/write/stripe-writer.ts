@@ -21,27 +21,24 @@ import type { ShardWriter } from '../../storage/storage-client';
 import type { DataPathContext } from '../data-path-context';
 
 /**
- * How long a write waits for the last shards when the others are already zone-safe. If those took
- * longer, it waits as long again: shards that are given up under load add repairs to that load.
+ * Minimum wait for the last shards once the blob is zone-safe. If that took longer, the write waits
+ * as long again, because shards abandoned under load add repairs to that load.
  */
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
-/** See W3. A streamed body that leaves its group must copy all that it has written. */
-const STREAM_PATIENCE_MS = 3_000;
-/** A connection that a slow client has left idle for this long says nothing about its disk. */
+/** How long a streamed write waits for a down node (W3). Moving would copy all written bytes. */
+const STREAM_STALL_TIMEOUT_MS = 3_000;
+/** A shard write that fails after idling this long is blamed on the client, not on the disk. */
 const IDLE_MS_MAX = 20_000;
 
 /** Errors that do not show a fault of the disk. */
 const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INTERNAL'];
 
-/** A chosen group, the map that it was chosen from, and the disks that the choice avoided. */
+/** The placement group chosen for a write, with the map used and the disks to avoid. */
 export interface ChosenGroup {
   readonly map: ClusterMap;
-  /**
-   * The kind that fits the body's size. The group may be of the other kind when there is none of
-   * this kind.
-   */
+  /** The kind that fits the body's size. `group` has the other kind if none of this one exists. */
   readonly kind: GroupKind;
   readonly group: PlacementGroup;
   isSuspect(diskId: DiskId): boolean;
@@ -51,18 +48,18 @@ export interface ChosenGroup {
 export interface WrittenBlob {
   readonly blob: BlobRef;
   readonly missing: readonly number[];
-  /** Version of the map that was used to check that readers will find the other shards. */
+  /** The map version with which the locations of the durable shards were checked. */
   readonly mapVersion: number;
 }
 
-/** A blob that can be read, but must not be committed. */
+/** A blob that is readable but not zone-safe, and so must not be committed. */
 export interface UnsafeBlob {
   readonly blob: BlobRef;
-  /** The group as it was written. A slot without a durable shard has no disk. */
+  /** The placement group as written. A shard slot without a durable shard has an empty disk id. */
   readonly group: PlacementGroup;
 }
 
-/** A stripe in the codec's memory: k consecutive data blocks, and room for m parity blocks. */
+/** A stripe in the codec's memory: k consecutive data blocks, and space for m parity blocks. */
 export interface Stripe {
   readonly dataOffset: number;
   readonly parityOffset: number;
@@ -77,7 +74,7 @@ export interface Stripe {
  * W2: it fails at once when the shards that have not failed cannot reach W1 any more. A streamed
  *     body exists nowhere else, so its writer goes on while k shards are left: see `salvage`.
  * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
- *     reset its connections, and the time-outs are longer than the leader needs to open groups
+ *     reset its connections, and the timeouts are longer than the leader needs to open groups
  *     without it. A short stall is enough to be marked down, and a node that stops waits for its
  *     uploads. So a streamed write drops only a shard that keeps it waiting, never its last k.
  * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
@@ -93,7 +90,7 @@ export class StripeWriter {
   readonly #chosen: ChosenGroup;
   readonly #writers = new Map<number, ShardWriter>();
   readonly #signal: AbortSignal | undefined;
-  /** For each shard, the end of its last write. The blocks of a shard are sent in order. */
+  /** For each shard, the promise of its latest write. Chaining keeps the blocks in order. */
   readonly #tails = new Map<number, Promise<void>>();
   /** Indexes of the durable shards. */
   readonly #acked = new Set<number>();
@@ -101,14 +98,14 @@ export class StripeWriter {
   readonly #isStreamed: boolean;
   #canBeSafe = true;
   #ending: Promise<void> | null = null;
-  /** When each shard last took a block. */
+  /** When each shard's node last accepted a block, by the monotonic clock. */
   readonly #progressMs: number[] = [];
   /**
    * How long the pending call of each shard has taken. It advances with the node checks, so that a
    * stall of this process is not blamed on the shard.
    */
   readonly #waitedMs = new Map<number, number>();
-  /** Likewise, how long the node of each shard has been down since the shard last took a block. */
+  /** How long each shard's node has been marked down since it last accepted a block. */
   readonly #downMs = new Map<number, number>();
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
   #cancelNodeCheck: (() => void) | null = null;
@@ -150,7 +147,7 @@ export class StripeWriter {
     this.#scheduleNodeCheck();
   }
 
-  /** False when too many shards have failed for W1. */
+  /** False when so many shards have failed that the blob cannot survive a zone loss (W1). */
   get canBeSafe(): boolean {
     return this.#canBeSafe;
   }
@@ -183,7 +180,7 @@ export class StripeWriter {
   /**
    * Waits until the blob is zone-safe and then, for a limited time, for the remaining shards.
    *
-   * @returns the shards that are not durable at the place where readers will look for them.
+   * @returns the shards that are not durable on the disks where readers will look for them.
    * @throws StoreError QUORUM_NOT_REACHED
    */
   async finish(): Promise<Omit<WrittenBlob, 'blob'>> {
@@ -214,9 +211,9 @@ export class StripeWriter {
    * @throws StoreError QUORUM_NOT_REACHED when fewer than k shards are durable; CANCELLED
    */
   async salvage(sizeBytes: number): Promise<UnsafeBlob> {
-    const isWhole = sizeBytes === this.blob.sizeBytes;
+    const isComplete = sizeBytes === this.blob.sizeBytes;
     await (this.#ending ??= this.#collectAcks((writer) =>
-      isWhole ? writer.finish() : writer.cut(sizeBytes),
+      isComplete ? writer.finish() : writer.cut(sizeBytes),
     ));
     const { group } = this.#chosen;
     this.#fail(new StoreError('QUORUM_NOT_REACHED', { pgId: group.pgId }));
@@ -225,7 +222,7 @@ export class StripeWriter {
     return { blob: { ...this.blob, sizeBytes }, group: { ...group, slots } };
   }
 
-  /** Gives up every shard. Writes in progress settle soon. */
+  /** Aborts all shard writes. Pending calls settle soon. */
   abort(): void {
     this.#fail(new StoreError('CANCELLED'));
   }
@@ -249,7 +246,7 @@ export class StripeWriter {
     this.#progressMs[shardIndex] = this.#context.clock.monotonicMs();
   }
 
-  /** Never rejects: a failed shard is dropped and the others continue. */
+  /** Sends blocks to one shard. Never rejects: a failed shard is dropped, the others continue. */
   async #send(shardIndex: number, writer: ShardWriter, blocks: Uint8Array[]): Promise<void> {
     if (!this.#writers.has(shardIndex)) return;
     try {
@@ -278,7 +275,7 @@ export class StripeWriter {
       };
       const onBug = (error: unknown): void => {
         throwDeferred(clock, error);
-        // `finish` counts only the acknowledgements that have arrived.
+        // Ending early is safe: `finish` counts only the acknowledgements that have arrived.
         end();
       };
       this.#onFailure = end;
@@ -346,16 +343,17 @@ export class StripeWriter {
       }
       const downMs = (this.#downMs.get(shardIndex) ?? 0) + NODE_CHECK_INTERVAL_MS;
       this.#downMs.set(shardIndex, downMs);
-      // A waiting write holds an I/O buffer, so hundreds must not each wait long for a dead node.
-      const patienceMs = downMs < STREAM_PATIENCE_MS ? STREAM_PATIENCE_MS : STRAGGLER_WAIT_MS;
-      const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= patienceMs;
+      // Time out sooner once the node has been down for long: each waiter holds an I/O buffer.
+      const timeoutMs =
+        downMs < STREAM_STALL_TIMEOUT_MS ? STREAM_STALL_TIMEOUT_MS : STRAGGLER_WAIT_MS;
+      const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= timeoutMs;
       const isSpare = this.#writers.size > this.blob.profile.k;
       if (this.#isStreamed && !(isStalled && isSpare)) continue;
       this.#drop(shardIndex, new StoreError('UNAVAILABLE', { diskId, reason: 'its node is down' }));
     }
   }
 
-  /** The durable shards that W4 counts. */
+  /** Returns the durable shards that are still on the disks where readers look for them (W4). */
   #countedShards(): ReadonlySet<number> {
     const { slots } = this.#chosen.group;
     const now = this.#groupNow();
@@ -402,7 +400,7 @@ export function parityBytes({ m }: PlacementGroup['profile'], shardBytes: number
   return Math.max(1, m) * Math.max(1, shardBytes);
 }
 
-/** Copies have no parity, so all their shards are the one data block. */
+/** Returns the memory offset of a shard's block. All replicas (k = 1) share the data block. */
 function offsetOfBlock(stripe: Stripe, k: number, shardIndex: number): number {
   const { dataOffset, parityOffset, blockBytes } = stripe;
   if (k === 1) return dataOffset;

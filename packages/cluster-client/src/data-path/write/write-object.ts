@@ -6,7 +6,7 @@ import { BodyDigests } from '../checksums/checksum';
 import type { WriteOptions, WrittenBody } from '../data-path';
 import type { DataPathContext } from '../data-path-context';
 import { writeBuffered } from './buffered-write';
-import { chooseGroup, requireWholeGroup } from './choose-group';
+import { chooseGroup, requireHealthyGroup } from './choose-group';
 import { writeStreamed } from './streamed-write';
 
 /**
@@ -28,8 +28,8 @@ export async function writeObject(
   const { sizeBytes, nominalBytes = sizeBytes } = options;
   const bodyDigests = await BodyDigests.open(options.digests, sizeBytes);
   if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
-    // Inline bytes are stored in the metadata, which also has fewer replicas during an outage.
-    if (options.outagePolicy === 'strict') requireWholeGroup(context.view.map(), 'erasure');
+    // The strict policy covers inline bodies too: metadata also loses replicas in an outage.
+    if (options.outagePolicy === 'strict') requireHealthyGroup(context.view.map(), 'erasure');
     const inline = Buffer.allocUnsafe(sizeBytes);
     await readExactly(source, inline, bodyDigests);
     const data = { inline, blobs: [], missing: [] };

@@ -24,19 +24,19 @@ export const awsSchema = z
 const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
   ['NotFoundException', 'KMS_KEY_NOT_FOUND'],
   ['DisabledException', 'KMS_KEY_DISABLED'],
-  // The owner has withdrawn the permission. local-kms also says this for a disabled key.
+  // Revoked access counts as a disabled key. local-kms also returns this for a disabled key.
   ['AccessDeniedException', 'KMS_KEY_DISABLED'],
   ['KMSInvalidStateException', 'KMS_KEY_PENDING_DELETION'],
   ['InvalidCiphertextException', 'DECRYPTION_FAILED'],
 ]);
 
-/** @see https://docs.aws.amazon.com/kms/latest/APIReference/API_GenerateDataKey.html */
+/** AWS KMS. @see https://docs.aws.amazon.com/kms/latest/APIReference/API_GenerateDataKey.html */
 export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkContext): KeyDriver {
   const { url, region, accessKey, secretKey } = config;
   const hasKey = accessKey !== undefined && secretKey !== undefined;
   const identity = hasKey ? { accessKey, secretKey } : { credentials: awsCredentialChain() };
   const session = new S3Session({ url, region, ...identity, service: 'kms' }, context, {
-    silentMsMax: KEY_SERVER_TIMEOUT_MS,
+    idleTimeoutMs: KEY_SERVER_TIMEOUT_MS,
     socketsMax: 32,
   });
   const post = async (action: string, input: object): Promise<unknown> => {
@@ -45,16 +45,16 @@ export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkCon
       'x-amz-target': `TrentService.${action}`,
     };
     const body = JSON.stringify({ ...input, EncryptionContext: { service: 'azimuth' } });
-    const answer = await session.post(headers, body);
-    const output = JSON.parse(answer.body.toString()) as { readonly __type?: string };
-    if (answer.status === 200) return output;
-    const type = output.__type?.split('#').at(-1) ?? `status ${answer.status}`;
+    const response = await session.post(headers, body);
+    const output = JSON.parse(response.body.toString()) as { readonly __type?: string };
+    if (response.status === 200) return output;
+    const type = output.__type?.split('#').at(-1) ?? `status ${response.status}`;
     throw new StoreError(REFUSALS.get(type) ?? 'UNAVAILABLE', {
-      reason: `The key server answered ${type}.`,
+      reason: `The key server returned ${type}.`,
     });
   };
-  const opened = z.object({ Plaintext: dataKeySchema });
-  const generated = opened.extend({ CiphertextBlob: z.base64() });
+  const unwrapped = z.object({ Plaintext: dataKeySchema });
+  const generated = unwrapped.extend({ CiphertextBlob: z.base64() });
   return {
     async generate(KeyId) {
       const { Plaintext, CiphertextBlob } = generated.parse(
@@ -62,8 +62,9 @@ export function awsDriver(config: z.infer<typeof awsSchema>, context: NetworkCon
       );
       return { plaintext: Plaintext, wrapped: Buffer.from(CiphertextBlob, 'base64') };
     },
-    // Without the name: an alias may point to another key by now.
+    // Decrypt without the key name: an alias may point to another key by now.
     unwrap: async (_keyName, wrapped) =>
-      opened.parse(await post('Decrypt', { CiphertextBlob: wrapped.toString('base64') })).Plaintext,
+      unwrapped.parse(await post('Decrypt', { CiphertextBlob: wrapped.toString('base64') }))
+        .Plaintext,
   };
 }

@@ -1,5 +1,5 @@
 /**
- * The functions of a PKCS#11 module that the driver calls. They run in the thread pool.
+ * The PKCS#11 return codes (`CKR_*`) that the driver handles.
  *
  * @see https://docs.oasis-open.org/pkcs11/pkcs11-base/v2.40/pkcs11-base-v2.40.html, section 5
  */
@@ -23,7 +23,7 @@ export class CryptokiError extends Error {
 
 export type Cryptoki = Awaited<ReturnType<typeof loadCryptoki>>;
 
-/** Returns a function that calls `C_<name>`. An array of numbers receives an output. */
+/** Loads a PKCS#11 module. `call` runs `C_<name>` in the thread pool; arrays receive outputs. */
 export async function loadCryptoki(path: string) {
   const { load, struct, pointer, inout, sizeof } = await import('koffi');
   const library = load(path);

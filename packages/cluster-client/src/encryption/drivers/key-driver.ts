@@ -13,7 +13,7 @@ export interface KeyDriver {
   unwrap(keyName: string, wrapped: Buffer): Promise<Buffer>;
 }
 
-/** A data key in the answer of a server. */
+/** A 32-byte data key in a key server's response, in base64. */
 export const dataKeySchema = z
   .base64()
   .length(44)

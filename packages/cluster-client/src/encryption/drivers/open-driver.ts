@@ -11,7 +11,7 @@ import { vaultDriver, vaultSchema } from './vault-driver';
 const SHARED = {
   /** The key that protects SSE-S3 and `alias/aws/s3`. Default: they stay in the keyring. */
   defaultKey: z.string().min(1).optional(),
-  /** For how long known keys keep working while the server does not answer. */
+  /** How long cached keys keep working while the key server is unreachable. */
   cacheSeconds: z.number().min(0).max(86_400).default(300),
 };
 
@@ -22,13 +22,13 @@ const keyServerSchema = z.discriminatedUnion('driver', [
 ]);
 export type KeyServerConfig = z.infer<typeof keyServerSchema>;
 
-/** The setting of each role that opens keys. */
+/** The key server setting, shared by all roles that unwrap keys. */
 export const KEY_SERVER_SHAPE = {
   /** The external key server: Vault, AWS KMS or PKCS #11. See docs/operations/encryption.md. */
   keyServer: redacted(jsonOf(keyServerSchema).optional()),
 };
 
-/** Connects at the first call. Without a server, every call fails with KMS_UNAVAILABLE. */
+/** Returns a lazily connecting key driver. Without `config`, calls fail with KMS_UNAVAILABLE. */
 export function openDriver(
   config: KeyServerConfig | undefined,
   context: NetworkContext & { readonly files: FileSystem },

@@ -19,13 +19,13 @@ type Config = z.infer<typeof pkcs11Schema>;
 const [CKF_OS_LOCKING_OK, CKF_SERIAL_SESSION, CKU_USER, CKA_LABEL, CKM_AES_GCM] = [
   2, 4, 1, 3, 0x1087,
 ];
-/** CKR_PIN_INCORRECT to CKR_PIN_LOCKED. */
+/** The return codes for a rejected PIN: CKR_PIN_INCORRECT to CKR_PIN_LOCKED. */
 const PIN_REFUSALS = [0xa0, 0xa1, 0xa2, 0xa3, 0xa4];
 const [KEY_BYTES, IV_BYTES, TAG_BYTES] = [32, 12, 16];
 const [SLOTS_MAX, TOKEN_INFO_BYTES, LABEL_BYTES] = [256, 512, 32];
 const WAITING_MAX = 256;
 
-/** A module has one state in a process, so the roles of a server share its driver. */
+/** Drivers by module path. A module's state is process-wide, so all roles share its driver. */
 const drivers = new Map<string, KeyDriver>();
 
 /** Wraps data keys with AES keys in a hardware security module. A key's name is its label. */
@@ -37,10 +37,10 @@ export function pkcs11Driver(config: Config): KeyDriver {
 
 class Pkcs11Driver implements KeyDriver {
   readonly #config: Config;
-  readonly #turns = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
+  readonly #mutex = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
   #cryptoki: Cryptoki | undefined;
   #session: number | undefined;
-  /** A token locks itself after a few wrong PINs, so a refused one is not sent again. */
+  /** The cached PIN rejection. Login is not retried: a token locks after a few wrong PINs. */
   #pinRefusal: Error | undefined;
 
   constructor(config: Config) {
@@ -49,15 +49,15 @@ class Pkcs11Driver implements KeyDriver {
 
   async generate(label: string): ReturnType<KeyDriver['generate']> {
     const [plaintext, iv] = [secureBytes(KEY_BYTES), secureBytes(IV_BYTES)];
-    const sealed = await this.#turns.run(() => this.#run('Encrypt', label, iv, plaintext));
-    return { plaintext, wrapped: Buffer.concat([iv, sealed]) };
+    const ciphertext = await this.#mutex.run(() => this.#run('Encrypt', label, iv, plaintext));
+    return { plaintext, wrapped: Buffer.concat([iv, ciphertext]) };
   }
 
   async unwrap(label: string, wrapped: Buffer): Promise<Buffer> {
     if (wrapped.length !== IV_BYTES + KEY_BYTES + TAG_BYTES)
       throw new StoreError('DECRYPTION_FAILED');
-    const [iv, sealed] = [wrapped.subarray(0, IV_BYTES), wrapped.subarray(IV_BYTES)];
-    return this.#turns.run(() => this.#run('Decrypt', label, iv, sealed));
+    const [iv, ciphertext] = [wrapped.subarray(0, IV_BYTES), wrapped.subarray(IV_BYTES)];
+    return this.#mutex.run(() => this.#run('Decrypt', label, iv, ciphertext));
   }
 
   async #run(
@@ -72,7 +72,7 @@ class Pkcs11Driver implements KeyDriver {
       const isNew = this.#session === undefined;
       const session = (this.#session ??= await logIn(call, this.#config));
       const key = await findKey(call, session, label);
-      // An old session of a removed token finds no key either.
+      // Only a new session proves that the key is absent: an old one's token may be unplugged.
       if (key === null)
         throw isNew ? keyNotFound(label) : new Error(`no key ${label} in this session`);
       const parameter = {

@@ -1,5 +1,5 @@
 import { readSecret, sendHttp, StoreError } from '@azimuth/common';
-import type { Dictionary, FileSystem, HttpAnswer, NetworkContext } from '@azimuth/common';
+import type { Dictionary, FileSystem, HttpResponse, NetworkContext } from '@azimuth/common';
 import * as z from 'zod';
 
 import { keyNotFound } from '../keyring';
@@ -9,7 +9,7 @@ import type { KeyDriver } from './key-driver';
 export const vaultSchema = z.strictObject({
   driver: z.literal('vault'),
   url: z.url(),
-  /** With `file:PATH`, each call reads the file, so that an agent can renew the token. */
+  /** The Vault token. `file:PATH` is reread on each call, so that an agent can renew it. */
   token: z.string().min(1),
   mount: z.string().default('transit'),
   namespace: z.string().optional(),
@@ -44,8 +44,8 @@ export function vaultDriver(
       reason,
     });
   };
-  const opened = z.object({ plaintext: dataKeySchema });
-  const generated = opened.extend({ ciphertext: z.string() });
+  const unwrapped = z.object({ plaintext: dataKeySchema });
+  const generated = unwrapped.extend({ ciphertext: z.string() });
   return {
     async generate(keyName) {
       const { plaintext, ciphertext } = generated.parse(
@@ -54,20 +54,20 @@ export function vaultDriver(
       return { plaintext, wrapped: Buffer.from(ciphertext) };
     },
     unwrap: async (keyName, wrapped) =>
-      opened.parse(await post('decrypt', keyName, { ciphertext: wrapped.toString() })).plaintext,
+      unwrapped.parse(await post('decrypt', keyName, { ciphertext: wrapped.toString() })).plaintext,
   };
 }
 
-/** A standby server that does not forward requests redirects them to the active one. */
+/** Posts to Vault, following a standby server's redirects to the active one. */
 async function postToActive(
   { network, clock }: NetworkContext,
   first: URL,
   headers: Dictionary,
   text: string,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const body = Buffer.from(text);
   for (let url = first, redirects = 0; redirects <= REDIRECTS_MAX; redirects += 1) {
-    const answer = await sendHttp(url, {
+    const response = await sendHttp(url, {
       method: 'POST',
       headers,
       body,
@@ -75,8 +75,8 @@ async function postToActive(
       network,
       clock,
     });
-    const { location } = answer.headers;
-    if (![307, 308].includes(answer.status) || typeof location !== 'string') return answer;
+    const { location } = response.headers;
+    if (![307, 308].includes(response.status) || typeof location !== 'string') return response;
     url = new URL(location, url);
   }
   throw new Error('too many redirects');

@@ -5,13 +5,13 @@ import type { Clock, Random } from '@azimuth/common';
 import type { LinkRule } from './link-rule';
 
 /** Maximum bytes in transit on a link. Above it, the sender must wait. */
-const UNDER_WAY_BYTES_MAX = 4 * 1024 * 1024;
+const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 /** The retransmission timeout of RFC 6298, with the lower limit of Linux. */
 const RETRANSMISSION_MS = 200;
-/** After more losses in a row, the connection is reset. */
+/** Maximum consecutive packet losses before the connection is reset. */
 const LOSSES_MAX = 6;
 
-type Parcel =
+type Packet =
   | { readonly kind: 'bytes'; readonly bytes: Buffer; readonly dueMs: number }
   | { readonly kind: 'end' | 'reset'; readonly dueMs: number };
 
@@ -30,8 +30,8 @@ export interface LinkPipeOptions {
  */
 export class LinkPipe {
   readonly #options: LinkPipeOptions;
-  readonly #parcels: Parcel[] = [];
-  #underWayBytes = 0;
+  readonly #packets: Packet[] = [];
+  #inFlightBytes = 0;
   #lastDueMs = 0;
   #cancelTimer: (() => void) | null = null;
   #isBlocked = false;
@@ -56,27 +56,27 @@ export class LinkPipe {
     const { clock, to, from, rule } = this.#options;
     this.#cancelTimer?.();
     this.#cancelTimer = null;
-    while (this.#parcels[0] !== undefined && !this.#isBlocked && !to.destroyed) {
-      const [parcel] = this.#parcels;
+    while (this.#packets[0] !== undefined && !this.#isBlocked && !to.destroyed) {
+      const [packet] = this.#packets;
       if (rule().isCut) return;
       // Timers use whole milliseconds and may fire slightly early.
-      const waitMs = parcel.dueMs - clock.monotonicMs();
+      const waitMs = packet.dueMs - clock.monotonicMs();
       if (waitMs > 0.1) {
         this.#cancelTimer = clock.schedule(waitMs, () => this.deliver());
         return;
       }
-      this.#parcels.shift();
-      this.#hand(parcel);
+      this.#packets.shift();
+      this.#hand(packet);
     }
-    if (this.#underWayBytes < UNDER_WAY_BYTES_MAX && from.isPaused()) from.resume();
+    if (this.#inFlightBytes < IN_FLIGHT_BYTES_MAX && from.isPaused()) from.resume();
   }
 
-  #hand(parcel: Parcel): void {
+  #hand(packet: Packet): void {
     const { to } = this.#options;
-    if (parcel.kind === 'bytes') {
-      this.#underWayBytes -= parcel.bytes.length;
-      this.#isBlocked = !to.write(parcel.bytes);
-    } else if (parcel.kind === 'end') to.end();
+    if (packet.kind === 'bytes') {
+      this.#inFlightBytes -= packet.bytes.length;
+      this.#isBlocked = !to.write(packet.bytes);
+    } else if (packet.kind === 'end') to.end();
     else to.resetAndDestroy();
   }
 
@@ -87,10 +87,10 @@ export class LinkPipe {
       this.#options.from.resetAndDestroy();
       return;
     }
-    this.#underWayBytes += bytes.length;
-    if (this.#underWayBytes >= UNDER_WAY_BYTES_MAX) this.#options.from.pause();
-    this.#parcels.push({ kind: 'bytes', bytes, dueMs });
-    if (this.#parcels.length === 1) this.deliver();
+    this.#inFlightBytes += bytes.length;
+    if (this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) this.#options.from.pause();
+    this.#packets.push({ kind: 'bytes', bytes, dueMs });
+    if (this.#packets.length === 1) this.deliver();
   }
 
   /**
@@ -102,7 +102,7 @@ export class LinkPipe {
     this.#isEnded = true;
     const { clock, rule } = this.#options;
     const dueMs = Math.max(this.#lastDueMs, clock.monotonicMs() + rule().delayMs);
-    this.#parcels.push({ kind, dueMs });
+    this.#packets.push({ kind, dueMs });
     this.deliver();
   }
 

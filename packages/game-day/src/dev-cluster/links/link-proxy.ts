@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Clock, Random } from '@azimuth/common';
 
 import { LOOPBACK } from '../dev-layout';
-import { Door } from '../door';
+import { TcpProxy } from '../tcp-proxy';
 import { LinkPipe } from './link-pipe';
 import type { LinkEnd, LinkRule, LinkRules } from './link-rule';
 
@@ -27,15 +27,15 @@ export interface LinkProxyOptions {
  *
  * @throws StoreError UNAVAILABLE when there is no port to listen on.
  */
-export async function openLinkProxy(options: LinkProxyOptions): Promise<Door> {
-  const door: Door = new Door((client) => {
-    whenOpen(client, options, () => join(client, door, options));
+export async function openLinkProxy(options: LinkProxyOptions): Promise<TcpProxy> {
+  const proxy: TcpProxy = new TcpProxy((client) => {
+    whenOpen(client, options, () => join(client, proxy, options));
   }, CONNECTIONS_MAX);
-  await door.listen({ host: LOOPBACK, port: 0 });
-  return door;
+  await proxy.listen({ host: LOOPBACK, port: 0 });
+  return proxy;
 }
 
-/** The client stays paused until then, so that no data is lost. */
+/** Calls `onOpen` once neither direction of the link is cut. The client stays paused meanwhile. */
 function whenOpen(client: Socket, options: LinkProxyOptions, onOpen: () => void): void {
   const { rules, from, to, clock } = options;
   const check = (): void => {
@@ -52,12 +52,12 @@ function whenOpen(client: Socket, options: LinkProxyOptions, onOpen: () => void)
   check();
 }
 
-function join(client: Socket, door: Door, options: LinkProxyOptions): void {
+function join(client: Socket, proxy: TcpProxy, options: LinkProxyOptions): void {
   if (client.destroyed) return;
   const { port, rules, from, to, clock, random } = options;
   const upstream = connect({ host: LOOPBACK, port, allowHalfOpen: true, noDelay: true });
   const onRefused = (): void => void client.resetAndDestroy();
-  door.track(upstream).once('error', onRefused);
+  proxy.track(upstream).once('error', onRefused);
   client.once('close', () => {
     if (upstream.connecting) upstream.destroy();
   });

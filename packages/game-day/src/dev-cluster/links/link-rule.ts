@@ -5,7 +5,7 @@ export interface LinkRule {
   /** True drops all bytes silently, like a firewall that drops packets. */
   readonly isCut: boolean;
   readonly delayMs: number;
-  /** Null means no limit. */
+  /** The bandwidth limit; null for none. */
   readonly bytesPerSecond: number | null;
   /**
    * Share of TCP segments that are lost, from 0 to 1. TCP sends them again, so the connection only
@@ -22,14 +22,14 @@ export const HEALTHY_LINK: LinkRule = {
   lossRate: 0,
 };
 
-/** A rule for all traffic from one place to another. A place is a zone or a node. */
-export interface PlacedRule {
+/** A rule for all traffic from one zone or node to another. */
+export interface ScopedRule {
   readonly from: string;
   readonly to: string;
   readonly rule: LinkRule;
 }
 
-/** The place of one end of a link. */
+/** The node and zone at one end of a link. */
 export interface LinkEnd {
   readonly nodeId: string;
   readonly zone: string;
@@ -37,7 +37,7 @@ export interface LinkEnd {
 
 const DELAY_MS_MAX = 60_000;
 
-/** @throws StoreError INVALID_ARGUMENT */
+/** Validates a link rule. @throws StoreError INVALID_ARGUMENT */
 export function checkRule({ delayMs, bytesPerSecond, lossRate }: LinkRule): void {
   const isValid =
     delayMs >= 0 &&
@@ -56,17 +56,14 @@ export function checkRule({ delayMs, bytesPerSecond, lossRate }: LinkRule): void
  * rule for a node can therefore override an earlier rule for its zone.
  */
 export class LinkRules {
-  #rules: readonly PlacedRule[] = [];
+  #rules: readonly ScopedRule[] = [];
   readonly #listeners = new Set<() => void>();
 
-  /**
-   * Replaces the rule between the same two places. A rule without any fault only removes the old
-   * one.
-   */
-  set(placed: PlacedRule): void {
-    const { from, to, rule } = placed;
+  /** Replaces the rule between the same two zones or nodes. A healthy rule just removes it. */
+  set(scoped: ScopedRule): void {
+    const { from, to, rule } = scoped;
     const others = this.#rules.filter((each) => each.from !== from || each.to !== to);
-    this.#rules = isHealthy(rule) ? others : [...others, placed];
+    this.#rules = isHealthy(rule) ? others : [...others, scoped];
     this.#changed();
   }
 
@@ -76,8 +73,8 @@ export class LinkRules {
   }
 
   ruleOf(from: LinkEnd, to: LinkEnd): LinkRule {
-    const isAt = (place: string, end: LinkEnd): boolean =>
-      place === end.zone || place === end.nodeId;
+    const isAt = (scope: string, end: LinkEnd): boolean =>
+      scope === end.zone || scope === end.nodeId;
     return (
       this.#rules.findLast((each) => isAt(each.from, from) && isAt(each.to, to))?.rule ??
       HEALTHY_LINK

@@ -4,9 +4,9 @@ import type { DevNode } from '../dev-layout';
 import type { LinkRule, LinkRules } from './link-rule';
 
 /**
- * The network of a region, from which we generate scripts for the kernel. Each node has its own
- * network namespace. A bridge in a further namespace connects them, so that no packet filter of the
- * host affects their traffic. One virtual cable connects the bridge to the launcher.
+ * A region's virtual network, from which the kernel scripts are generated. Each node has its own
+ * network namespace. A bridge in a further namespace connects them, so that no host packet filter
+ * affects their traffic. A veth pair connects the bridge to the launcher.
  *
  * The addresses come from 198.18.0.0/15, which RFC 2544 reserves for tests. No host on the Internet
  * uses them, and nodes that accept fault injection treat them like loopback.
@@ -14,10 +14,7 @@ import type { LinkRule, LinkRules } from './link-rule';
 export interface NetnsLayout {
   /** The namespace of the bridge. */
   readonly switchName: string;
-  /**
-   * The launcher's end of the cable. It is named after the network, so only one launcher can own a
-   * network.
-   */
+  /** The launcher's veth device. Named after the subnet, so only one launcher can own a subnet. */
   readonly uplink: string;
   readonly hostAddress: string;
   readonly nodes: readonly NetnsNode[];
@@ -28,13 +25,13 @@ export interface NetnsNode extends DevNode {
   readonly address: string;
 }
 
-/** Number of networks to choose from. */
+/** Number of /24 subnets in the test range 198.18.0.0/15. */
 export const NETWORKS = 512;
 const NODES_MAX = 250;
 const NODE_DEVICE = 'eth0';
 const LAUNCHER_NAMESPACE = /^azimuth-(\d+)-/;
 
-/** @param network from 0 to `NETWORKS` - 1. */
+/** Assigns each node a namespace and an address in subnet `network`, from 0 to `NETWORKS` - 1. */
 export function layOutNetns(
   nodes: readonly DevNode[],
   owner: { readonly pid: number; readonly region: string; readonly network: number },
@@ -55,7 +52,7 @@ export function layOutNetns(
   };
 }
 
-/** Finds the namespaces whose launcher has ended, in the output of `ip netns list`. */
+/** Finds the namespaces whose launcher has exited, in the output of `ip netns list`. */
 export function abandonedNamespaces(
   listed: string,
   isAlive: (launcherPid: number) => boolean,
@@ -85,7 +82,7 @@ export function buildScripts(
   layout: NetnsLayout,
 ): readonly { readonly namespace: string | null; readonly script: string }[] {
   const { switchName, uplink, hostAddress, nodes } = layout;
-  const cables = nodes.map(
+  const vethPairs = nodes.map(
     ({ namespace }, index) =>
       `link add port${index} netns ${switchName} type veth peer name ${NODE_DEVICE} netns ${namespace}`,
   );
@@ -97,7 +94,7 @@ export function buildScripts(
         `netns add ${switchName}`,
         ...nodes.map(({ namespace }) => `netns add ${namespace}`),
         `link add ${uplink} type veth peer name uplink netns ${switchName}`,
-        ...cables,
+        ...vethPairs,
         `addr add ${hostAddress}/24 dev ${uplink}`,
         `link set ${uplink} up`,
       ]),
@@ -121,10 +118,7 @@ export function buildScripts(
   ];
 }
 
-/**
- * Script for `ip -force -batch` that removes the whole network. The cables vanish with their
- * namespaces.
- */
+/** Script for `ip -force -batch` that removes the namespaces, and with them their veth pairs. */
 export function removalScript({ uplink, switchName, nodes }: NetnsLayout): string {
   const names = [switchName, ...nodes.map(({ namespace }) => namespace)];
   return lines([`link del ${uplink}`, ...names.map((name) => `netns del ${name}`)]);
@@ -182,7 +176,7 @@ export function shapingScript(layout: NetnsLayout, nodeId: string, rules: LinkRu
 /** Removes the settings of `shapingScript`. */
 export const UNSHAPED_SCRIPT = `qdisc del dev ${NODE_DEVICE} root\n`;
 
-/** Faster than any link of a development cluster. */
+/** The `tc` rate for a link without a limit: faster than any development cluster needs. */
 const UNLIMITED_RATE = '10gbit';
 /** Maximum delayed packets in the queue. Further packets are dropped, as in a router. */
 const DELAYED_PACKETS_MAX = 20_000;

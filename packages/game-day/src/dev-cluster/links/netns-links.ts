@@ -41,9 +41,8 @@ export type NetnsAbility =
 
 /**
  * Links between processes that each have their own network namespace. The kernel drops the packets
- * of a cut link: new connections get no answer to their SYN, open connections become silent, and
- * TCP retransmits by its own rules. The names of the namespaces contain the process id of the
- * launcher.
+ * of a cut link: a SYN gets no response, open connections stall, and TCP retransmits by its own
+ * rules. The namespace names contain the launcher's PID.
  */
 export class NetnsLinks extends RegionLinks {
   readonly #layout: NetnsLayout;
@@ -59,9 +58,7 @@ export class NetnsLinks extends RegionLinks {
     this.#run = runTool;
   }
 
-  /**
-   * @throws StoreError UNAVAILABLE when the kernel refuses. All partial changes are then removed.
-   */
+  /** Creates the network. @throws StoreError UNAVAILABLE, after undoing any partial setup */
   static async open(options: NetnsLinksOptions): Promise<NetnsLinks> {
     const { nodes, region, launcherPid: pid, runTool, random } = options;
     const listed = await runTool(['ip', '-o', 'link', 'show']);
@@ -154,7 +151,7 @@ export async function removeAbandonedNetns(
   const names = abandonedNamespaces(await runTool(['ip', 'netns', 'list']), isAlive);
   if (names.length === 0) return;
   const script = names.map((name) => `netns del ${name}\n`).join('');
-  // Another launcher may remove them at the same time.
+  // Ignore errors: another launcher may be removing the same namespaces.
   await runTool(['ip', '-force', '-batch', '-'], script).catch(() => undefined);
 }
 

@@ -43,7 +43,7 @@ export async function chooseLinks(
 
 export type LinksOptions = ProxyLinksOptions & Omit<NetnsLinksOptions, 'canDelay'>;
 
-/** Returns null for direct links, which cannot be cut or slowed. */
+/** Opens the chosen kind of links. Returns null for direct links, which take no faults. */
 export async function openLinks(
   choice: LinkChoice,
   options: LinksOptions,

@@ -2,7 +2,7 @@ import type { Clock, Random } from '@azimuth/common';
 
 import { LOOPBACK } from '../dev-layout';
 import type { DevNode } from '../dev-layout';
-import type { Door } from '../door';
+import type { TcpProxy } from '../tcp-proxy';
 import { openLinkProxy } from './link-proxy';
 import { RegionLinks } from './region-links';
 
@@ -20,7 +20,7 @@ export interface ProxyLinksOptions {
  * direct.
  */
 export class ProxyLinks extends RegionLinks {
-  readonly #proxies: Door[] = [];
+  readonly #proxies: TcpProxy[] = [];
   readonly #maps = new Map<string, Record<string, string>>();
 
   static async open(options: ProxyLinksOptions): Promise<ProxyLinks> {

@@ -2,7 +2,7 @@ import { StoreError } from '@azimuth/common';
 
 import type { DevNode } from '../dev-layout';
 import { checkRule, LinkRules } from './link-rule';
-import type { PlacedRule } from './link-rule';
+import type { ScopedRule } from './link-rule';
 
 /** Links between the nodes of a region that can be cut, slowed or made lossy. */
 export abstract class RegionLinks {
@@ -24,7 +24,7 @@ export abstract class RegionLinks {
   commandPrefixOf?(nodeId: string): readonly string[];
   /** Brings changed rules into effect, for links that do not read them by themselves. */
   protected apply?(): Promise<void>;
-  /** Safe to call twice. */
+  /** Releases the links' proxies or namespaces. Idempotent. */
   abstract close(): Promise<void> | void;
 
   /**
@@ -34,21 +34,21 @@ export abstract class RegionLinks {
    * @throws StoreError NOT_FOUND for an unknown zone or node, INVALID_ARGUMENT, UNAVAILABLE when
    *   these links do not support a rule.
    */
-  async set(placed: readonly PlacedRule[]): Promise<void> {
-    if (!this.canDelay && placed.some(({ rule }) => rule.delayMs > 0)) {
+  async set(scoped: readonly ScopedRule[]): Promise<void> {
+    if (!this.canDelay && scoped.some(({ rule }) => rule.delayMs > 0)) {
       throw new StoreError('UNAVAILABLE', {
         reason: 'this kernel cannot delay packets, because it lacks netem',
         hint: 'start the cluster with --links=proxy',
       });
     }
-    for (const { from, to, rule } of placed) {
-      for (const place of [from, to]) {
-        if (this.#nodes.some(({ nodeId, zone }) => nodeId === place || zone === place)) continue;
-        throw new StoreError('NOT_FOUND', { reason: `${place} is not a zone or node` });
+    for (const { from, to, rule } of scoped) {
+      for (const scope of [from, to]) {
+        if (this.#nodes.some(({ nodeId, zone }) => nodeId === scope || zone === scope)) continue;
+        throw new StoreError('NOT_FOUND', { reason: `${scope} is not a zone or node` });
       }
       checkRule(rule);
     }
-    for (const each of placed) this.rules.set(each);
+    for (const each of scoped) this.rules.set(each);
     await this.apply?.();
   }
 

@@ -4,10 +4,10 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 
 import { seededRandom, systemClock } from '@azimuth/common';
 
-import type { Door } from '../../../src/dev-cluster/door';
 import { openLinkProxy } from '../../../src/dev-cluster/links/link-proxy';
 import { HEALTHY_LINK, LinkRules } from '../../../src/dev-cluster/links/link-rule';
 import type { LinkRule } from '../../../src/dev-cluster/links/link-rule';
+import type { TcpProxy } from '../../../src/dev-cluster/tcp-proxy';
 
 const A = { nodeId: 'a-gateway-1', zone: 'a' };
 const B = { nodeId: 'b-storage-1', zone: 'b' };
@@ -36,7 +36,7 @@ async function read(socket: Socket, count: number): Promise<Buffer> {
 
 describe('a link', () => {
   let echo: Server;
-  let proxy: Door;
+  let proxy: TcpProxy;
   let rules: LinkRules;
   let upstreams: Socket[];
   const clients: Socket[] = [];
@@ -84,11 +84,11 @@ describe('a link', () => {
     expect(String(await read(socket, 3))).toBe('one');
     set('a', 'b', { isCut: true });
     socket.write('two');
-    const answer = read(socket, 3);
+    const response = read(socket, 3);
     await systemClock.sleep(60);
     expect(upstreams[0]?.bytesRead).toBe(3);
     rules.clear();
-    expect(String(await answer)).toBe('two');
+    expect(String(await response)).toBe('two');
   });
 
   it('cut one way, lets through what goes the other way', async () => {
@@ -168,7 +168,7 @@ describe('the rules of links', () => {
     expect(rules.ruleOf(B, A)).toEqual(HEALTHY_LINK);
   });
 
-  it('a healthy rule takes back the one between the same places', () => {
+  it('a healthy rule takes back the one between the same ends', () => {
     const rules = new LinkRules();
     rules.set({ from: 'a', to: 'b', rule: { ...HEALTHY_LINK, isCut: true } });
     rules.set({ from: 'a', to: 'b', rule: HEALTHY_LINK });

@@ -61,7 +61,7 @@ describe('links between namespaces', () => {
     expect(ran.at(-1)?.input).toContain('netns del azimuth-7-r-switch\n');
   });
 
-  it('refuse a delay without netem, and an unknown place, and change nothing then', async () => {
+  it('refuse a delay without netem, and an unknown zone or node, and change nothing then', async () => {
     const { ran, runTool } = makeMachine();
     const links = await openOn(runTool, false);
     const before = ran.length;
@@ -106,7 +106,7 @@ describe('which links a machine gets', () => {
     expect(await choose('auto', unprivileged.runTool)).toMatchObject({ kind: 'proxy' });
   });
 
-  it('are those that were asked for, or none', async () => {
+  it('are those that were requested, or none', async () => {
     const { runTool } = makeMachine(noNetem);
     expect(await choose('netns', runTool)).toEqual({ kind: 'netns', canDelay: false });
     const noFilter = makeMachine((command) => command.includes('nft'));

@@ -2,8 +2,8 @@ import { Buffer } from 'node:buffer';
 
 const BUFFER_BYTES = 64 * 1024;
 /**
- * Each read has a fixed cost, and cuts a signed chunk in two. So the first uploads get larger
- * buffers, which we keep for later ones.
+ * Size of the pooled read buffers, which uploads get while any are left. Large reads are cheaper,
+ * because each read has a fixed cost and splits a signed chunk.
  */
 const LARGE_BUFFER_BYTES = 256 * 1024;
 const LARGE_BUFFERS_MAX = 32;
@@ -27,7 +27,7 @@ export class BodyBuffers {
     if (buffer.length === LARGE_BUFFER_BYTES) this.#idle.push(buffer);
   }
 
-  /** Writes off a buffer that a request may still read. */
+  /** Drops a buffer from the pool instead of reusing it, because a request may still read it. */
   discard(buffer: Buffer): void {
     if (buffer.length === LARGE_BUFFER_BYTES) this.#largeCount -= 1;
   }

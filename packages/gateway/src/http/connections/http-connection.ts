@@ -16,24 +16,24 @@ import { WireBody } from './wire-body';
 
 /** Size of one read of a request head, or of a body that goes through the HTTP parser. */
 const HEAD_BUFFER_BYTES = 64 * 1024;
-/** Smaller bodies stay in the parser, because most of them arrive with their heads. */
+/** Smallest body that bypasses the HTTP parser. Smaller ones mostly arrive with their headers. */
 const WIRE_BODY_BYTES_MIN = 128 * 1024;
 const STREAM_BUFFER_BYTES = 64 * 1024;
-/** Time between two `100 Continue` probes of a client that has ended its side. */
+/** Interval between `100 Continue` liveness probes on a half-closed connection. */
 const PROBE_INTERVAL_MS = 500;
 
 /** One buffer serves every connection, because heads are copied out before the next read. */
 const headBuffer = Buffer.allocUnsafeSlow(HEAD_BUFFER_BYTES);
 
 /**
- * Where the bytes of a connection go.
+ * The connection state, which decides where incoming bytes go.
  *
  * - `http`: to Node's parser.
- * - `body`: past the parser, to the body whose head it has parsed.
- * - `held`: the body is complete, but its answer is not sent. New bytes wait.
- * - `idle`: the answer is sent, and nothing more has arrived.
- * - `repaired`: a repaired request waits for the answers to earlier requests. We do not read.
- * - `ending`: we have ended our side. New bytes are dropped until the client ends its side.
+ * - `body`: directly to the request body, bypassing the parser.
+ * - `held`: the body is complete, but the response is not sent. New bytes wait.
+ * - `idle`: the response is sent, and nothing more has arrived.
+ * - `repaired`: a repaired request waits for earlier responses. Reading is paused.
+ * - `ending`: we have half-closed. New bytes are dropped until the client closes too.
  */
 type Phase =
   | { readonly kind: 'http'; readonly http: HttpConnection }
@@ -44,7 +44,7 @@ type Phase =
       readonly body: WireBody;
       readonly buffer: Buffer;
       early: Buffer | null;
-      /** The client has ended its side. It gets the answer, and the connection ends. */
+      /** The client has half-closed, so the connection closes after the response. */
       isHalfClosed: boolean;
     }
   | { readonly kind: 'idle' }
@@ -63,46 +63,46 @@ export interface WireOptions {
   readonly buffers: BodyBuffers;
   readonly clock: Clock;
   readonly boundary: ErrorBoundary;
-  /** Holds connections that we have ended while the client may still be sending. */
+  /** Bounds the connections in lingering close, whose clients may still be sending. */
   readonly lingering: PreAuthQueue;
-  /** Starts HTTP: at once, and again after a body that the parser has not seen. */
+  /** Attaches Node's HTTP parser: on accept, and again after each body that bypassed it. */
   readonly serve: (http: HttpConnection) => void;
 }
 
 /**
- * An accepted TCP connection that is read into our own buffers. Node allocates a new buffer outside
- * of its heap for every read of a socket and for every piece of a body. It marks the whole heap for
- * every 64 MiB of them (`docs/decisions/0009-bodies-past-the-http-parser.md`).
+ * An accepted TCP connection that is read into reusable buffers. Node would allocate an off-heap
+ * buffer for every socket read and body chunk, and run a full GC mark for every 64 MiB of them
+ * (`docs/decisions/0009-bodies-past-the-http-parser.md`).
  *
- * Node's HTTP server sees an `HttpConnection` instead of the socket, and parses every head as
- * strictly as ever. Three rules keep the two in step:
+ * Node's HTTP server sees an `HttpConnection` instead of the socket, and still parses every request
+ * head strictly. Three invariants keep the two in sync:
  *
- * H1: a body leaves the parser only when the parser has been given every byte that was read, and
- *     only with the length that the parser itself found in the head: no transfer coding.
- * H2: we never ask the socket for more bytes than such a body still needs.
- * H3: a parser that has not seen the end of a body gets no more bytes. After the answer, the next
- *     request gets a new `HttpConnection`, or the connection ends.
+ * H1 A body bypasses the parser only once the parser has been given every byte read so far, and
+ *    only with the Content-Length that the parser itself found: no transfer coding.
+ * H2 We never read more bytes from the socket than such a body still needs.
+ * H3 A parser that has not seen the end of a body gets no more bytes. After the response, the next
+ *    request gets a new `HttpConnection`, or the connection closes.
  *
- * A client may end its side after the request and wait for the answer. To TCP that looks the same
- * as a client that has left, until we send something. So we send `100 Continue`, which every client
- * of HTTP/1.1 ignores (RFC 9110, section 15.2). If the client has left, its system answers with a
- * reset, the next write fails, and we stop working for it.
+ * A client may half-close after its request and wait for the response. Until we send something, TCP
+ * cannot tell that from a disconnect. So we probe with `100 Continue`, which every HTTP/1.1 client
+ * ignores (RFC 9110, section 15.2). If the client is gone, its kernel sends a reset, the next write
+ * fails, and the request is aborted.
  */
 export class WireConnection {
   readonly #socket: Socket;
   readonly #options: WireOptions;
   #phase: Phase = { kind: 'idle' };
-  /** A body that may leave the parser. Its head has been parsed. */
+  /** A body whose headers are parsed, and which may bypass the HTTP parser from the next read. */
   #candidate: WireBody | null = null;
   #isStopped = false;
-  /** Held until the response to its body is sent. */
+  /** The current body's read buffer, held until the response is sent. */
   #bodyBuffer: Buffer | null = null;
   #cancelProbe = (): void => undefined;
 
   /**
-   * @param accepted loses its handle to this connection. If one is destroyed, so is the other. A
-   *   `TLSSocket` keeps its handle, but loses its parser.
-   * @param begun bytes that were read already.
+   * @param accepted the socket whose handle this connection takes over; destroying either destroys
+   *   both. A `TLSSocket` keeps its handle, but is detached from its parser.
+   * @param begun bytes already read from the socket.
    */
   constructor(accepted: Socket, options: WireOptions, begun?: Buffer) {
     this.#options = options;
@@ -142,9 +142,8 @@ export class WireConnection {
   }
 
   /**
-   * Waits for the client to end its side after we have ended ours. Closing now would reset the
-   * connection, and a client that has not read the last answer yet would lose it (RFC 9112, section
-   * 9.6).
+   * Lingering close: waits for the client's FIN after ours. Closing now would reset the connection,
+   * and could discard a response that the client has not read yet (RFC 9112, section 9.6).
    */
   linger(http: HttpConnection): void {
     if (this.#socket.readableEnded || this.#socket.destroyed) {
@@ -154,20 +153,20 @@ export class WireConnection {
     this.#phase = { kind: 'ending', http };
     const leave = this.#options.lingering.enter(() => http.destroy(), http.remoteAddress);
     this.#socket.once('close', leave);
-    this.readOn();
+    this.resumeReading();
   }
 
   /**
-   * Gives a repaired request to a new parser, after the parser of `http` has refused it.
+   * Feeds a repaired request to a new parser, after the parser of `http` has rejected it.
    *
-   * @param last the last answer that is not sent yet. The request waits for it.
+   * @param last the last unsent response, which the request waits for.
    */
-  beginAgain(http: HttpConnection, request: Buffer, last: ServerResponse | null): void {
+  reparse(http: HttpConnection, request: Buffer, last: ServerResponse | null): void {
     const begin = (): void => {
       if (!http.writable) return;
       http.retire();
       this.#begin().deliver(request);
-      this.readOn();
+      this.resumeReading();
     };
     if (last === null) {
       begin();
@@ -177,14 +176,14 @@ export class WireConnection {
     }
   }
 
-  /** Announces the body of a new request. It may leave the parser. */
+  /** Registers a new request's body as a candidate for bypassing the HTTP parser. */
   announce(body: WireBody): void {
-    // TLS decrypts into its own buffers.
+    // No parser bypass for TLS, which decrypts into its own buffers.
     if (!isTlsSocket(this.#socket)) this.#candidate = body;
   }
 
   /** Continues to read, unless the current body is paused. */
-  readOn(): void {
+  resumeReading(): void {
     const phase = this.#phase;
     const isUnwanted =
       phase.kind === 'repaired' || (phase.kind === 'body' && !phase.body.isFlowing);
@@ -194,9 +193,8 @@ export class WireConnection {
   }
 
   /**
-   * Call this when the answer to the body's request is sent. Returns false when the connection
-   * cannot serve another request: it still holds the rest of the body, or the client has ended its
-   * side.
+   * Releases a request body once its response is sent. Returns false if the connection cannot be
+   * reused, because part of the body is unread or the client has half-closed.
    */
   endBody(body: WireBody): boolean {
     if (this.#candidate === body) this.#candidate = null;
@@ -208,9 +206,9 @@ export class WireConnection {
     if (phase.isHalfClosed) return false;
     phase.http.retire();
     this.#phase = { kind: 'idle' };
-    // Node's parser measures the time for a head from its own start, so start it with a byte.
+    // The headers timeout starts with the parser, so create one only once bytes have arrived.
     if (phase.early !== null) this.#begin().push(phase.early);
-    this.readOn();
+    this.resumeReading();
     return true;
   }
 
@@ -220,7 +218,7 @@ export class WireConnection {
     return body.missingBytes < buffer.length ? buffer.subarray(0, body.missingBytes) : buffer;
   }
 
-  /** Returns whether to read on. */
+  /** Dispatches one socket read by connection phase. Returns whether to keep reading. */
   #receive(count: number, bytes: Uint8Array): boolean {
     const phase = this.#phase;
     if (phase.kind === 'body') {
@@ -230,19 +228,19 @@ export class WireConnection {
     if (phase.kind === 'ending') return true;
     const copy = Buffer.from(bytes.subarray(0, count));
     if (phase.kind === 'held') {
-      assert(phase.early === null, 'a connection was read on while it waited for an answer');
+      assert(phase.early === null, 'a connection was read while it waited for a response');
       phase.early = copy;
       return false;
     }
     const http = phase.kind === 'http' ? phase.http : this.#begin();
     const wantsMore = http.deliver(copy);
     if (this.#phase.kind === 'repaired') return false;
-    return this.#leaveParser() ?? wantsMore;
+    return this.#bypassParser() ?? wantsMore;
   }
 
   #receiveBody({ http, body, buffer }: BodyPhase, count: number): boolean {
     const isLast = count === body.missingBytes;
-    // Read a little more after the last byte: only a read shows that the client has left.
+    // Keep reading after the last body byte, because only a read detects a disconnect.
     if (isLast) {
       this.#phase = { kind: 'held', http, body, buffer, early: null, isHalfClosed: false };
     }
@@ -254,28 +252,28 @@ export class WireConnection {
     const http = new HttpConnection(this, this.#socket);
     this.#options.boundary.guardEvents(http, () => this.#socket.destroy());
     this.#phase = { kind: 'http', http };
-    // Clears the timeout of the wait between two requests.
+    // Clear the keep-alive timeout.
     http.setTimeout(0);
     this.#options.serve(http);
     return http;
   }
 
   /**
-   * Lets the announced body leave the parser if it can. Returns whether to read on, or null when no
-   * body has left. Call it only after a read, so that the next read uses the buffer of the body.
+   * Switches the candidate body to direct socket reads. Returns whether to keep reading, or null if
+   * nothing was switched. Call it only after a read, so that the next uses the body's buffer.
    */
-  #leaveParser(): boolean | null {
+  #bypassParser(): boolean | null {
     const body = this.#candidate;
     if (body === null || this.#phase.kind !== 'http') return null;
     const { http } = this.#phase;
-    // H1: the parser must first parse the bytes that it has paused on.
+    // The parser must consume its buffered bytes before a body bypasses it (invariant H1).
     if (http.readableLength > 0) return null;
     this.#candidate = null;
-    if (!body.leaveParser()) return null;
+    if (!body.bypassParser()) return null;
     const buffer = this.#options.buffers.take();
     this.#bodyBuffer = buffer;
     this.#phase = { kind: 'body', http, body, buffer };
-    body.passOn();
+    body.emitPending();
     return body.isFlowing;
   }
 
@@ -297,7 +295,7 @@ export class WireConnection {
         this.#probe(http);
         return;
       }
-      if (http.hasWholeRequest) this.#probe(http);
+      if (http.hasCompleteRequest) this.#probe(http);
       http.push(null);
       // Node pauses `http` while a body is not read. It holds no bytes, so let it end.
       if (phase.kind === 'body') http.resume();
@@ -305,20 +303,20 @@ export class WireConnection {
   }
 
   #probe(http: HttpConnection): void {
-    if (!http.sayContinue()) return;
+    if (!http.sendContinue()) return;
     this.#cancelProbe = this.#options.clock.schedule(PROBE_INTERVAL_MS, () => this.#probe(http));
   }
 }
 
 type WriteCallback = (error?: Error | null) => void;
 
-/** Takes the place of the socket in Node's HTTP server. */
+/** The stream that Node's HTTP server uses in place of the real socket. */
 export class HttpConnection extends Duplex {
   readonly wire: WireConnection;
   readonly #socket: Socket;
   #isRetired = false;
-  /** The last answer that has begun and not ended. */
-  #answer: ServerResponse | null = null;
+  /** The most recent response, while it is unfinished. */
+  #response: ServerResponse | null = null;
   /** The bytes of a head that has not arrived completely. Most heads arrive in one piece. */
   #head: Buffer | null = null;
 
@@ -354,7 +352,7 @@ export class HttpConnection extends Duplex {
     return this.#socket.bytesWritten;
   }
 
-  /** True and a version such as `TLSv1.3`, as for a `TLSSocket`, when a TLS connection is below. */
+  /** True if the underlying socket uses TLS. Mirrors `TLSSocket.encrypted`. */
   get encrypted(): boolean {
     return isTlsSocket(this.#socket);
   }
@@ -367,30 +365,29 @@ export class HttpConnection extends Duplex {
     return isTlsSocket(this.#socket) ? this.#socket.getProtocol() : null;
   }
 
-  /** Call this when a request was emitted. Its answer is the current one until `endAnswer`. */
-  beginAnswer(answer: ServerResponse): void {
-    this.#answer = answer;
+  /** Makes `response` the current response. Call it when the parser emits a request. */
+  beginResponse(response: ServerResponse): void {
+    this.#response = response;
     this.#head = null;
   }
 
-  endAnswer(answer: ServerResponse): void {
-    if (this.#answer === answer) this.#answer = null;
+  endResponse(response: ServerResponse): void {
+    if (this.#response === response) this.#response = null;
   }
 
-  get hasWholeRequest(): boolean {
-    return this.#answer?.req.complete === true;
+  get hasCompleteRequest(): boolean {
+    return this.#response?.req.complete === true;
   }
 
   /**
-   * Sends `100 Continue` if the client may get it now: not within a final answer, and not while an
-   * earlier answer is unfinished. Returns false when there is nobody to send it to: no request is
-   * left, or the client speaks HTTP/1.0.
+   * Sends `100 Continue`, unless the final response has begun or an earlier one is unfinished.
+   * Returns false if no request is pending or the client speaks HTTP/1.0.
    */
-  sayContinue(): boolean {
-    const answer = this.#answer;
-    if (answer === null || this.destroyed || answer.req.httpVersion !== '1.1') return false;
-    const isNext = answer.socket !== null && !answer.headersSent;
-    if (isNext) answer.writeContinue();
+  sendContinue(): boolean {
+    const response = this.#response;
+    if (response === null || this.destroyed || response.req.httpVersion !== '1.1') return false;
+    const isNext = response.socket !== null && !response.headersSent;
+    if (isNext) response.writeContinue();
     return true;
   }
 
@@ -399,23 +396,23 @@ export class HttpConnection extends Duplex {
     return this;
   }
 
-  /** Node's HTTP server calls this after the last answer. We end our side when all is written. */
+  /** Flushes and half-closes. Node's HTTP server calls this after the last response. */
   destroySoon(): void {
     if (this.writable) this.end();
     if (this.writableFinished) this.wire.linger(this);
     else this.once('finish', () => this.wire.linger(this));
   }
 
-  /** Bytes that wait here because the client has not read the earlier ones yet. */
+  /** Bytes queued in the socket's write buffer because the client has not read earlier ones. */
   get unsentBytes(): number {
     return this.#socket.writableLength;
   }
 
-  /** Repairs the request that the parser refused. Returns false when that is not possible. */
+  /** Escapes raw UTF-8 in a rejected request target and reparses it. False if not possible. */
   repair(error: ParserError): boolean {
     const request = repairedRequest(error, this.#head);
     if (request === null) return false;
-    this.wire.beginAgain(this, request, this.#answer);
+    this.wire.reparse(this, request, this.#response);
     return true;
   }
 
@@ -430,24 +427,24 @@ export class HttpConnection extends Duplex {
     if (this.readableFlowing !== true || this.readableLength > 0) return this.push(bytes);
     this.emit('data', bytes);
     // The parser has emitted a request if its head is complete.
-    if (this.#answer === null) {
+    if (this.#response === null) {
       this.#head = this.#head === null ? bytes : Buffer.concat([this.#head, bytes]);
     }
     return true;
   }
 
   override _read(): void {
-    this.wire.readOn();
+    this.wire.resumeReading();
   }
 
-  // The socket queues the answers. This stream only handles its own end and destruction.
+  // Writes are buffered in the socket, so corking is delegated to it.
 
   override cork(): void {
     this.#socket.cork();
   }
 
   override uncork(): void {
-    // `ServerResponse.end` sets our own count to 1. If that stayed, Node would never cork again.
+    // `ServerResponse.end` sets this stream's cork count to 1. Reset it, or Node never corks again.
     super.uncork();
     this.#socket.uncork();
   }
@@ -484,9 +481,9 @@ export class HttpConnection extends Duplex {
 }
 
 /**
- * Puts a `WireConnection` over a TLS connection whose parser has refused a request.
+ * Wraps a TLS socket in a `WireConnection`, to reparse a request that its parser rejected.
  *
- * @param last the last answer that is not sent yet. The repaired request waits for it.
+ * @param last the last unsent response, which the repaired request waits for.
  */
 export function readDecrypted(
   socket: TLSSocket,
@@ -502,14 +499,14 @@ export function readDecrypted(
     begin();
     return;
   }
-  // The bytes that arrive until then stay in the socket.
+  // Leave incoming bytes buffered in the socket until the last response finishes.
   socket.removeAllListeners('data');
   socket.on('readable', ignore);
   last.once('finish', begin);
 }
 
 function ignore(): void {
-  // Nothing to do.
+  // A `readable` listener that reads nothing keeps the socket paused.
 }
 
 /** Puts a `WireConnection` under every connection of a server. Returns the set of open ones. */
@@ -517,7 +514,7 @@ export function readIntoOwnBuffers(
   server: Server,
   options: Omit<WireOptions, 'serve'>,
 ): ReadonlySet<WireConnection> {
-  // `createServer` has no such option. A client that has ended its side still gets its answer.
+  // Let half-closed clients receive their response. `createServer` has no option for this.
   (server as Server & { httpAllowHalfOpen: boolean }).httpAllowHalfOpen = true;
   const [serveHttp] = server.listeners('connection') as ((http: HttpConnection) => void)[];
   assert(serveHttp !== undefined, 'the HTTP server takes connections');
@@ -545,7 +542,7 @@ export function bodyStreamOf(
 ): IncomingMessage | WireBody {
   const connection: unknown = request.socket;
   const { 'content-length': contentLength, 'transfer-encoding': coding, upgrade } = request.headers;
-  // A number of 15 digits is exact, and every limit of S3 is far lower.
+  // Up to 15 digits fit a double exactly, and every S3 size limit is far lower.
   if (contentLength === undefined || !/^\d{1,15}$/.test(contentLength)) return request;
   const sizeBytes = Number(contentLength);
   if (sizeBytes < WIRE_BODY_BYTES_MIN || coding !== undefined || upgrade !== undefined) {
@@ -553,7 +550,7 @@ export function bodyStreamOf(
   }
   if (!(connection instanceof HttpConnection)) return request;
   const { wire } = connection;
-  const body = new WireBody(request, sizeBytes, () => wire.readOn());
+  const body = new WireBody(request, sizeBytes, () => wire.resumeReading());
   wire.announce(body);
   response.once('finish', () => {
     // A connection that is ending serves no other request.

@@ -5,7 +5,7 @@ import type { ByteSink } from '@azimuth/common';
 const SMALL_WRITE_BYTES = 64 * 1024;
 const LARGE_WRITERS_MAX = 32;
 
-/** The connections of this process that may have a large buffer. */
+/** The TLS sockets in this process that are allowed large writes. */
 const largeWriters = new Set<Socket>();
 
 /**

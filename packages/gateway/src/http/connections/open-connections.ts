@@ -9,10 +9,7 @@ import { BodyBuffers } from './body-buffers';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
-  /**
-   * Most connections from one address, or from one IPv6 network of 64 bits, which is what one
-   * customer gets.
-   */
+  /** Connection limit per IPv4 address or IPv6 /64, the usual allocation for one customer. */
   readonly connectionsPerAddressMax: number;
   /** Proxies, each with many clients. Their connections count only towards `connectionsMax`. */
   readonly trustedProxies: IpRanges;
@@ -26,20 +23,19 @@ export type Peer = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localPort'>;
 export interface OpenConnection {
   readonly socket: Socket;
   readonly peer: string;
-  /** The address or network that the connection counts for. */
+  /** The client address or IPv6 /64 whose connection limit applies. */
   readonly source: string;
-  /** Answers that have begun and are not sent yet, in the order of their requests. */
-  readonly answers: Set<ServerResponse>;
-  /** The client sent something that is not a request. The connection serves nothing more. */
+  /** Unfinished responses, in request order. */
+  readonly responses: Set<ServerResponse>;
+  /** True after a malformed request. The connection serves no further requests. */
   isRefused: boolean;
 }
 
 /**
- * The open connections of a gateway, within limits. A connection above the limit replaces one of
- * the address that has the most: the one that has waited longest for a request. So idle connections
- * and slowly arriving heads keep nobody out, and a flood displaces only itself. A busy connection
- * gives way only to an address with less than half as many. Else the new one is closed without an
- * answer.
+ * Tracks a gateway's connections and enforces their limits. At the limit, a new connection evicts
+ * the longest-idle one of the address that has the most. So idle and Slowloris connections lock
+ * nobody out, and a flood evicts only itself. A busy connection is evicted only for an address with
+ * less than half as many. Otherwise the new connection is closed without a response.
  */
 export class OpenConnections {
   readonly bodyBuffers = new BodyBuffers();
@@ -47,7 +43,7 @@ export class OpenConnections {
   readonly #byPeer = new Map<string, OpenConnection>();
   readonly #bySocket = new WeakMap<Peer, OpenConnection>();
   readonly #countBySource = new Tally();
-  /** Connections that owe no answer. The one that has waited longest is first. */
+  /** Connections with no pending response, longest idle first. */
   readonly #idle = new Set<OpenConnection>();
 
   constructor(limits: ConnectionLimits) {
@@ -57,9 +53,9 @@ export class OpenConnections {
   /** Counts the connection until it closes. Returns false when there are too many. */
   admit(socket: Socket): boolean {
     const source = sourceOf(socket.remoteAddress ?? '', this.#limits.trustedProxies);
-    if (!this.#makeRoom(source)) return false;
+    if (!this.#ensureCapacity(source)) return false;
     const peer = peerOf(socket);
-    const open: OpenConnection = { socket, peer, source, answers: new Set(), isRefused: false };
+    const open: OpenConnection = { socket, peer, source, responses: new Set(), isRefused: false };
     this.#byPeer.set(peer, open);
     this.#countBySource.add(source, 1);
     this.#idle.add(open);
@@ -83,19 +79,19 @@ export class OpenConnections {
     await Promise.all(Array.from(this.#byPeer.values(), closeOf));
   }
 
-  /** Closes the connections that owe no answer. */
+  /** Closes the connections that have no pending response. */
   closeIdle(): void {
     for (const { socket } of this.#idle) socket.destroy();
   }
 
-  beginAnswer(connection: OpenConnection, answer: ServerResponse): void {
-    connection.answers.add(answer);
+  beginResponse(connection: OpenConnection, response: ServerResponse): void {
+    connection.responses.add(response);
     this.#idle.delete(connection);
   }
 
-  endAnswer(connection: OpenConnection, answer: ServerResponse): void {
-    connection.answers.delete(answer);
-    if (connection.answers.size === 0 && this.#isOpen(connection)) this.#idle.add(connection);
+  endResponse(connection: OpenConnection, response: ServerResponse): void {
+    connection.responses.delete(response);
+    if (connection.responses.size === 0 && this.#isOpen(connection)) this.#idle.add(connection);
   }
 
   #isOpen(connection: OpenConnection): boolean {
@@ -110,13 +106,13 @@ export class OpenConnections {
     this.#countBySource.add(source, -1);
   }
 
-  #makeRoom(source: string): boolean {
+  #ensureCapacity(source: string): boolean {
     const { connectionsMax, connectionsPerAddressMax, logger } = this.#limits;
     const ofSource = this.#countBySource.of(source);
     const isSourceFull =
       ofSource >= connectionsPerAddressMax && !this.#limits.trustedProxies.has(source);
     if (!isSourceFull && this.#byPeer.size < connectionsMax) return true;
-    const replaced = isSourceFull ? firstOf(this.#idle, source) : this.#replacedFor(ofSource);
+    const replaced = isSourceFull ? firstOf(this.#idle, source) : this.#victimFor(ofSource);
     if (replaced !== undefined) {
       this.#forget(replaced);
       replaced.socket.destroy();
@@ -129,8 +125,8 @@ export class OpenConnections {
     return false;
   }
 
-  /** Chooses the connection that gives way to an address with `ownCount` connections. */
-  #replacedFor(ownCount: number): OpenConnection | undefined {
+  /** Chooses a connection to evict in favour of an address with `ownCount` connections. */
+  #victimFor(ownCount: number): OpenConnection | undefined {
     let [largest, most] = ['', 0];
     for (const [source, count] of this.#countBySource.held) {
       if (count > most) [largest, most] = [source, count];
@@ -155,7 +151,7 @@ function peerOf({ remoteAddress = '', remotePort = 0, localPort = 0 }: Peer): st
   return `${remoteAddress} ${remotePort} ${localPort}`;
 }
 
-/** Returns the address of a proxy or of IPv4, or the IPv6 network of 64 bits of one customer. */
+/** Returns the key for per-client limits: the address of a proxy or IPv4 client, or the /64. */
 function sourceOf(remoteAddress: string, trustedProxies: IpRanges): string {
   const address = normalizedIp(remoteAddress);
   return trustedProxies.has(address) ? address : clientNetworkOf(address);

@@ -1,19 +1,19 @@
 import { Buffer } from 'node:buffer';
 
-/** Node's report of a byte that its parser refuses. */
+/** A parse error from Node's HTTP parser. */
 export interface ParserError extends Error {
   readonly code?: string;
   /** The last bytes that the parser received. */
   readonly rawPacket?: Buffer;
-  /** How many of these bytes come before the refused one. */
+  /** Offset of the invalid byte in `rawPacket`. */
   readonly bytesParsed?: number;
 }
 
 const LINE_FEED = 0x0a;
 const RAW_BYTES = /[\u0080-\u00ff]/g;
 /**
- * The parser was within the target, so this is the beginning of the refused request. It may follow
- * the body of another one directly. No method that Node knows ends with one of these.
+ * Finds the start of the request line whose target the parser rejected. It may directly follow
+ * another request's body. No other method that Node knows has one of these as a suffix.
  */
 const BEGINNING = /(?:GET|HEAD|PUT|POST|DELETE|OPTIONS) +[^ ]*$/;
 

@@ -5,19 +5,19 @@ import type { Pipeline } from '../pipeline';
 import type { GatewayServer } from '../server';
 
 const INTERVAL_MS = 250;
-/** How long this process must have been on time before it may conclude that others are silent. */
-const ATTENTIVE_MS_MIN = 1_000;
+/** How long the event loop must have kept up before peers may be judged unresponsive. */
+const RESPONSIVE_MS_MIN = 1_000;
 
 /**
- * Ends stuck requests until the returned function is called. A gateway that is late or saturated
- * cannot tell a silent leader from responses that it has not read yet, nor a stuck request from a
- * queued one. So it ends none until it has been on time, with CPU to spare, for a while. A gateway
- * that is really cut off soon runs out of work.
+ * Periodically fails requests that are stuck on unreachable metadata, until the returned function
+ * is called. An overloaded gateway cannot tell an unresponsive leader from unread responses, nor a
+ * stuck request from a queued one. So it fails none until its timers have been punctual, with CPU
+ * to spare, for a while. A gateway that is really partitioned soon runs out of work.
  *
- * With the first stuck request of an outage, it closes the idle connections. A client would
- * otherwise wait in vain on each connection of its pool, one after the other (P3).
+ * The first stuck request of an outage also closes the idle connections. Otherwise a client would
+ * time out on each of its pooled connections in turn (P3).
  *
- * The same timer ends the requests of revoked credentials, whatever the load.
+ * The same timer aborts requests with revoked credentials, whatever the load.
  */
 export function keepEndingStuckRequests(
   pipeline: Pick<
@@ -29,7 +29,7 @@ export function keepEndingStuckRequests(
   load: Pick<ThreadLoad, 'isBusy'> = new ThreadLoad(clock, INTERVAL_MS / 2),
 ): () => void {
   let cancel: () => void = () => undefined;
-  let attentiveSinceMs = clock.monotonicMs();
+  let responsiveSinceMs = clock.monotonicMs();
   let hasClosedIdle = false;
   const endStuck = (): void => {
     hasClosedIdle &&= pipeline.isCutOff;
@@ -38,15 +38,15 @@ export function keepEndingStuckRequests(
     for (const server of servers) server.closeIdle();
   };
   const wait = (): void => {
-    // A request that begins now cannot be stuck before the next beat.
+    // When idle, sleep until the next shared timer tick: no new request can be stuck before it.
     const delayMs = pipeline.requestsInFlight > 0 ? INTERVAL_MS : untilBeatMs(clock);
     const dueMs = clock.monotonicMs() + delayMs;
     cancel = clock.schedule(delayMs, () => {
       const nowMs = clock.monotonicMs();
-      if (load.isBusy(nowMs) || nowMs - dueMs > INTERVAL_MS) attentiveSinceMs = nowMs;
+      if (load.isBusy(nowMs) || nowMs - dueMs > INTERVAL_MS) responsiveSinceMs = nowMs;
       wait();
       pipeline.endRevokedRequests();
-      if (nowMs - attentiveSinceMs >= ATTENTIVE_MS_MIN) endStuck();
+      if (nowMs - responsiveSinceMs >= RESPONSIVE_MS_MIN) endStuck();
     });
   };
   wait();

@@ -61,7 +61,7 @@ export class WireBody extends EventEmitter {
    * parser has passed on all bytes that it was given. Returns false when the parser already has the
    * whole body, or the request is destroyed.
    */
-  leaveParser(): boolean {
+  bypassParser(): boolean {
     assert(this.#isInParser, 'a body leaves the parser once');
     const parsed = this.#parsed;
     if (parsed.complete || parsed.destroyed || this.#bytesLeft <= parsed.readableLength) {
@@ -82,7 +82,7 @@ export class WireBody extends EventEmitter {
   }
 
   /** Emits the pending bytes, unless the body is paused. */
-  passOn(): void {
+  emitPending(): void {
     const pending = this.#pending;
     if (pending === null || !this.#isFlowing) return;
     this.#pending = null;
@@ -102,7 +102,7 @@ export class WireBody extends EventEmitter {
       this.#parsed.resume();
       return this;
     }
-    this.passOn();
+    this.emitPending();
     if (this.isFlowing) this.#onResume();
     return this;
   }

@@ -25,31 +25,31 @@ import { meteredMetadata } from '../witnessed-metadata';
 import type { Congestion } from './congestion';
 import type { Charges, RateLimits } from './rate-limits';
 
-/** Largest shares of the permits that others leave: without credentials, and of one account. */
+/** Largest share of the permits left by others, for anonymous senders and for one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
-/** The capacity of the control plane, in addition to `requestsInFlightMax` and relative to it. */
+/** Extra request permits for the control plane, as a fraction of `requestsInFlightMax`. */
 const CONTROL_PART = 1 / 4;
 const CONTROL_REQUESTS_MIN = 16;
 /** How many unauthenticated bodies are read at a time. Each may hold 1 MiB of a form. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
-/** Requests at work in a congested gateway, and the share of one sender. */
+/** How many requests run concurrently while the gateway's thread is congested. */
 const CPU_PERMITS = 16;
 const CPU_SHARE_MAX = 1 / 4;
-/** The CPU permits of a listing under congestion. A page costs as much as many other requests. */
+/** CPU permits that a listing takes under congestion. One page costs as much as many requests. */
 const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
-/** How long a CPU permit is held at most. A slower request is not waiting for this thread. */
+/** Longest time a CPU permit is held. A slower request is not CPU-bound. */
 const CPU_PERMIT_MS_MAX = 5_000;
 /** The largest write that keeps its CPU permit. A larger one mostly waits for its client. */
 const SHORT_WRITE_BYTES_MAX = 128 * 1024;
-/** The smallest read that needs a download permit. Below it, the connection holds more memory. */
+/** Smallest read that needs a download permit. Smaller ones use less memory than their socket. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
 /** The bytes of a transfer that count as one scheduler step. TLS delivers chunks of 16 KiB. */
 const BYTES_PER_STEP = 48 * 1024;
 /** The size above which a body is parsed in a time slice of its own. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
-/** How many pieces of a body are read in one time slice. Each costs time, however small. */
+/** Body chunks read per time slice. Each chunk has a fixed cost, however small it is. */
 const PIECES_PER_SLICE = 1_024;
 
 type Plane = 'data' | 'control';
@@ -67,20 +67,20 @@ function shareOf(sender: string): number {
   return sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX;
 }
 
-/** Limits what all requests together may occupy in a gateway, by what is known of their senders. */
+/** The gateway-wide concurrency limits, shared fairly among senders. */
 export class AdmissionControl {
   readonly options: AdmissionOptions;
-  /** Requests in flight for S3 and websites. */
+  /** Permits for in-flight S3 and website requests. */
   readonly data: FairSemaphore;
-  /** Requests in flight for IAM, STS, KMS, the admin API and sign-in. */
+  /** Permits for in-flight IAM, STS, KMS, admin API and sign-in requests. */
   readonly control: FairSemaphore;
   readonly scheduler: ThreadScheduler;
   readonly downloads: FairSemaphore;
-  /** Requests at work on a congested thread. The limits on requests in flight bound its queue. */
+  /** Permits to run on a congested thread. The in-flight request limits bound the queue. */
   readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
-   * Bodies without a verified sender. Forms, IAM and STS requests have their signature in the body.
-   * The rest of a refused body counts too.
+   * Bounds the bodies being read without an authenticated sender: POST forms, IAM and STS requests,
+   * whose signatures need the body, and rejected bodies being drained.
    */
   readonly #awaitedBodies: Record<Plane, PreAuthQueue>;
 
@@ -109,12 +109,12 @@ export class AdmissionControl {
     this.#awaitedBodies = { data: new PreAuthQueue(limits), control: new PreAuthQueue(limits) };
   }
 
-  /** Lets other accounts run between the chunks, or the metadata calls, of all requests of one. */
+  /** Yields to other accounts between one account's transfer chunks or metadata calls. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
     return this.scheduler.step(`${kind} ${accountOf(sender)}`);
   }
 
-  /** Returns an authorizer that takes slices of the thread, because a policy may be slow. */
+  /** Wraps an authorizer in time slicing, because policy evaluation may be slow. */
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
@@ -153,17 +153,17 @@ export class AdmissionTicket {
     this.#signal = signal;
   }
 
-  /** The name under which the request shares permits, CPU time and memory. */
+  /** The sender key under which this request counts for fair sharing of permits, CPU and memory. */
   get sender(): string {
     return this.#sender ?? ANONYMOUS_SENDER;
   }
 
-  /** True for an admitted download while others of its account wait for admission. */
+  /** True if this request holds a download permit while others of its account wait for one. */
   get isBlockingOthers(): boolean {
     return this.#releaseDownload !== null && this.#admission.downloads.hasWaiting(this.sender);
   }
 
-  /** Waits for a body that tells who the sender is. */
+  /** Enters the pre-authentication queue while the body that identifies the sender is read. */
   awaitSender(body: IncomingBody, address: string, plane: Plane = 'data'): void {
     this.#endWait = this.#admission.awaitBody(body, address, plane);
   }
@@ -176,7 +176,7 @@ export class AdmissionTicket {
     this.#admission.options.rateLimits.admit(principal, null, this.#charges);
   }
 
-  /** Like `admit`, for a request to the control plane. @throws StoreError OVERLOADED */
+  /** Admits an authenticated control plane request. @throws StoreError OVERLOADED */
   admitControl(principal: Principal): void {
     this.#endWait?.();
     this.#principal = principal;
@@ -203,7 +203,7 @@ export class AdmissionTicket {
    * @throws StoreError CANCELLED
    */
   acquireCpu(operation = ''): Promise<void> | undefined {
-    // An account alone is not throttled, however many keys it uses, and while its console polls.
+    // Contention is between accounts: a lone account is never throttled, however many keys it uses.
     const { kind, canonicalId } = this.#principal;
     const account = kind === 'anonymous' ? this.sender : canonicalId;
     const isCongested = this.#admission.options.congestion.meets(account);
@@ -225,9 +225,9 @@ export class AdmissionTicket {
   }
 
   /**
-   * Returns a body that is read, and then parsed, in slices of the thread.
+   * Wraps a body so that it is read, and then parsed, in time slices.
    *
-   * @param address stands for the sender until that is known
+   * @param address the client IP, used as the scheduling key until the sender is authenticated
    */
   sliced(body: ByteSource, address: string): ByteSource {
     const takeSlice = (): Promise<void> =>
@@ -247,7 +247,7 @@ export class AdmissionTicket {
     };
   }
 
-  /** Returns a context whose transfers and queries count for this request. */
+  /** Returns a context whose transfers and metadata calls are charged to this request. */
   meter(context: OperationContext): OperationContext {
     const { dataPath } = context;
     const metered: DataPath = {
@@ -263,7 +263,7 @@ export class AdmissionTicket {
         );
       },
       read: async (body, range, sink, signal) => {
-        // A copy is admitted as an upload.
+        // A copy needs no download permit: its write is admitted as an upload.
         if (this.#isCopy) return dataPath.read(body, range, sink, signal, this.sender);
         const timeout = this.#beginTransfer();
         if (range.to - range.from >= ADMITTED_READ_BYTES_MIN) {
@@ -279,7 +279,7 @@ export class AdmissionTicket {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    // One request may make a thousand calls, and so outlast its CPU permit.
+    // Yield between metadata calls: a request may make a thousand, and outlast its CPU permit.
     const step = (): Promise<void> | undefined =>
       this.#admission.options.congestion.isContended()
         ? this.#admission.takeStep('call', this.sender)
@@ -288,7 +288,7 @@ export class AdmissionTicket {
     return { ...context, dataPath: metered, metadata, onCopySource };
   }
 
-  /** Returns a timeout only for the first transfer: a request is never rejected half way. */
+  /** Returns a queue timeout for the first transfer only, so no request is rejected midway. */
   #beginTransfer(): QueueTimeout | undefined {
     if (this.#hasTransferred) return undefined;
     this.#hasTransferred = true;
@@ -302,8 +302,8 @@ export class AdmissionTicket {
       passedBytes += chunk.length;
       if (passedBytes < BYTES_PER_STEP) return sink(chunk, hasMore);
       passedBytes = 0;
-      // Also for one sender alone: Node accepts only one connection in each round of its event
-      // loop, so long rounds would keep a second sender out. Each disk operation takes a round too.
+      // Yield even with a single sender. Node accepts one connection per event loop iteration, so
+      // long iterations would keep others out. Each disk operation needs an iteration too.
       const isCongested = congestion.load.isBusy();
       const step = isCongested ? this.#admission.takeStep('chunk', this.sender) : undefined;
       return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);

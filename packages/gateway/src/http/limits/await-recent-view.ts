@@ -3,13 +3,13 @@ import type { ClusterView } from '@azimuth/cluster-client';
 import type { Clock, ThreadLoad } from '@azimuth/common';
 
 const WAIT_MS_MAX = 30_000;
-/** A view that is confirmed without a change wakes nobody. */
+/** Poll interval for the cluster view's age. A refresh without changes emits no event. */
 const POLL_MS = 250;
 
 /**
- * Holds a new request back while the gateway is saturated and its view of the cluster is old. The
- * load is then the likely cause, and a write that a stale view has authorized would be refused.
- * A gateway that is really cut off runs out of work, which ends the wait.
+ * Delays a new request while the gateway is saturated and its cluster view is stale. Load is then
+ * the likely cause, and a write authorized by a stale view would be rejected. A gateway that is
+ * really partitioned runs out of work, which ends the wait.
  *
  * @returns undefined when there is no need to wait
  */

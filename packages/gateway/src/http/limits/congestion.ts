@@ -6,8 +6,8 @@ const SAMPLE_MS = 200;
 const ACTIVE_MS = 60_000;
 
 /**
- * Tells when senders compete for this thread. Only then are they queued: one sender alone, or
- * senders that wait for disks and the network, need all their requests under way at once.
+ * Detects when senders compete for the gateway's thread. Only then are requests queued: a lone
+ * sender, or I/O-bound senders, need full concurrency.
  */
 export class Congestion {
   readonly load: ThreadLoad;
@@ -15,13 +15,13 @@ export class Congestion {
   #lastSender: string | null = null;
   #changedMs = -Infinity;
 
-  /** @param idleMs see {@link ThreadLoad} */
+  /** @param idleMs returns the thread's cumulative idle time; see {@link ThreadLoad} */
   constructor(clock: Clock, idleMs?: () => number) {
     this.load = new ThreadLoad(clock, SAMPLE_MS, idleMs);
     this.#clock = clock;
   }
 
-  /** Notes a request. True when it must wait for a CPU permit. */
+  /** Records a request from `sender`. Returns true if it must wait for a CPU permit. */
   meets(sender: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (sender !== (this.#lastSender ?? sender)) this.#changedMs = nowMs;

@@ -2,20 +2,20 @@ import type { IncomingMessage } from 'node:http';
 
 import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
 
-/** A linearizable read takes milliseconds. After this time it is waiting for a leader. */
+/** When a read counts as stuck. With a reachable leader, a linearizable read takes milliseconds. */
 const STUCK_READ_MS = 1_000;
 const STUCK_WRITE_MS = 4_000;
 
 /**
- * Whether a gateway that is cut off should fail a request without progress for `waitedMs`. One that
- * waited before the metadata fell silent is under backpressure, so its time counts from the
- * cut-off. Otherwise one late response of a busy leader would fail every queued transfer.
+ * Whether a partitioned gateway should fail a request that has stalled for `waitedMs`. A stall that
+ * predates the metadata outage is backpressure, so it counts only from when the partition was
+ * detected. Otherwise one late response from a busy leader would fail every queued transfer.
  */
 export function isStuckOnMetadata(
   { method }: Pick<IncomingMessage, 'method'>,
   waitedMs: number,
-  silentMs: number,
+  unresponsiveMs: number,
 ): boolean {
-  const stuckMs = waitedMs > silentMs ? silentMs - CUT_OFF_AGE_MS : waitedMs;
+  const stuckMs = waitedMs > unresponsiveMs ? unresponsiveMs - CUT_OFF_AGE_MS : waitedMs;
   return stuckMs > (method === 'GET' || method === 'HEAD' ? STUCK_READ_MS : STUCK_WRITE_MS);
 }

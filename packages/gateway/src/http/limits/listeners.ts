@@ -3,20 +3,20 @@ import type { ByteSink } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import type { S3Response } from '@azimuth/s3-protocol';
 
-/** Each also holds one of the permits of all requests. */
+/** Limit on concurrent event streams. Each also holds an in-flight request permit. */
 const LISTENERS_MAX = 256;
 const LISTENERS_SHARE_MAX = 1 / 4;
 
 export interface Listener {
-  /** Its account has a share of the permits. */
+  /** The sender key, whose account is charged for the event stream's permit. */
   readonly sender: string;
-  /** Of its request. */
+  /** Aborts the listener's request. */
   readonly abort: AbortController;
-  /** Rejects when the same request would be refused now. */
+  /** Re-authorizes the listener's request, and rejects if it would now be denied. */
   readonly requireAccess: () => Promise<void>;
 }
 
-/** The answers that never end by themselves. Their number is limited, and so is their right. */
+/** Limits and re-authorizes endless streaming responses (ListenBucketNotification). */
 export class Listeners {
   readonly #stop = new AbortController();
   readonly #permits = new FairSemaphore({
@@ -25,21 +25,21 @@ export class Listeners {
     share: LISTENERS_SHARE_MAX,
   });
 
-  /** Ends all of them at once, and refuses new ones. */
+  /** Ends all event streams immediately, and rejects new ones. */
   close(): void {
     this.#stop.abort(new StoreError('UNAVAILABLE', { reason: 'this gateway is stopping' }));
   }
 
   /**
-   * Returns the answer with a body that checks the access before each chunk. After a refusal or
-   * `close`, it ends in the regular way. A client then asks again, and gets the error or another
-   * gateway. Any other failure breaks the connection, so that the client knows of it.
+   * Wraps a streaming response to recheck access before each chunk. After a denial or `close`, the
+   * stream ends cleanly, so the client reconnects and gets the error or another gateway. Any other
+   * failure breaks the connection, so that the client notices.
    */
-  guard(answer: S3Response, listener: Listener): S3Response {
-    const { body } = answer;
-    if (body?.kind !== 'stream') return answer;
+  guard(response: S3Response, listener: Listener): S3Response {
+    const { body } = response;
+    if (body?.kind !== 'stream') return response;
     const write = (sink: ByteSink): Promise<void> => this.#write(body.write, sink, listener);
-    return { ...answer, body: { kind: 'stream', write } };
+    return { ...response, body: { kind: 'stream', write } };
   }
 
   async #write(
@@ -60,7 +60,7 @@ export class Listeners {
     };
     let stop = (): void => undefined;
     try {
-      // A stop waits neither for the client nor for the metadata.
+      // Race the write against shutdown, which must not wait for the client or for metadata.
       await new Promise<void>((resolve, reject) => {
         stop = () => {
           abort.abort(signal.reason);

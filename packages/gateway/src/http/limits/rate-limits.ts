@@ -22,11 +22,11 @@ import type { RateLimit } from '@azimuth/s3-protocol';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-/** The part of the burst of one second that each kind of sender leaves to those above it (L2). */
+/** How much of the one-second burst each class of sender leaves for higher priorities (L2). */
 const RESERVE_MS = { owner: 0, foreign: 333, anonymous: 667 } as const;
-/** The owner's transfers go on with this debt, while new requests are refused. */
+/** Token debt up to which the owner's running transfers continue. New requests are rejected. */
 const DEBT_MS_MAX = 1_000;
-/** Bytes are paid in steps of this time, so that no large chunk reaches into the reserve. */
+/** Byte tokens are taken this many ms' worth at a time, so big chunks cannot drain the reserve. */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
 /** How long after a rejection a caller of the control plane has the lower priority (L5). */
@@ -41,7 +41,7 @@ interface Budget {
   readonly bytes: TokenBucket;
 }
 
-/** The budgets that one request counts for, each with the reserve that the request must leave. */
+/** The rate limit budgets charged for a request, each with the reserve (ms) that it must leave. */
 export type Charges = Map<Budget, number>;
 
 export interface RateLimitsOptions {
@@ -54,9 +54,9 @@ export interface RateLimitsOptions {
 
 export class RateLimits {
   readonly #options: RateLimitsOptions;
-  /** By canonical id or bucket id. Only an operator adds entries. */
+  /** Token buckets by canonical account id or bucket id. Only operator-set limits add entries. */
   readonly #budgets = new Map<string, Budget>();
-  /** By user or role: when its penalty ends (L5). The earliest is first. */
+  /** When each throttled user's or role's lower priority ends (invariant L5), earliest first. */
   readonly #penalties = new Map<string, number>();
   readonly #demand: Demand;
   readonly #refused: Counter<'scope' | 'name' | 'limit'>;
@@ -109,7 +109,7 @@ export class RateLimits {
 
   #charge(budgets: readonly Budget[], reserveMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    // Refused requests are demand too.
+    // Claim this worker's share first, so that rejected requests count as demand too.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
       if (budget.requests.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');
@@ -141,7 +141,7 @@ export class RateLimits {
     }
   }
 
-  /** L4. */
+  /** Records demand for a budget, and returns this worker's share of it (invariant L4). */
   #claim({ id }: Budget, reserveMs: number): number {
     const amongAll = this.#demand.claim(id);
     return reserveMs === RESERVE_MS.owner ? this.#demand.claim(`${id}/owner`) : amongAll;

@@ -10,7 +10,7 @@ import { grantsOf, parseAclHeaders } from './acl-headers';
 import type { AclResource } from './canned-acl';
 import { requireNotBlocked } from './object-acl';
 
-/** Large enough for 100 grants with e-mail addresses and display names. */
+/** Size limit of an ACL document: enough for 100 grants with e-mails and display names. */
 export const ACL_BYTES_MAX = 64 * 1024;
 
 /** Makes the requested ACL for an owner, because canned ACLs and documents depend on the owner. */
@@ -46,7 +46,7 @@ export async function readRequestedAcl(
         : grantsOf(requested, { resource, owner, bucketOwner: bucket.owner });
     if (ownershipOf(bucket) === 'BucketOwnerEnforced') {
       const isPrivate = requested?.kind === 'canned' && requested.name === 'private';
-      // AWS refuses `private` here, although it would change nothing, and tools rely on that.
+      // With ACLs disabled, AWS rejects even the no-op `private`, and tools rely on that.
       const isRefused = isPrivate && context.minioCompatibility !== true;
       if (isRefused || !isOwnerOnly(acl.grants, bucket.owner)) {
         throw new S3Error('AccessControlListNotSupported');

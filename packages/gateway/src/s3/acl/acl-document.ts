@@ -56,8 +56,7 @@ export function parseAclDocument(
   if ((textAt(root, 'Owner', 'ID') ?? owner) !== owner) throw new S3Error('AccessDenied');
   return {
     grants: grants.map(({ naming, value, permission }) => ({
-      // The owner's account may be deleted. The client must still be able to send back the list
-      // that it read.
+      // Skip the lookup for the owner, so that an ACL round-trips even if its account was deleted.
       grantee:
         naming === 'id' && value === owner
           ? { type: 'canonical-user', canonicalId: owner }
@@ -67,7 +66,7 @@ export function parseAclDocument(
   };
 }
 
-/** Replaces MalformedXML by the error code that AWS has for these documents. */
+/** Parses an ACL document, reporting MalformedACLError instead of MalformedXML, as AWS does. */
 function readPolicy(document: Uint8Array): XmlElement {
   try {
     return parseDocument(document, 'AccessControlPolicy', SHAPE);
@@ -89,7 +88,7 @@ function readGrant(grant: XmlElement) {
   return { ...only, permission };
 }
 
-/** Renders the answer of GetBucketAcl and GetObjectAcl. */
+/** Renders the response of GetBucketAcl and GetObjectAcl. */
 export function renderAcl(
   { grants }: AccessControlList,
   owner: string,

@@ -10,7 +10,7 @@ import type { GranteeNaming } from './grantee';
 /** Maximum number of grants in one access control list. */
 export const GRANTS_MAX = 100;
 
-/** The ACL that the headers of a request ask for: a canned ACL or single grants. */
+/** The ACL requested in headers: a canned ACL or explicit grants. */
 export type RequestedAcl =
   | { readonly kind: 'canned'; readonly name: CannedAcl }
   | { readonly kind: 'grants'; readonly grants: readonly Grant[] };
@@ -23,7 +23,7 @@ const GRANT_HEADERS: readonly (readonly [header: string, permission: AclPermissi
   ['x-amz-grant-write-acp', 'WRITE_ACP'],
 ];
 
-/** All headers that ask for an ACL. */
+/** All request headers that set an ACL. */
 export const ACL_HEADERS = ['x-amz-acl', ...GRANT_HEADERS.map(([header]) => header)];
 
 /**
@@ -55,14 +55,14 @@ export function parseAclHeaders(
   return { kind: 'grants', grants };
 }
 
-/** The requested list in the form in which it is stored. */
+/** Expands a requested ACL into the list of grants that is stored. */
 export function grantsOf(requested: RequestedAcl, owners: AclOwners): AccessControlList {
   return requested.kind === 'canned'
     ? cannedGrants(requested.name, owners)
     : { grants: requested.grants };
 }
 
-/** `id="…"`, `uri=…`. The sticky flag lets us parse the header in one pass. */
+/** Matches one grantee in an `x-amz-grant-*` header, such as `id="…"`. Sticky, for one pass. */
 const GRANTEE = /[ \t]*(id|uri|emailAddress)=(?:"([^"]*)"|([^",]*))[ \t]*(?:,|$)/iy;
 
 const NAMINGS = ['id', 'uri', 'emailAddress'] as const;

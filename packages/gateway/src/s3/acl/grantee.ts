@@ -40,7 +40,7 @@ export function resolveGrantee(
   }
   const canonicalId = accounts.byCanonicalId(value)?.canonicalId ?? null;
   if (canonicalId !== null) return { type: 'canonical-user', canonicalId };
-  // Objects from anonymous uploads have this owner. A client must be able to send back their list.
+  // The anonymous id has no account but owns anonymous uploads, whose ACLs must round-trip.
   if (value === ANONYMOUS_CANONICAL_ID) return { type: 'canonical-user', canonicalId: value };
   throw invalidArgument('Invalid id', 'CanonicalUser/ID', value);
 }

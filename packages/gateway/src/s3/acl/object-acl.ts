@@ -18,8 +18,8 @@ import type { RequestedAcl } from './acl-headers';
 import { withoutIgnoredAcl } from './ignored-acl';
 
 /**
- * Owner and ACL of a new object, from the headers of the request and from the Object Ownership
- * setting of the bucket. `iam/access/operation-access.ts` requires `s3:PutObjectAcl` for such headers.
+ * Returns a new object's owner and ACL, from the request headers and the bucket's Object Ownership
+ * setting. `iam/access/operation-access.ts` requires `s3:PutObjectAcl` for such headers.
  *
  * @throws S3Error AccessControlListNotSupported (P-8), AccessDenied (also for a public ACL where
  *   they are blocked, P-5), InvalidArgument, InvalidRequest, UnresolvableGrantByEmailAddress.
@@ -65,7 +65,7 @@ export function leavesAllToBucketOwner(
 }
 
 /**
- * P-5: refuses a public ACL where they are blocked.
+ * Rejects a public ACL if Block Public Access forbids it (P-5).
  *
  * @throws S3Error AccessDenied under BlockPublicAcls.
  */

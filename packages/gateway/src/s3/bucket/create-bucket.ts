@@ -2,7 +2,7 @@ import { hasCode, isLimitExceeded, required } from '@azimuth/common';
 import { requestTags } from '@azimuth/iam';
 import { requireFreshView } from '@azimuth/objects';
 import {
-  asksForBucketLock,
+  requestsBucketLock,
   isBucketName,
   NO_TAGS,
   objectLockOf,
@@ -33,7 +33,7 @@ export const createBucket: Operation = {
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
     const region = context.minioCompatibility === true ? null : context.region;
     const tagging = parseBucketDocument(document, region);
-    // The permissions for ACL headers and the like were checked with the request.
+    // The pipeline has already authorized ACL and similar headers, but not the tags in the body.
     await requireCreation(name, tagging, request);
 
     const all = tagging === null ? configurations : { ...configurations, tagging };
@@ -50,7 +50,7 @@ export const createBucket: Operation = {
   },
 };
 
-/** Policies may have conditions on the tags, which are in the body. */
+/** Authorizes CreateBucket once the body is parsed, since policies may test the request's tags. */
 async function requireCreation(
   name: string,
   tags: ObjectTags | null,
@@ -62,10 +62,7 @@ async function requireCreation(
   if (tags !== null) await access.require('s3:TagResource', target, conditions);
 }
 
-/**
- * Answers a request for an existing bucket. The owner may create it again where AWS allows that.
- * Anybody else is refused.
- */
+/** Handles CreateBucket for an existing bucket. Only the owner can succeed, where AWS allows it. */
 async function acceptExisting(
   name: string,
   tags: ObjectTags | null,
@@ -73,14 +70,14 @@ async function acceptExisting(
   context: OperationContext,
 ): Promise<void> {
   const existing = await context.metadata.queryRoot('GetBucket', { name }, { signal });
-  // The bucket is being deleted or is already deleted, so we must not answer with success.
+  // The bucket is deleted or being deleted, so we must not report success.
   if (existing === null || existing.deletingSinceMs !== null) throw new S3Error('OperationAborted');
   if (existing.owner !== principal.canonicalId) {
     throw new S3Error('BucketAlreadyExists', { BucketName: name });
   }
-  // In us-east-1, AWS answers the owner with success, and clients rely on it. But a success must
-  // not promise a lock that the bucket lacks, or tags.
-  const lacksLock = asksForBucketLock(headers) && objectLockOf(existing) === null;
+  // In us-east-1, AWS returns success to the owner, and clients rely on it. But success must not
+  // imply that a requested Object Lock or tags were applied.
+  const lacksLock = requestsBucketLock(headers) && objectLockOf(existing) === null;
   if (context.region !== 'us-east-1' || lacksLock || Object.keys(tags ?? NO_TAGS).length > 0) {
     throw new S3Error('BucketAlreadyOwnedByYou', { BucketName: name });
   }

@@ -12,9 +12,9 @@ import type { S3Request } from '../request';
 const UPLOADS_PAGE_LENGTH = 1000;
 
 /**
- * Marks the bucket, fences it in every index group, and then removes it, or lifts the fences again.
- * Behind the fences nothing can be added, so an empty bucket stays empty. When a gateway dies in
- * between or a group fails, the curator finishes the deletion, or lifts the fences.
+ * Marks the bucket as deleting, fences it against writes in every index group, and then removes it
+ * if it is empty, or else lifts the fences. If the gateway crashes or an index group fails in
+ * between, the curator finishes the deletion or lifts the fences.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucket.html
  */
@@ -28,15 +28,15 @@ export const deleteBucket: Operation = {
       const message = 'The bucket is being imported. An operator must finish the import first.';
       throw new S3Error('InvalidBucketState', {}, { message });
     }
-    // Check first without fences, so that writers of a bucket in use do not notice this attempt.
+    // Check before fencing the bucket, so that a doomed attempt does not block its writers.
     if (await hasObjects(bucket, request, context)) throw notEmpty(bucket, true);
 
     const { mark } = await context.changeLimiter.change(bucket, () =>
       markDeleting(bucket, { isDeleting: true }, context),
     );
-    const isEmpty = await fence(bucket, mark, context);
+    const isEmpty = await fenceBucket(bucket, mark, context);
     if (!isEmpty) {
-      await giveUp(bucket, mark, context);
+      await rollBack(bucket, mark, context);
       throw notEmpty(bucket, await hasObjects(bucket, request, context));
     }
     await abortUploads(bucket, context);
@@ -57,24 +57,24 @@ async function hasObjects(
   return pages.some((page) => page.entries.length > 0);
 }
 
-/** Sets the fences of all groups. Returns true when no group has a version left. */
-async function fence(
+/** Fences the bucket against writes in all index groups. Returns true if it has no versions. */
+async function fenceBucket(
   { bucketId }: BucketRecord,
   mark: number,
   context: OperationContext,
 ): Promise<boolean> {
-  const answers = await inEachGroup(context, (group) =>
+  const responses = await inEachGroup(context, (group) =>
     context.metadata.index(group, 'FenceBucket', { bucketId, isFenced: true, mark }),
   );
-  return answers.every((answer) => !answer.hasVersions);
+  return responses.every((response) => !response.hasVersions);
 }
 
 /**
- * Removes the mark and then lifts its fences. The order matters: another DeleteBucket under the
- * same mark may have found the groups empty. After the fences are lifted they may be written to
- * again, so it must not be able to remove the bucket.
+ * Rolls back a bucket deletion: clears the deletion mark, then lifts the bucket's write fences. The
+ * order matters: a concurrent DeleteBucket with the same mark may have found the bucket empty, and
+ * must not be able to remove it once writes resume.
  */
-async function giveUp(
+async function rollBack(
   bucket: BucketRecord,
   mark: number,
   context: OperationContext,
@@ -84,7 +84,7 @@ async function giveUp(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
-/** True when the bucket has a recovery window that keeps nothing. Call it behind the fences. */
+/** True if the bucket has a recovery window that retains nothing. Fence the bucket first. */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
   const { settings } = context.view.map();
   if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)
@@ -108,8 +108,8 @@ async function remove(
     });
   } catch (error) {
     if (!hasCode(error, 'INVALID_ARGUMENT')) throw error;
-    // Another DeleteBucket used the same mark, found an object, and removed the mark.
-    await giveUp(bucket, mark, context);
+    // A concurrent DeleteBucket shared our deletion mark, found an object, and cleared the mark.
+    await rollBack(bucket, mark, context);
     throw notEmpty(bucket, true);
   }
 }
@@ -127,10 +127,7 @@ async function markDeleting(
   }
 }
 
-/**
- * Aborts all uploads, which do not count as content. Behind the fence none can be added or
- * completed.
- */
+/** Aborts a fenced bucket's multipart uploads, which do not prevent its deletion. */
 async function abortUploads(bucket: BucketRecord, context: OperationContext): Promise<void> {
   const { bucketId } = bucket;
   await inEachGroup(context, async (group) => {

@@ -21,7 +21,7 @@ import type { S3Request } from '../request';
 
 const ACTION = 's3:ListAllMyBuckets';
 const BUCKETS_MAX = 10_000;
-/** Number of records in one query to the root group. */
+/** Bucket records fetched per query to the root Raft group. */
 const PAGE_LENGTH = 1000;
 
 type BucketPage = RootQueries['ListBuckets']['result'];
@@ -44,7 +44,7 @@ export const listBuckets: Operation = {
       region === '' || region === context.region
         ? await ownBuckets({ after, prefix, limit, seesAll }, request, context)
         : { buckets: [], isTruncated: false };
-    // As in MinIO, where this kind of listing comes from.
+    // As in MinIO, a listing filtered by permission is denied if no bucket is visible.
     if (!seesAll && page.buckets.length === 0) throw new S3Error('AccessDenied');
     const document = xmlDocument('ListAllMyBucketsResult', [
       accountElement('Owner', principal.canonicalId, context.accounts),
@@ -107,7 +107,7 @@ async function ownBuckets(
   return { buckets: own.slice(0, limit), isTruncated: own.length > limit };
 }
 
-/** MinIO's rule for the buckets that a caller sees without the right to see all of them. */
+/** Whether a caller without `s3:ListAllMyBuckets` may see this bucket, by MinIO's rule. */
 async function mayUse(bucket: BucketRecord, { access }: S3Request): Promise<boolean> {
   const target = bucketTarget({ bucket });
   return (

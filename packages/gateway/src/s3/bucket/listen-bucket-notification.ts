@@ -7,15 +7,15 @@ import { requireEvents } from '../configuration/reports/notification';
 import type { Operation } from '../operation';
 import type { S3Request } from '../request';
 
-/** A ping also finds out that the client is gone, or has lost its right. */
+/** Longest interval between pings, which also detect disconnects and revoked access. */
 const PING_SECONDS_MAX = 10;
 const PING = '{"Records":null}\n';
-/** `mc mirror --watch` asks for these too. MinIO sends them only to listeners of all buckets. */
+/** Events accepted for `mc mirror --watch` but never sent. MinIO sends them only globally. */
 const BUCKET_EVENTS = ['s3:BucketCreated:*', 's3:BucketRemoved:*'];
 
 /**
- * MinIO's stream of the changes to a bucket, as lines of JSON. The first line is a ping, and each
- * change after it follows. See docs/operations/bucket-events.md.
+ * MinIO's API for streaming a bucket's events as JSON lines. The first line is a ping, and every
+ * later change is delivered. See docs/operations/bucket-events.md.
  *
  * @see https://github.com/minio/minio/blob/master/cmd/listen-notification-handlers.go
  */
@@ -27,8 +27,8 @@ export const listenBucketNotification: Operation = {
   handle(request, { tails, metadata, view, accounts, region, clock }) {
     const { query, rawQuery, signal } = request;
     const bucket = required(request.bucketRecord, 'bucket');
-    const asked = rawQuery.filter(({ name }) => decodePercent(name) === 'events');
-    const events = [...new Set(asked.map(({ value }) => decodePercent(value)))];
+    const requested = rawQuery.filter(({ name }) => decodePercent(name) === 'events');
+    const events = [...new Set(requested.map(({ value }) => decodePercent(value)))];
     requireEvents(events, BUCKET_EVENTS);
     const filter = { events, prefix: query.get('prefix') ?? '', suffix: query.get('suffix') ?? '' };
     const pingMs = parsePingMs(query);
@@ -37,7 +37,7 @@ export const listenBucketNotification: Operation = {
     const write = async (sink: ByteSink): Promise<void> => {
       let sentMs = -Infinity;
       for await (const batch of tails.follow(bucket, metadata, signal)) {
-        // Its versioning may have changed.
+        // Use the latest bucket record, because its versioning state may have changed.
         const source = { bucket: view.knownBucket(bucket.name) ?? bucket, accountId, region };
         const lines = batch.map((event) => listenerLine(source, event, filter)).join('');
         if (lines === '' && clock.monotonicMs() - sentMs < pingMs) continue;
@@ -45,7 +45,7 @@ export const listenBucketNotification: Operation = {
         sentMs = clock.monotonicMs();
       }
     };
-    // Some proxies would hold the lines back.
+    // Disable proxy buffering, which would delay events.
     const headers = { 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
     return Promise.resolve({ status: 200, headers, body: { kind: 'stream', write } });
   },

@@ -1,7 +1,7 @@
 import type { Random } from '@azimuth/common';
 import type { AccountDirectory } from '@azimuth/iam';
 import {
-  asksForBucketLock,
+  requestsBucketLock,
   BUCKET_TAG_LIMIT,
   childrenOf,
   childText,
@@ -23,7 +23,7 @@ import { grantsOf, parseAclHeaders } from '../acl/acl-headers';
 
 const BUCKET_ID_BYTES = 16;
 
-/** The argument of the command `CreateBucket`. */
+/** Builds the arguments of the `CreateBucket` metadata command, with a new bucket id. */
 export function newBucketOf(
   { name, owner }: { readonly name: string; readonly owner: string },
   configurations: Partial<BucketConfigurations>,
@@ -54,7 +54,7 @@ export function firstConfigurations(
 ): Partial<BucketConfigurations> {
   refuseUnimplemented(headers);
   const ownership = parseOwnershipHeader(headers);
-  const lock = asksForBucketLock(headers) ? { 'object-lock': { rule: null } } : {};
+  const lock = requestsBucketLock(headers) ? { 'object-lock': { rule: null } } : {};
   const configurations = { ...DEFAULT_CONFIGURATIONS, ownership, ...lock };
   const requested = parseAclHeaders(headers, 'bucket', accounts);
   if (requested === null) return configurations;

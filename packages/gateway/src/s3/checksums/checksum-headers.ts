@@ -65,7 +65,7 @@ export interface ExpectedDigests {
   readonly contentMd5: Buffer | null;
   readonly checksum: {
     readonly algorithm: ChecksumAlgorithm;
-    /** Null when the value comes after the body, as a trailer. */
+    /** The expected checksum. Null if it follows the body as a trailer. */
     readonly value: Buffer | null;
   } | null;
 }
@@ -148,7 +148,7 @@ export function isChecksumText(algorithm: ChecksumAlgorithm, text: string): bool
   return decodeBase64(text, CHECKSUMS[algorithm].sizeBytes) !== null;
 }
 
-/** Strict: accepts only the exact text that encoding the bytes gives. */
+/** Decodes canonical base64 of exactly `sizeBytes` bytes. Returns null for anything else. */
 function decodeBase64(text: string, sizeBytes: number): Buffer | null {
   const bytes = Buffer.from(text, 'base64');
   return bytes.byteLength === sizeBytes && bytes.toString('base64') === text ? bytes : null;
@@ -208,11 +208,10 @@ function parseChecksumAlgorithm(headers: Headers): ChecksumAlgorithm | null {
 }
 
 /**
- * The algorithm of the checksum to store with an object that is written in one request; null when
- * the request neither names one nor brings a checksum.
+ * Returns the checksum algorithm for a single-request upload, or null if the request has none.
  *
- * @param sent the algorithm of the checksum that the request brings.
- * @throws S3Error InvalidRequest for an unknown algorithm, another one than `sent`, or COMPOSITE.
+ * @param sent the algorithm of the checksum in the request's header or trailer.
+ * @throws S3Error InvalidRequest for an unknown algorithm, a mismatch with `sent`, or COMPOSITE.
  */
 export function parseObjectAlgorithm(
   headers: Headers,
@@ -260,7 +259,7 @@ export function parseChecksumType(headers: Headers): ChecksumType | null {
   throw invalidRequest('Value for x-amz-checksum-type header is invalid.');
 }
 
-/** `x-amz-checksum-mode: ENABLED` (KC-7). */
+/** True if the request has `x-amz-checksum-mode: ENABLED` (KC-7). */
 export function isChecksumWanted(headers: Headers): boolean {
   const mode = headers.get('x-amz-checksum-mode');
   if (mode === undefined) return false;

@@ -12,8 +12,7 @@ import { configurationOperations } from './configuration-operation';
 const ROOT = 'AccelerateConfiguration';
 
 /**
- * The setting is stored and returned, but has no effect: all endpoints of a cluster are equally
- * near.
+ * Transfer Acceleration. The setting is stored, but has no effect: there are no edge locations.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketAccelerateConfiguration.html
  */

@@ -16,19 +16,19 @@ import type { Integrity } from '../request-document';
 /** Size limit of a configuration in a request. */
 export const CONFIGURATION_BYTES_MAX = 64 * 1024;
 
-/** A configuration that a bucket can have once. */
+/** Describes how to read a singleton bucket configuration, such as CORS. */
 interface Configuration<Name extends BucketConfigurationName, Value = BucketConfigurations[Name]> {
-  /** The name of its operations in the API, without the verb: `BucketCors`. */
+  /** The S3 operation name without its verb, such as `BucketCors`. */
   readonly name: string;
   readonly configuration: Name;
   readonly render: (value: Value) => string;
-  /** The error of a GET when the bucket has none, or the document that says so. */
+  /** What GET returns when the configuration is not set: an error code or a default document. */
   readonly absent: S3ErrorCode | ((bucket: BucketRecord, context: OperationContext) => string);
-  /** The part of the configuration that responses have in headers. */
+  /** Renders the part of the configuration that is returned in response headers. */
   readonly headersOf?: (value: Value) => Record<string, string>;
 }
 
-/** Arguments that follow the document or its value. */
+/** The common arguments of a configuration's `parse`, `authorize` and `onStored` hooks. */
 type Change = [bucket: BucketRecord, request: S3Request, context: OperationContext];
 
 interface Changeable<Name extends BucketConfigurationName, Value = BucketConfigurations[Name]>
@@ -36,7 +36,7 @@ interface Changeable<Name extends BucketConfigurationName, Value = BucketConfigu
   readonly integrity?: 'required';
   /** Parses the document. Throws the error for the client when it is not acceptable. */
   readonly parse: (document: Buffer, ...change: Change) => Value | null;
-  /** Asks for a permission that depends on the parsed value. */
+  /** Checks permissions that depend on the parsed configuration. */
   readonly authorize?: (value: Value | null, ...change: Change) => Promise<void>;
   /** Runs after a PUT has stored its value. It gets the bucket as it was before. */
   readonly onStored?: (...change: Change) => Promise<void>;
@@ -45,7 +45,7 @@ interface Changeable<Name extends BucketConfigurationName, Value = BucketConfigu
   readonly hasDelete?: true;
 }
 
-/** The GET, the PUT and the DELETE of a configuration. */
+/** Builds the GET, PUT and optional DELETE operations for a bucket configuration. */
 export function configurationOperations<Name extends BucketConfigurationName>(
   spec: Changeable<Name>,
 ): readonly Operation[] {
@@ -88,7 +88,7 @@ function putOperation<Name extends BucketConfigurationName>(spec: Changeable<Nam
   };
 }
 
-/** A DELETE of a configuration. It succeeds also when there is none. */
+/** Builds the idempotent DELETE operation for a bucket configuration. */
 export function deleteOperation(name: string, configuration: BucketConfigurationName): Operation {
   return {
     name: `Delete${name}`,
@@ -100,7 +100,7 @@ export function deleteOperation(name: string, configuration: BucketConfiguration
   };
 }
 
-/** @throws S3Error MissingRequestBodyError for an empty document, and as `readDocument` */
+/** Reads a configuration body. @throws S3Error MissingRequestBodyError, and as `readDocument` */
 export async function readConfiguration(
   request: S3Request,
   bytesMax = CONFIGURATION_BYTES_MAX,

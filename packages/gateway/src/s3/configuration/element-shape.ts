@@ -10,10 +10,10 @@ import {
 } from '@azimuth/s3-protocol';
 import type { XmlElement, XmlFragment } from '@azimuth/s3-protocol';
 
-/** The allowed content of an element, and how often it may occur in its parent. */
+/** An XML element's schema: its allowed content, and how often it may occur in its parent. */
 export type ElementShape = (
   | { readonly kind: 'text'; readonly pattern: RegExp }
-  /** Of a choice, at most one member may be present. */
+  /** Child elements by name. In a `choice`, at most one may be present. */
   | { readonly kind: 'elements' | 'choice'; readonly members: Members }
   | { readonly kind: 'unimplemented'; readonly reason: string }
 ) & {
@@ -44,7 +44,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
   }
   const { kind, members } = shape;
   const children = childrenOf(found, Object.keys(members));
-  // The children come first, because an unimplemented one may stand in for a required one.
+  // Check children before counts: an unimplemented element may replace a required one.
   for (const child of children) {
     const member = lookUp(members, child.name);
     if (member !== undefined) requireShape(child, member);
@@ -89,10 +89,10 @@ export function unimplemented(reason: string): ElementShape {
   return { kind: 'unimplemented', reason };
 }
 
-/** An optional whole number. Its range has errors of its own. */
+/** Schema of an optional integer element. Callers check the range, for specific errors. */
 export const INTEGER = text(/^\s*-?\d{1,15}\s*$/);
 export const ANY_TEXT = text(/^[^]{0,1024}$/);
-/** A text whose length has an error of its own, or no other limit than that of the document. */
+/** Schema of a text element of any length. Callers enforce their own limits. */
 export const LONG_TEXT = text(/^/);
 export const TAG = elements({
   Key: required(text(/^[^]{1,128}$/)),

@@ -59,7 +59,7 @@ export const OBJECT_LOCK_OPERATIONS = configurationOperations({
   },
 });
 
-/** O-3 to O-5. */
+/** Parses the `DefaultRetention` of an Object Lock configuration (O-3 to O-5). */
 function parseRule(retention: XmlElement): ObjectLockConfiguration['rule'] {
   const mode = parseRetentionMode(childText(retention, 'Mode'));
   const [hold] = childrenNamed(retention, 'DefaultEventHold');

@@ -40,7 +40,7 @@ const bucketTagging = configurationOperations({
   absent: 'NoSuchTagSet',
   render: taggingDocument,
   integrity: 'required',
-  // AWS answers 204, but MinIO's JavaScript client (8.0.7) treats 204 as a failure.
+  // AWS returns 204, but MinIO's JavaScript client (8.0.7) treats 204 as a failure.
   statusFor: ({ headers }) =>
     headers.get('user-agent')?.startsWith('MinIO ') === true ? 200 : 204,
 
@@ -50,8 +50,8 @@ const bucketTagging = configurationOperations({
     return Object.keys(tags).length === 0 ? null : tags;
   },
 
-  // AWS documents conditions on these tags only for TagResource, which does the same. Here, nobody
-  // can use the older operation to bypass such a condition.
+  // AWS documents request tag conditions only for TagResource. Apply them here too, so that
+  // PutBucketTagging cannot bypass them.
   authorize: (tags, bucket, { access }) =>
     access.require('s3:PutBucketTagging', bucketTarget({ bucket }), requestTags(tags ?? {})),
 });

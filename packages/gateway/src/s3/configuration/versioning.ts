@@ -41,7 +41,7 @@ const putBucketVersioning: Operation = {
 };
 
 /**
- * Object Lock protects versions, and replication copies them (R-1).
+ * Rejects suspending versioning while Object Lock or replication depends on it (R-1).
  *
  * @throws S3Error InvalidBucketState
  */
@@ -63,10 +63,7 @@ function requireNoNeedOfVersions({ configurations }: BucketRecord): void {
   }
 }
 
-/**
- * V-1, V-21: MfaDelete cannot be enabled, because there are no MFA devices here that could create
- * its tokens. `Disabled` is accepted, because it is always so.
- */
+/** Parses PutBucketVersioning (V-1). Enabling MfaDelete fails: there are no MFA devices (V-21). */
 function parseVersioning(document: Buffer, headers: Headers): 'enabled' | 'suspended' {
   const root = parseDocument(document, 'VersioningConfiguration', SHAPE);
   if (textAt(root, 'MfaDelete') === 'Enabled' || headers.has('x-amz-mfa')) {

@@ -109,7 +109,7 @@ function parseErrorKey(error: XmlElement): string {
   return key;
 }
 
-/** The host name goes into a header, so it must not have spaces or control characters. */
+/** Validates a redirect host name. It goes into a header, so it must be visible ASCII. */
 function parseHostName(text: string | null): string | null {
   if (text === null) return null;
   if (!/^[\x21-\x7e]{1,255}$/.test(text)) {

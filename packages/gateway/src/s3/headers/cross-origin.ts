@@ -1,6 +1,6 @@
 import type { ClusterView } from '@azimuth/cluster-client';
 import { bucketConfiguration, listItems, matchCors, S3Error } from '@azimuth/s3-protocol';
-import type { CorsQuestion, CorsRule, RequestHead, S3Response } from '@azimuth/s3-protocol';
+import type { CorsRequest, CorsRule, RequestHead, S3Response } from '@azimuth/s3-protocol';
 
 /** Finds buckets by name. */
 type BucketLookup = Pick<ClusterView, 'bucket'>;
@@ -8,20 +8,20 @@ type BucketLookup = Pick<ClusterView, 'bucket'>;
 /** The parts of a request head that CORS needs. */
 type CrossOriginRequest = Pick<RequestHead, 'method' | 'bucket' | 'key' | 'headers'>;
 
-/** The Vary header, so that caches do not give the answer for one origin to another. */
+/** The Vary header, so that caches do not give the response for one origin to another. */
 const CORS_VARY = 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method';
 
 export const CORS_METHODS: ReadonlySet<string> = new Set(['GET', 'PUT', 'POST', 'DELETE', 'HEAD']);
-/** Each header is compared with every rule, so the number is limited. Browsers send far fewer. */
+/** Limit on headers in a preflight, as each is matched to every rule. Browsers send far fewer. */
 const REQUEST_HEADERS_MAX = 100;
 
 /**
- * Answers a preflight request of a browser. It needs no signature.
+ * Handles a CORS preflight request, which needs no signature.
  *
  * @throws S3Error BadRequest, NoSuchBucket, AccessForbidden (Q-1).
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/RESTOPTIONSobject.html
  */
-export async function answerPreflight(
+export async function handlePreflight(
   request: CrossOriginRequest,
   buckets: BucketLookup,
 ): Promise<S3Response> {
@@ -34,8 +34,8 @@ export async function answerPreflight(
   if (!CORS_METHODS.has(method)) {
     throw badRequest(`Invalid Access-Control-Request-Method: ${method === '' ? 'null' : method}`);
   }
-  const asked = listItems(headers.get('access-control-request-headers')?.toLowerCase());
-  if (asked.length > REQUEST_HEADERS_MAX) throw badRequest('Too many headers.');
+  const requested = listItems(headers.get('access-control-request-headers')?.toLowerCase());
+  if (requested.length > REQUEST_HEADERS_MAX) throw badRequest('Too many headers.');
 
   const detail = { Method: method, ResourceType: key === null ? 'BUCKET' : 'OBJECT' };
   if (name === null) {
@@ -45,15 +45,15 @@ export async function answerPreflight(
   if (bucket === null) throw new S3Error('NoSuchBucket', { BucketName: name });
   const rules = bucketConfiguration(bucket, 'cors');
   if (rules === null) throw new S3Error('AccessForbidden', detail);
-  const answer = corsAnswer(rules, { origin, method, headers: asked });
-  if (answer === null) {
+  const response = corsHeaders(rules, { origin, method, headers: requested });
+  if (response === null) {
     const message =
       'CORSResponse: This CORS request is not allowed. This is usually because the evalution of ' +
       'Origin, request method / Access-Control-Request-Method or Access-Control-Request-Headers ' +
       "are not whitelisted by the resource's CORS spec.";
     throw new S3Error('AccessForbidden', detail, { message });
   }
-  return { status: 200, headers: { ...answer, 'content-length': '0' } };
+  return { status: 200, headers: { ...response, 'content-length': '0' } };
 }
 
 function badRequest(message: string): S3Error {
@@ -61,9 +61,8 @@ function badRequest(message: string): S3Error {
 }
 
 /**
- * The CORS headers of a response to a page of another origin. Errors need them too, because the
- * browser would otherwise hide the reason from the page (Q-2). A preflight gets none here: its
- * answer has them already. Never throws, whatever the client sent.
+ * Returns the CORS headers for a non-preflight response. Errors need them too, or the browser would
+ * hide the reason from the page (Q-2). Never throws, whatever the client sent.
  */
 export async function crossOriginHeaders(
   request: CrossOriginRequest,
@@ -76,27 +75,27 @@ export async function crossOriginHeaders(
   const rules = bucket === null ? null : bucketConfiguration(bucket, 'cors');
   if (rules === null) return {};
   const method = request.headers.get('access-control-request-method') ?? request.method;
-  return corsAnswer(rules, { origin, method, headers: [] }) ?? {};
+  return corsHeaders(rules, { origin, method, headers: [] }) ?? {};
 }
 
 /** The response headers when a rule allows the request (Q-1); null when no rule does. */
-export function corsAnswer(
+export function corsHeaders(
   rules: readonly CorsRule[],
-  question: CorsQuestion,
+  request: CorsRequest,
 ): Record<string, string> | null {
-  const match = matchCors(rules, question);
+  const match = matchCors(rules, request);
   if (match === null) return null;
   const { rule, origin } = match;
   const isEverybody = origin === '*';
   const headers: Record<string, string> = {
-    'access-control-allow-origin': isEverybody ? '*' : question.origin,
+    'access-control-allow-origin': isEverybody ? '*' : request.origin,
     'access-control-allow-methods': rule.allowedMethods.join(', '),
     vary: CORS_VARY,
   };
-  // Browsers refuse credentials when the answer is `*`, so we do not allow them.
+  // Browsers reject credentials when the allowed origin is `*`.
   if (!isEverybody) headers['access-control-allow-credentials'] = 'true';
-  if (question.headers.length > 0) {
-    headers['access-control-allow-headers'] = question.headers.join(', ');
+  if (request.headers.length > 0) {
+    headers['access-control-allow-headers'] = request.headers.join(', ');
   }
   if (rule.exposeHeaders.length > 0) {
     headers['access-control-expose-headers'] = rule.exposeHeaders.join(', ');

@@ -45,9 +45,9 @@ export function choosesEncryption(headers: Headers, bucket: BucketRecord): boole
 }
 
 /**
- * The encryption that the headers ask for a new version or upload.
+ * Parses the server-side encryption headers for a new version or upload.
  *
- * @throws S3Error InvalidArgument; AccessDenied for a blocked kind; as `parseCustomerKey`
+ * @throws S3Error InvalidArgument; AccessDenied if SSE-C is blocked; as `parseCustomerKey`
  */
 export function requestedEncryption(
   request: SecuredHeaders,
@@ -79,7 +79,7 @@ export function requestedEncryption(
   };
 }
 
-/** E-7. @throws S3Error AccessDenied */
+/** Throws AccessDenied if the bucket blocks SSE-C uploads (E-7). */
 export function refuseBlockedCustomerKeys(bucket: BucketRecord): void {
   if (encryptionOf(bucket).blockedType !== 'SSE-C') return;
   const message =
@@ -103,7 +103,7 @@ function parseMode(headers: Headers): BucketEncryption['mode'] | undefined {
 /** Reads an encryption context. @throws S3Error InvalidArgument */
 export function parseContext(text: string | undefined): EncryptionContext | undefined {
   if (text === undefined) return undefined;
-  // The answer repeats the text in a header, also when a form has sent it.
+  // Require strict base64: the text is echoed in a header, and may come from a form field.
   if (text.length <= CONTEXT_LENGTH_MAX && /^[A-Za-z0-9+/]*={0,2}$/.test(text)) {
     const { data } = contextSchema.safeParse(parseStrictJson(Buffer.from(text, 'base64')));
     if (data !== undefined) return data;
@@ -151,7 +151,7 @@ export function parseCustomerKey(
   throw refusal('The calculated MD5 hash of the key did not match the hash that was provided.');
 }
 
-/** E-3: only the request that creates an object chooses. @throws S3Error InvalidArgument */
+/** Throws InvalidArgument for SSE headers, which only object creation may send (E-3). */
 export function refuseEncryptionChoice(headers: Headers): void {
   for (const name of [SSE, KEY_ID, CONTEXT]) {
     const value = headers.get(name);
@@ -160,16 +160,16 @@ export function refuseEncryptionChoice(headers: Headers): void {
   }
 }
 
-/** The response headers that describe an encryption. `asked` has the headers of the request. */
+/** Returns a version's SSE response headers. Some values are echoed from the request headers. */
 export function encryptionHeaders(
   { encryption }: { readonly encryption?: VersionEncryption | undefined },
-  asked: Headers,
+  requested: Headers,
 ): Record<string, string> | null {
   if (encryption === undefined) return null;
   const { mode, keyArn, bucketKey } = encryption;
   const headers: Record<string, string> = {};
   const echoed = mode === 'SSE-C' ? `${CUSTOMER}key-md5` : CONTEXT;
-  const value = asked.get(echoed);
+  const value = requested.get(echoed);
   if (value !== undefined) headers[echoed] = value;
   if (mode === 'SSE-C') headers[`${CUSTOMER}algorithm`] = 'AES256';
   else headers[SSE] = SSE_ALGORITHMS[mode];
@@ -178,7 +178,7 @@ export function encryptionHeaders(
   return headers;
 }
 
-/** For requests that read no bytes. They need the key of SSE-C, but no KMS. */
+/** Verifies the SSE-C key on a request that reads no object data. It makes no KMS call. */
 export async function requireCustomerKey(
   location: ObjectLocation,
   version: Pick<VersionAttributes, 'encryption'>,

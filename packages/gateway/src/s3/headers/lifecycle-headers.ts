@@ -4,7 +4,7 @@ import type { FilteredVersion } from '@azimuth/s3-protocol';
 
 import type { OperationContext } from '../operation';
 
-/** An HTTP date has a year of four digits. */
+/** The latest date that an HTTP date, with its four-digit year, can express. */
 const DATE_MS_MAX = Date.UTC(9999, 11, 31);
 
 /** `x-amz-expiration` for a current version; null when no rule expires it (L-22). */
@@ -20,7 +20,7 @@ export function expirationHeaders(
   return { 'x-amz-expiration': `expiry-date="${httpDate(expiry.dueMs)}", rule-id="${rule}"` };
 }
 
-/** The headers that say when a rule aborts an upload (L-9). */
+/** Returns the `x-amz-abort-*` headers if a lifecycle rule will abort the upload (L-9). */
 export function abortHeaders(
   bucket: BucketRecord,
   upload: UploadRecord,

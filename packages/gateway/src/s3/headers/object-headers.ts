@@ -3,7 +3,7 @@ import type { Headers } from '@azimuth/s3-protocol';
 
 import type { S3Request } from '../request';
 
-/** System headers that are stored with an object and returned as they were, with content-type. */
+/** System headers, besides Content-Type, that are stored with an object and returned verbatim. */
 export const STORED_HEADERS = [
   'cache-control',
   'content-disposition',
@@ -24,11 +24,10 @@ const OVERRIDE_PREFIX = 'response-';
 export const CONTENT_HEADERS: ReadonlySet<string> = new Set([...STORED_HEADERS, 'content-type']);
 
 /**
- * Reads the `response-*` query parameters as response headers.
+ * Parses the `response-*` query parameters into response headers.
  *
  * @throws S3Error InvalidRequest for an anonymous request (G-10); InvalidArgument for an unknown
- *   header or an invalid value. With a line break in a value, the author of a link could add other
- *   headers.
+ *   header or an invalid value, such as a line break that would allow header injection.
  */
 export function parseResponseOverrides({
   query,
@@ -75,10 +74,7 @@ export function parseCopyDirective(
   throw invalidArgument(`Unknown ${about} directive.`, name, directive);
 }
 
-/**
- * Checks the directive and then ignores it: no object has annotations, so both values mean the
- * same.
- */
+/** Validates CopyObject's annotation directive. It has no effect: no object has annotations. */
 export function checkAnnotationDirective(headers: Headers): void {
   const name = 'x-amz-object-annotation-directive';
   const directive = nonEmpty(headers.get(name)) ?? 'COPY';

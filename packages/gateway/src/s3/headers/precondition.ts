@@ -3,7 +3,7 @@ import type { VersionHead, WritePrecondition } from '@azimuth/records';
 import { parseHttpDate, wholeSeconds } from '@azimuth/s3-protocol';
 import type { Headers } from '@azimuth/s3-protocol';
 
-/** Entity tags without quotes. A single `*` matches any existing object. */
+/** A read's parsed `If-*` headers. ETags are unquoted, and `*` matches any existing object. */
 export type ReadConditions = Readonly<ReturnType<typeof parseReadConditions>>;
 
 export interface EntityTag {
@@ -13,17 +13,17 @@ export interface EntityTag {
 
 export type ReadOutcome =
   | { readonly kind: 'proceed' }
-  /** The answer is 304 for a GET or HEAD. `condition` is the header that decided. */
+  /** A GET or HEAD responds with 304. `condition` is the header that decided. */
   | { readonly kind: 'not-modified'; readonly condition: ConditionName }
   | { readonly kind: 'failed'; readonly condition: ConditionName };
 
 export type ConditionName =
   'If-Match' | 'If-None-Match' | 'If-Modified-Since' | 'If-Unmodified-Since';
 
-/** `prefix` is empty, or `x-amz-copy-source-` for the conditions on the source of a copy. */
+/** Parses the `If-*` headers. For a copy source, `prefix` is `x-amz-copy-source-`. */
 export function parseReadConditions(headers: Headers, prefix = '') {
   return {
-    // A copy is a write. A read with an empty If-Match, as tensorstore sends it, has no condition.
+    // An empty If-Match fails a copy, as for any write. Reads ignore it: tensorstore sends one.
     ifMatch: (prefix === '' ? parseEntityTags : parseIfMatch)(headers.get(`${prefix}if-match`)),
     ifNoneMatch: parseEntityTags(headers.get(`${prefix}if-none-match`)),
     ifModifiedSinceMs: parseHttpDate(headers.get(`${prefix}if-modified-since`)),
@@ -32,9 +32,9 @@ export function parseReadConditions(headers: Headers, prefix = '') {
 }
 
 /**
- * Evaluates the truth table C-1 in the order of RFC 9110, section 13.2.2: with If-Match,
- * If-Unmodified-Since is ignored; with If-None-Match, If-Modified-Since is ignored. Times are
- * compared in whole seconds (C-3).
+ * Evaluates conditional read headers (C-1) in the order of RFC 9110, section 13.2.2: If-Match
+ * overrides If-Unmodified-Since, and If-None-Match overrides If-Modified-Since. Times are compared
+ * in whole seconds (C-3).
  */
 export function evaluateReadConditions(
   conditions: ReadConditions,
@@ -80,22 +80,19 @@ export function parseEntityTags(header: string | undefined): readonly EntityTag[
 }
 
 /**
- * If-Match of a write. An empty one matches nothing (C-12): its sender has lost the ETag, and does
- * not mean to replace whatever is there.
+ * Parses a write's If-Match. An empty one matches nothing (C-12): the client has lost the ETag, and
+ * does not intend an unconditional overwrite.
  */
 export function parseIfMatch(header: string | undefined): readonly EntityTag[] | null {
   return header === undefined ? null : (parseEntityTags(header) ?? []);
 }
 
-/** As `parseIfMatch`, without the weak tags, because If-Match needs a strong comparison. */
+/** Parses a write's If-Match into its strong ETags. Weak ones can never match. */
 export function parseStrongIfMatch(header: string | undefined): readonly string[] | null {
   return parseIfMatch(header)?.flatMap(({ value, isWeak }) => (isWeak ? [] : [value])) ?? null;
 }
 
-/**
- * The condition of a write. The state machine evaluates it when it applies the command (C-5, C-6,
- * C-8).
- */
+/** Parses a write's conditions, which the state machine evaluates at commit (C-5, C-6, C-8). */
 export function parseWritePrecondition(headers: Headers): WritePrecondition | null {
   const ifMatch = parseStrongIfMatch(headers.get('if-match'));
   const ifNoneMatch = parseEntityTags(headers.get('if-none-match'));

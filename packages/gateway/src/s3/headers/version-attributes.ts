@@ -20,7 +20,7 @@ const REDIRECT_BYTES_MAX = 2048;
 
 /** The attributes that the headers of a request give to a new version or upload. */
 export type GivenAttributes = Omit<VersionAttributes, 'owner' | 'acl' | 'storageClass'> & {
-  /** Null leaves the choice to the bucket. */
+  /** The requested storage class, or null for the bucket default. */
   readonly storageClass: string | null;
 };
 
@@ -72,7 +72,7 @@ export function versionHeaders(head: VersionHead, isVersioned: boolean): Record<
   return headers;
 }
 
-/** S-8. */
+/** Formats the `x-amz-restore` header (S-8). */
 function restoreHeader({ readyMs, expiresMs }: Restore): string {
   if (readyMs !== null) return 'ongoing-request="true"';
   return `ongoing-request="false", expiry-date="${httpDate(expiresMs)}"`;

@@ -74,8 +74,7 @@ export const completeMultipartUpload: Operation = {
     const named = parseCompletion(document);
 
     const stored = await storedParts(location, named, request, context);
-    // A repeated completion finds the object that it created itself. The condition must not refuse
-    // it (M-6).
+    // Skip these checks on a retried completion, whose own object would fail the condition (M-6).
     if (stored !== null) {
       requireUploader(stored.upload, location, request);
       if (parseCustomerKey(request) !== null)
@@ -86,7 +85,7 @@ export const completeMultipartUpload: Operation = {
       stored === null ? repeatedDraft(location) : await completedDraft(stored, named, expected);
     if (stored !== null) await requireOnlyRepeats(stored.upload, { location, request, context });
     await context.changeLimiter.takeParts(location.bucket, stored?.partsCount ?? 0);
-    // The upload and its parts count for the quotas already.
+    // No quota check here: the upload and its parts were charged when they were stored.
     const result = await complete({ location, draft, precondition }, named, request, context);
     if (stored === null) {
       requireExpectedChecksum(expected, result.checksum, named.length);
@@ -103,7 +102,7 @@ export const completeMultipartUpload: Operation = {
     return xmlResponse(body, {
       ...uploadedVersion(bucket, result.versionId),
       ...encryptionHeaders(draft, headers),
-      // A repeated completion does not know the tags and the size.
+      // A retried completion has no expiration header, because the tags and size are unknown.
       ...(stored && expirationHeaders(bucket, { ...draft, ...result }, context)),
     });
   },
@@ -112,7 +111,7 @@ export const completeMultipartUpload: Operation = {
 interface StoredUpload {
   readonly upload: UploadRecord;
   readonly parts: ReadonlyMap<number, CompletedPart>;
-  /** With those that were not read. */
+  /** The upload's total number of parts, including those not loaded into `parts`. */
   readonly partsCount: number;
 }
 
@@ -144,7 +143,7 @@ async function storedParts(
   }
 }
 
-/** What the client expects of the whole object. All fields are optional. */
+/** The optional size and checksum that the client expects for the completed object. */
 type ExpectedWhole = ReturnType<typeof parseExpectedWhole>;
 
 function parseExpectedWhole(headers: Headers) {
@@ -165,9 +164,7 @@ function parseExpectedWhole(headers: Headers) {
   };
 }
 
-/**
- * The version that consists of the named parts, checked against everything that the client sent.
- */
+/** Builds the version from the listed parts, and verifies the client's size and checksums. */
 async function completedDraft(
   { upload, parts }: StoredUpload,
   named: readonly NamedPart[],
@@ -197,7 +194,7 @@ async function completedDraft(
 }
 
 /**
- * Compares the parts of a replica with what its source said of all bytes.
+ * Verifies an assembled replica against the size and checksum that its source declared.
  *
  * @throws S3Error InvalidRequest when the size is wrong, BadDigest when the checksum is wrong.
  */
@@ -252,7 +249,7 @@ function requireNamedChecksum({ partNumber, checksum }: NamedPart, upload: Uploa
   }
 }
 
-/** M-2: checked here, because only the completion shows which part is the last. */
+/** Enforces the minimum size for all but the last part, which only completion identifies (M-2). */
 function requireMinimumSizes(parts: readonly CompletedPart[]): void {
   for (const part of parts.slice(0, -1)) {
     if (part.sizeBytes >= PART_SIZE_BYTES_MIN) continue;
@@ -279,9 +276,8 @@ function requireExpectedChecksum(
 }
 
 /**
- * A draft for an upload that no longer exists. If the upload was completed, the state machine has
- * stored the outcome. It returns it again and ignores this draft (M-6). Otherwise it refuses the
- * command.
+ * Returns a placeholder version for completing an upload that no longer exists. On a retry, the
+ * state machine ignores it and returns the stored result (M-6). Otherwise the command fails.
  */
 function repeatedDraft({ key, bucket }: ObjectLocation): VersionDraft {
   return { key, sizeBytes: 0, etag: '', checksum: null, ...plainAttributes(bucket.owner) };
@@ -290,8 +286,8 @@ function repeatedDraft({ key, bucket }: ObjectLocation): VersionDraft {
 type Completed = IndexCommands['CompleteUpload']['result'];
 
 /**
- * M-18 for a repeated completion. Its upload is gone, so the version must have what the headers
- * say. A version that was deleted or replaced since has nothing to compare.
+ * Checks a retried completion's attribute headers against the created version, since the upload is
+ * gone (M-18). Passes if that version has been deleted or replaced.
  */
 async function requireAsCompleted(
   location: ObjectLocation,

@@ -18,18 +18,18 @@ import {
 import { parseEntityTags } from '../headers/precondition';
 import { PART_NUMBER_MAX } from './part-number';
 
-/** Large enough for 10,000 parts with the longest checksum. */
+/** Size limit of a completion document: enough for 10,000 parts with the longest checksum. */
 export const COMPLETION_BYTES_MAX = 3 * 1024 ** 2;
 
-/** A part as the client names it in the document. */
+/** A part as listed in a CompleteMultipartUpload request. */
 export interface NamedPart {
   readonly partNumber: number;
-  /** Without quotes. */
+  /** The part's ETag, without quotes. */
   readonly etag: string;
   readonly checksum: NamedChecksum | null;
 }
 
-/** The value is valid base64 of the right length. */
+/** A part checksum from a completion request, validated as base64 of the right length. */
 type NamedChecksum = Pick<StoredChecksum, 'algorithm' | 'value'>;
 
 const PART_CHILDREN = ['PartNumber', 'ETag', ...CHECKSUM_ALGORITHMS.map(checksumElement)];

@@ -12,7 +12,7 @@ import type { Operation } from '../operation';
 import { createUpload } from './create-upload';
 import { initiatorOf } from './upload-initiator';
 
-/** An upload counts as the version that it will be. */
+/** The quota charge for a new multipart upload: one version, and no bytes yet. */
 const GROWTH = { bytes: 0, versions: 1 };
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html */

@@ -13,12 +13,12 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
-/** An id is taken for a day after its upload has ended. */
+/** How many derived upload ids a replica tries. An ended upload's id stays reserved for a day. */
 const ENDED_UPLOADS_MAX = 16;
 
 /**
- * Creates an upload. For a replica it returns the one that an earlier attempt has begun, whose
- * parts need not be sent again (R-19). So the id of such an upload follows from its version.
+ * Creates a multipart upload. A replica's upload id is derived from its version, so that a retry
+ * resumes the earlier upload without resending its parts (R-19).
  */
 export async function createUpload(
   { bucket, group, address }: ObjectLocation,
@@ -57,7 +57,7 @@ function replicaUploadId(
   { versionId, sequence, lastModifiedMs, isRepair }: ReplicaOrigin,
   ended: number,
 ): string {
-  // The upload of an earlier attempt would not bring back a deleted version.
+  // A repair needs its own id: resuming a normal upload would not restore a deleted version.
   const name = [versionId, sequence, ended, isRepair].join(' ');
   return uploadIdFrom(lastModifiedMs, createHash('sha256').update(name).digest());
 }

@@ -28,7 +28,7 @@ import {
 import { quoteEtag } from '../headers/object-headers';
 import { openBody } from '../object/read/get-object';
 import { findPart, selectRange } from '../object/read/object-selection';
-import type { PlacedPart } from '../object/read/object-selection';
+import type { LocatedPart } from '../object/read/object-selection';
 import type { Operation, OperationContext } from '../operation';
 import type { S3Request } from '../request';
 import { uploadIdOf } from '../upload-id';
@@ -37,10 +37,10 @@ import { parsePartNumber } from './part-number';
 /** An upload, in progress or completed, and the part of it that a request names. */
 interface FoundUpload extends FoundVersion {
   readonly isCompleted: boolean;
-  readonly part: PlacedPart | null;
+  readonly part: LocatedPart | null;
 }
 
-/** M-17. @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetPart.html */
+/** Reads a part (M-17). @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetPart.html */
 export const getPart: Operation = {
   name: 'GetPart',
 
@@ -77,7 +77,7 @@ export const getPart: Operation = {
   },
 };
 
-/** Null when there is no such upload. The caller may not know yet whether it exists. */
+/** Looks up an upload and one part, or returns null. Authorize before revealing the result. */
 async function findUploadWithPart(
   location: ObjectLocation,
   partNumber: number,
@@ -90,17 +90,18 @@ async function findUploadWithPart(
   const found = await context.metadata.queryIndex(location.group, 'GetPart', args, { signal });
   if (found === null) return null;
   if (found.status === 'open') {
-    // No key opens a mere slice of a ciphertext (R-25).
+    // Hide a part that is only a slice of an SSE-C replica's ciphertext: it is undecryptable
+    // (R-25).
     return openUpload(found.upload, found.upload.whole?.streams === undefined ? found.part : null);
   }
   const query = { versionId: found.versionId, withBody: true };
   const version = await findVersion(location, query, request, context);
-  // The id `null` may have passed to another version meanwhile.
+  // A newer write may have replaced the `null` version since the upload completed.
   if (version?.head.uploadId !== uploadId) return null;
   return { isCompleted: true, ...version, part: findPart(partNumber, version.head, version.body) };
 }
 
-/** Policies see the tags, the ACL and the owner that the upload will give to its version. */
+/** Presents an in-progress upload as a version, so that policies see its tags, ACL and owner. */
 function openUpload(upload: UploadRecord, part: PartRecord | null): FoundUpload {
   const head: VersionHead = {
     ...attributesOf(upload),
@@ -111,7 +112,7 @@ function openUpload(upload: UploadRecord, part: PartRecord | null): FoundUpload 
   return { isCompleted: false, head, body, part: part && { ...part, from: 0 } };
 }
 
-/** @throws S3Error AccessDenied */
+/** Authorizes GetPart on a completed or in-progress upload. @throws S3Error AccessDenied */
 async function requirePartAccess(
   location: ObjectLocation,
   found: FoundUpload | null,
@@ -127,7 +128,7 @@ async function requirePartAccess(
 function partHeaders(
   { bucket }: ObjectLocation,
   { isCompleted, head: { storageClass, versionId } }: FoundUpload,
-  { etag }: PlacedPart,
+  { etag }: LocatedPart,
 ): Record<string, string> {
   return {
     'accept-ranges': 'bytes',

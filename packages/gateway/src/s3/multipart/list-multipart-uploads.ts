@@ -32,8 +32,7 @@ export const listMultipartUploads: Operation = {
     const uploadIdMarker = keyMarker === '' ? '' : (query.get('upload-id-marker') ?? '');
     const bucket = await requireBucket(request, context);
 
-    // An invalid upload id has no place in the order, so the page begins after all uploads of the
-    // key.
+    // An invalid upload id has no sort position, so start after all uploads of the marker key.
     const uploadId = isUploadId(uploadIdMarker) ? uploadIdMarker : null;
     const after = keyMarker === '' ? null : { key: keyMarker, uploadId };
     const page = await uploadPage(bucket, { prefix, delimiter, after, limit }, request, context);

@@ -20,8 +20,8 @@ export async function receivePart(
   const { upload, source } = part;
   refuseEncryptionChoice(request.headers);
   await requireOnlyRepeats(upload, { location, request, context });
-  // A ciphertext comes with the algorithm of SSE-C, but without its key.
+  // An SSE-C replica arrives as ciphertext, with the algorithm header but no key.
   const customerKey =
-    isCiphertext(upload) || source.told !== undefined ? null : parseCustomerKey(request);
+    isCiphertext(upload) || source.declared !== undefined ? null : parseCustomerKey(request);
   return storePart(location, { customerKey, ...part }, request, context);
 }

@@ -1,6 +1,6 @@
 /**
- * M-18. Only the request that begins an upload gives the object its attributes. A later request may
- * repeat them. It may not ask for others, because its sender would rely on what it does not get.
+ * Only CreateMultipartUpload sets an object's attributes (M-18). Later requests may repeat its
+ * headers. Different values are rejected, because they would silently have no effect.
  */
 import { isDeepStrictEqual } from 'node:util';
 
@@ -38,7 +38,7 @@ interface Step {
   readonly context: OperationContext;
 }
 
-/** True when the value of a header says what the upload has. */
+/** Tests whether a request header's value matches the upload's stored attribute. */
 type Comparison = (value: string, upload: Begun, step: Step) => boolean | Promise<boolean>;
 
 const COMPARISONS: ReadonlyMap<string, Comparison> = new Map<string, Comparison>([
@@ -67,7 +67,7 @@ export function namesAttributes(headers: Headers): boolean {
   return [...COMPARISONS.keys()].some((name) => headers.has(name));
 }
 
-/** @throws S3Error InvalidArgument for a header that asks for what the upload does not have. */
+/** Throws InvalidArgument if a request header contradicts the multipart upload's attributes. */
 export async function requireOnlyRepeats(upload: Begun, step: Step): Promise<void> {
   for (const [name, isRepeat] of COMPARISONS) {
     const value = step.request.headers.get(name) ?? '';
@@ -94,7 +94,7 @@ async function isSameKey(value: string, { encryption }: Begun, step: Step): Prom
   return key.arn === encryption.keyArn;
 }
 
-/** As at the start of the upload, the header means nothing without SSE-KMS. */
+/** Whether the bucket key header matches the upload. It is ignored without SSE-KMS. */
 function isSameBucketKey(value: string, { encryption }: Begun): boolean {
   if (encryption?.mode !== 'SSE-KMS') return true;
   return value.toLowerCase() === String(encryption.bucketKey !== undefined);
@@ -105,11 +105,11 @@ function isSameAcl(
   { owner, acl }: Begun,
   { location, request, context }: Step,
 ): boolean {
-  const asked = aclOfNewObject(request, location.bucket, context);
-  return asked.owner === owner && asked.acl === acl;
+  const requested = aclOfNewObject(request, location.bucket, context);
+  return requested.owner === owner && requested.acl === acl;
 }
 
-/** A part may also name the algorithm of the checksum that it brings (KC-6). */
+/** Whether the algorithm matches the upload's, or that of the part's own checksum (KC-6). */
 function isSameAlgorithm(value: string, upload: Begun, { request }: Step): boolean {
   const header = `x-amz-checksum-${value.toLowerCase()}`;
   return (

@@ -8,9 +8,7 @@ import type { ListedPage } from '../object/list/list-page';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
-/**
- * Page length with a delimiter. A query then often needs only its first upload, so we ask for few.
- */
+/** Query size when listing uploads with a delimiter, where often only the first result is used. */
 const ROLL_UP_PAGE_LENGTH = 50;
 
 export interface UploadPosition {
@@ -77,12 +75,12 @@ export async function uploadPage(
     }
     if (isSkipping) continue;
     if (merged.next === null) return { uploads, commonPrefixes, next: null };
-    // The uploads are so large that a group has ended its page early. More would fill our memory.
+    // An index group hit its page byte limit. Return a short page, to bound memory.
     if (merged.entries.length < pageLength) return { uploads, commonPrefixes, next: last };
   }
 }
 
-/** A marker that has a common prefix means that the prefix was already returned (K-3). */
+/** Advances a marker past its common prefix, which an earlier page has returned (K-3). */
 function skipRolledUp(
   after: UploadPosition | null,
   prefix: string,
@@ -92,10 +90,7 @@ function skipRolledUp(
   return rolledUp === null ? after : { key: endOfPrefix(rolledUp), uploadId: null };
 }
 
-/**
- * A text that is not less than any key that begins with `prefix`. U+10FFFF is the highest code
- * point.
- */
+/** Returns an upper bound for all keys with `prefix`. U+10FFFF is the highest code point. */
 function endOfPrefix(prefix: string): string {
   return prefix + '\u{10ffff}'.repeat(KEY_BYTES_MAX / 4);
 }

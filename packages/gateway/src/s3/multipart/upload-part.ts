@@ -44,7 +44,7 @@ export const uploadPart: Operation = {
       status: 200,
       headers: {
         etag: quoteEtag(etag),
-        // Leave out the type: only the upload decides whether the whole checksum is COMPOSITE.
+        // Omit the checksum type, which belongs to the upload and not to a part.
         ...(checksum === null ? {} : { [checksumHeader(checksum.algorithm)]: checksum.value }),
         'content-length': '0',
         ...encryptionHeaders(upload, headers),

@@ -33,12 +33,12 @@ export interface WebsiteObjects {
 const NOT_THERE: ReadonlySet<number> = new Set([403, 404]);
 
 /**
- * Answers one request of a reader: index documents, redirects of the configuration and of objects,
- * and the error document (Q-3). Every error becomes an HTML page.
+ * Handles a website request: index documents, configured and per-object redirects, and the error
+ * document (Q-3). Every error becomes an HTML page.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html
  */
-export async function answerWebsite(
+export async function serveWebsite(
   website: WebsiteConfiguration,
   at: WebsiteLocation,
   objects: WebsiteObjects,
@@ -47,17 +47,17 @@ export async function answerWebsite(
   const early = configuredRedirect(website, at, null);
   if (early !== null) return redirect(early);
   try {
-    return await answerObject(website, at, objects);
+    return await serveObject(website, at, objects);
   } catch (thrown) {
     const error = toS3Error(thrown);
     if (error.status < 400) throw error;
     const late = configuredRedirect(website, at, error.status);
     if (late !== null) return redirect(late);
-    return answerError(error, website, objects, page);
+    return serveError(error, website, objects, page);
   }
 }
 
-async function answerObject(
+async function serveObject(
   website: WebsiteConfiguration,
   at: WebsiteLocation,
   objects: WebsiteObjects,
@@ -89,7 +89,7 @@ async function exists(key: string, objects: WebsiteObjects): Promise<boolean> {
   }
 }
 
-async function answerError(
+async function serveError(
   error: S3Error,
   { errorKey }: WebsiteConfiguration,
   objects: WebsiteObjects,
@@ -98,8 +98,8 @@ async function answerError(
   if (errorKey === null || error.status >= 500)
     return pageOf(error, { ...page, customError: null });
   try {
-    const answer = await objects.readWhole(errorKey);
-    return { ...answer, status: error.status };
+    const response = await objects.readWhole(errorKey);
+    return { ...response, status: error.status };
   } catch (thrown) {
     return pageOf(error, { ...page, customError: toS3Error(thrown) });
   }

@@ -16,7 +16,7 @@ const SIGNER: SignerOptions = {
 const SEED = 'a'.repeat(64);
 const CRC32 = 'x-amz-checksum-crc32';
 
-/** Delivers `bytes` cut at `cuts`. */
+/** Returns a source that delivers `bytes` split at the offsets `cuts`. */
 function sourceOf(bytes: Uint8Array, cuts: readonly number[] = []): ByteSource {
   return {
     async readInto(sink) {

@@ -84,7 +84,7 @@ describe.each(SCHEMES)('%s', (scheme) => {
   it.each([
     ['few bytes', 5],
     ['many bytes', 300_000],
-  ])('answers a PUT of %s before the rubbish behind it', async (_what, sizeBytes) => {
+  ])('responds to a PUT of %s before the rubbish behind it', async (_what, sizeBytes) => {
     const socket = await dial(scheme, gateway.port);
     socket.write(signedPut('/bucket?policy', sizeBytes));
     socket.write(`${'x'.repeat(sizeBytes)}rubbish\r\n\r\nand more of it\r\n\r\n`);
@@ -103,7 +103,7 @@ describe.each(SCHEMES)('%s', (scheme) => {
     [17, 17, 0],
     [400, 17, 0],
   ])(
-    'of %i requests that wait together, parses %i and answers %i',
+    'of %i requests that wait together, parses %i and serves %i',
     async (count, parsed, expected) => {
       const onRequest = jest.fn();
       subscribe('http.server.request.start', onRequest);
@@ -120,7 +120,7 @@ describe.each(SCHEMES)('%s', (scheme) => {
     },
   );
 
-  it('answers a PUT before the time-out of the head behind it', async () => {
+  it('responds to a PUT before the time-out of the head behind it', async () => {
     const socket = await dial(scheme, gateway.port);
     socket.write(`${signedPut('/bucket?policy', 5)}helloGET / HT`);
     await isWaiting;
@@ -132,7 +132,7 @@ describe.each(SCHEMES)('%s', (scheme) => {
     expect(codeOf(text)).toBe('RequestTimeout');
   });
 
-  it('answers a PUT before the broken body of the request behind it', async () => {
+  it('responds to a PUT before the broken body of the request behind it', async () => {
     const socket = await dial(scheme, gateway.port);
     const chunked = signedPut('/bucket/k', 0).replace(
       'content-length: 0',

@@ -39,7 +39,7 @@ interface Subject {
 
 const opened: Subject[] = [];
 
-/** Answers every request with its target and the digest of its body. */
+/** Starts a server that responds to each request with its target and body digest. */
 async function open(pauseEvery = 0): Promise<Subject> {
   const server = createServer({ highWaterMark: 64 * KIB, headersTimeout: 300 });
   const subject: Subject = {
@@ -61,7 +61,7 @@ async function open(pauseEvery = 0): Promise<Subject> {
     buffers: new BodyBuffers(),
   });
   server.on('request', (request, response) => {
-    void answer(subject, { request, response, pauseEvery });
+    void respond(subject, { request, response, pauseEvery });
   });
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     socket.end(`HTTP/1.1 400 ${error.code ?? ''}\r\ncontent-length: 0\r\n\r\n`);
@@ -72,7 +72,7 @@ async function open(pauseEvery = 0): Promise<Subject> {
   return subject;
 }
 
-async function answer(
+async function respond(
   { seen, wireBodies, failures }: Subject,
   {
     request,
@@ -122,12 +122,12 @@ function head(target: string, headers: Readonly<Record<string, string | number>>
   return `PUT ${target} HTTP/1.1\r\nhost: a\r\n${lines.join('')}\r\n`;
 }
 
-function answerOf(target: string, body: Buffer): string {
+function responseOf(target: string, body: Buffer): string {
   return `${target} ${createHash('sha256').update(body).digest('hex')}`;
 }
 
-/** Resolves with the lines of the answers, when there are `count` of them. */
-async function answers(
+/** Resolves with the lines of the responses, when there are `count` of them. */
+async function responses(
   connection: { socket: Socket; text: () => string },
   count: number,
 ): Promise<string[]> {
@@ -172,8 +172,8 @@ describe('a connection read into our own buffers', () => {
               await once(connection.socket, 'drain');
             }
           }
-          expect(await answers(connection, bodies.length)).toEqual(
-            bodies.map((body, index) => answerOf(`/${index}`, body)),
+          expect(await responses(connection, bodies.length)).toEqual(
+            bodies.map((body, index) => responseOf(`/${index}`, body)),
           );
           connection.socket.destroy();
         },
@@ -188,9 +188,9 @@ describe('a connection read into our own buffers', () => {
     const connection = dial(subject);
     connection.socket.write(head('/large', { 'content-length': body.length }));
     connection.socket.write(body);
-    expect(await answers(connection, 1)).toEqual([answerOf('/large', body)]);
+    expect(await responses(connection, 1)).toEqual([responseOf('/large', body)]);
     connection.socket.write(head('/next', { 'content-length': 0 }));
-    expect(await answers(connection, 2)).toHaveLength(2);
+    expect(await responses(connection, 2)).toHaveLength(2);
     expect(subject.seen).toEqual(['/large', '/next']);
     expect(subject.wireBodies).toHaveLength(1);
   });
@@ -219,11 +219,11 @@ describe('a connection read into our own buffers', () => {
     connection.socket.write(`${body.length.toString(16)}\r\n`);
     connection.socket.write(body);
     connection.socket.write('\r\n0\r\n\r\n');
-    expect(await answers(connection, 1)).toEqual([answerOf('/coded', body)]);
+    expect(await responses(connection, 1)).toEqual([responseOf('/coded', body)]);
     expect(subject.wireBodies).toHaveLength(0);
   });
 
-  it('answers a body that ends too early as the parser would', async () => {
+  it('responds to a body that ends too early as the parser would', async () => {
     const subject = await open();
     const connection = dial(subject);
     connection.socket.write(head('/short', { 'content-length': 1_000_000 }));
@@ -256,7 +256,7 @@ describe('a connection read into our own buffers', () => {
       connection.socket.write(body.subarray(from, from + 20_000));
       await new Promise((resolve) => setImmediate(resolve));
     }
-    expect(await answers(connection, 1)).toEqual([answerOf('/late', body)]);
+    expect(await responses(connection, 1)).toEqual([responseOf('/late', body)]);
   });
 
   it('tells the reader when the client goes away in the middle', async () => {
@@ -275,7 +275,7 @@ describe('a connection read into our own buffers', () => {
     const connection = dial(subject);
     connection.socket.write(head('/rest', { 'content-length': 200_000 }));
     connection.socket.write(Buffer.alloc(200_000));
-    await answers(connection, 1);
+    await responses(connection, 1);
     const closed = once(subject.server, 'close');
     subject.closeIdle();
     subject.server.close();
@@ -284,7 +284,7 @@ describe('a connection read into our own buffers', () => {
   });
 });
 
-it('joins the writes of one tick in every answer of a connection, not only in the first', async () => {
+it('joins the writes of one tick in every response of a connection, not only in the first', async () => {
   const subject = await open();
   const isHeldBack: boolean[] = [];
   subject.server.removeAllListeners('request').on('request', (request, response) => {

@@ -59,7 +59,7 @@ describe('the body of a request', () => {
     expect(starts).toHaveLength(1);
   });
 
-  it('refuses a client that sends a byte now and then (slowloris, table row 43)', async () => {
+  it('refuses a client that sends a byte now and then (slowloris)', async () => {
     const { stream, clock, body } = open();
     const read = codeOf(body.readInto(() => undefined));
     for (let second = 0; second < 30; second += 1) {

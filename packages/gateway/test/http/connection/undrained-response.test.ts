@@ -17,7 +17,7 @@ import { RequestIds } from '../../../src/http/request-id';
 import { startGatewayServer } from '../../../src/http/server';
 import { dial, localhostCertificate, SCHEMES } from '../../support/schemes';
 
-/** More than the socket buffers take. */
+/** A response body too large for the socket buffers. */
 const DOWNLOAD = Buffer.alloc(32 * 1024 * 1024);
 const UPLOAD = 'x'.repeat(300_000);
 

@@ -42,8 +42,8 @@ describe('admission of requests in flight', () => {
   it('are free again when a refusal is out, however slowly its body comes', async () => {
     for (let count = 0; count < 12; count += 1) {
       const socket = await begin('PUT', '/bucket/key');
-      const [answer] = (await once(socket, 'data')) as [Buffer];
-      expect(answer.toString()).toMatch(/^HTTP\/1.1 403 /);
+      const [response] = (await once(socket, 'data')) as [Buffer];
+      expect(response.toString()).toMatch(/^HTTP\/1.1 403 /);
     }
     expect(gateway.pipeline.requestsInFlight).toBe(0);
     expect((await sendSigned(gateway, 'GET')).status).toBe(404);
@@ -67,8 +67,8 @@ describe('admission of requests in flight', () => {
     expect((await send(gateway, form)).status).toBe(204);
     expect((await sendSigned(gateway, 'GET')).status).toBe(404);
     // The request that had waited longest lost its ticket.
-    const [answer] = await ended;
-    expect(codeOf(answer.toString())).toBe('RequestTimeout');
+    const [response] = await ended;
+    expect(codeOf(response.toString())).toBe('RequestTimeout');
   });
 });
 

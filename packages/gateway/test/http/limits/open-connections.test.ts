@@ -45,15 +45,15 @@ function openConnections(connectionsPerAddressMax = 2): {
       return open.admit(socket as unknown as Socket) ? socket : null;
     },
     work(socket) {
-      const answer = new ServerResponse(new IncomingMessage(new Socket()));
-      open.beginAnswer(connectionOf(socket), answer);
-      return () => open.endAnswer(connectionOf(socket), answer);
+      const response = new ServerResponse(new IncomingMessage(new Socket()));
+      open.beginResponse(connectionOf(socket), response);
+      return () => open.endResponse(connectionOf(socket), response);
     },
   };
 }
 
 describe('connections of a server', () => {
-  it('beyond the limit of an address take the place of its longest idle one', () => {
+  it('beyond the limit of an address evict its longest idle one', () => {
     const { enter, work } = openConnections();
     const other = enter('192.0.2.9')!;
     const [first, second] = [enter('192.0.2.1')!, enter('192.0.2.1')!];
@@ -114,8 +114,8 @@ describe('connections of a server', () => {
     }
     const client = connect(gateway.port, '127.0.0.1');
     client.write('GET / HTTP/1.1\r\nhost: localhost\r\n\r\n');
-    const [answer] = (await once(client, 'data')) as [Buffer];
-    expect(answer.toString()).toMatch(/^HTTP\/1.1 403 /);
+    const [response] = (await once(client, 'data')) as [Buffer];
+    expect(response.toString()).toMatch(/^HTTP\/1.1 403 /);
     for (const socket of [client, ...idle]) socket.destroy();
     await gateway.close();
   });

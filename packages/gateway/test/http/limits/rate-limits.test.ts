@@ -123,7 +123,7 @@ describe.each(['account', 'bucket'] as const)('the rate limit of one %s', (scope
 });
 
 describe('a gateway with rate limits', () => {
-  it('answers SlowDown to S3, also for the source of a copy, and Throttling to STS', async () => {
+  it('returns SlowDown to S3, also for the source of a copy, and Throttling to STS', async () => {
     const gateway = await ClusterGateway.start();
     const { metadata } = gateway;
     const s3 = gateway.s3();
@@ -131,7 +131,7 @@ describe('a gateway with rate limits', () => {
       for (const Bucket of ['slow', 'free']) await s3.send(new CreateBucketCommand({ Bucket }));
       await s3.send(new PutObjectCommand({ Bucket: 'slow', Key: 'k', Body: 'x' }));
       const { bucketId, owner } = metadata.view.knownBucket('slow')!;
-      // One request takes all tokens of the next hours.
+      // At this rate, one request uses up the tokens for hours.
       const limit = { requestsPerSecond: 1e-4 };
       const setting = { configuration: 'rate-limit', document: JSON.stringify(limit) };
       await metadata.root('SetBucketConfiguration', { name: 'slow', bucketId, ...setting });

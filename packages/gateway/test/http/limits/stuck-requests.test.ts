@@ -27,7 +27,7 @@ function start() {
   const load = { isBusy: (): boolean => false };
   const servers = [{ closeIdle: () => (calls.closes += 1) }];
   const stop = keepEndingStuckRequests(pipeline, servers, clock, load);
-  /** Counts the calls in a number of turns of the given length. */
+  /** Advances the clock `turns` times by `turnMs`, and counts the stuck-request checks. */
   const callsOf = (turns: number, turnMs = 260) => {
     calls = { ends: 0, closes: 0 };
     for (let turn = 0; turn < turns; turn += 1) {
@@ -82,7 +82,7 @@ it.each([
   ['PUT', 30_000, 7_100, true],
 ])(
   'a %s that waited %d ms is stuck after %d ms of silence: %s',
-  (method, waitedMs, silentMs, isStuck) => {
-    expect(isStuckOnMetadata({ method }, waitedMs, silentMs)).toBe(isStuck);
+  (method, waitedMs, unresponsiveMs, isStuck) => {
+    expect(isStuckOnMetadata({ method }, waitedMs, unresponsiveMs)).toBe(isStuck);
   },
 );

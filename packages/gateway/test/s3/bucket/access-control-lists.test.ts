@@ -58,7 +58,7 @@ async function addStranger(harness: Harness): Promise<void> {
   });
 }
 
-/** Lets others write before and after each of the next `count` changes of a version. */
+/** Runs concurrent writes before and after each of the next `count` version updates. */
 function aroundUpdates(
   { metadata }: Harness,
   count: number,

@@ -161,8 +161,7 @@ describe('buckets', () => {
     const at = { name, bucketId };
     const root = metadata.root.bind(metadata);
     let isFirst = true;
-    // Another DeleteBucket with the same mark found an object, which is deleted by now, and gives
-    // up.
+    // Simulate a concurrent DeleteBucket with the same mark, which saw an object and rolls back.
     metadata.root = async (command, args, options) => {
       if (command === 'RemoveBucket' && isFirst) {
         isFirst = false;

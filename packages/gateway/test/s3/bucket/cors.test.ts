@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 
 import { parseCorsConfiguration } from '../../../src/s3/configuration/access/cors';
 import {
-  answerPreflight,
-  corsAnswer,
+  handlePreflight,
+  corsHeaders,
   crossOriginHeaders,
 } from '../../../src/s3/headers/cross-origin';
 import { BUCKET, Harness } from '../harness';
@@ -82,11 +82,11 @@ describe('matching', () => {
     ['https://a.test', 'https://a.test.evil.test', false],
   ])('Q-1: %s allows %s: %s', (pattern, origin, isAllowed) => {
     const rules = parse(configuration(rule(pattern, 'GET')));
-    const answer = corsAnswer(rules, { origin, method: 'GET', headers: [] });
-    expect(answer !== null).toBe(isAllowed);
+    const response = corsHeaders(rules, { origin, method: 'GET', headers: [] });
+    expect(response !== null).toBe(isAllowed);
   });
 
-  it('Q-1: the first rule that fits answers', () => {
+  it('Q-1: the first rule that matches wins', () => {
     const rules = parse(
       configuration(
         rule('http://a.test', 'PUT', '<MaxAgeSeconds>1</MaxAgeSeconds>'),
@@ -100,7 +100,7 @@ describe('matching', () => {
       ),
     );
     const ask = (origin: string, headers: readonly string[] = []): unknown =>
-      corsAnswer(rules, { origin, method: 'GET', headers });
+      corsHeaders(rules, { origin, method: 'GET', headers });
     const vary = 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method';
     expect(ask('http://a.test', ['x-amz-date'])).toEqual({
       'access-control-allow-origin': 'http://a.test',
@@ -139,9 +139,9 @@ describe('a preflight', () => {
     harness: Harness,
     headers: Readonly<Record<string, string>>,
     bucket: string | null = BUCKET,
-  ): ReturnType<typeof answerPreflight> {
+  ): ReturnType<typeof handlePreflight> {
     const request = { ...REQUEST, bucket, headers: new Map(Object.entries(headers)) };
-    return answerPreflight(request, harness.context.view);
+    return handlePreflight(request, harness.context.view);
   }
 
   it('Q-1: is refused with the reason', async () => {
@@ -177,7 +177,7 @@ describe('a preflight', () => {
     );
   });
 
-  it('Q-1: is answered without a signature', async () => {
+  it('Q-1: is handled without a signature', async () => {
     const harness = await made();
     const more = '<AllowedHeader>*</AllowedHeader>';
     await allow(harness, configuration(rule('http://a.test', 'GET', more)));
@@ -191,7 +191,7 @@ describe('a preflight', () => {
     });
   });
 
-  it('Q-2: answers carry the headers, by what was really asked', async () => {
+  it('Q-2: responses carry the headers, by what was really asked', async () => {
     const harness = await made();
     await allow(harness, configuration(rule('http://a.test', 'PUT')));
     const { signal } = new AbortController();

@@ -113,7 +113,7 @@ describe('the lifecycle configuration', () => {
     expect((await get()).status).toBe(404);
   });
 
-  it('L-9, L-22: answers name the earliest expiration and the abort date', async () => {
+  it('L-9, L-22: responses name the earliest expiration and the abort date', async () => {
     await put(rule(ALL, expire(9)) + rule(tag('ID', 'a b') + ALL, expire(3), abort(1)));
     const created = await s3.send('CreateMultipartUpload', { key: 'c' });
     const upload = { key: 'c', query: { uploadId: text(documentOf(created), 'UploadId')! } };

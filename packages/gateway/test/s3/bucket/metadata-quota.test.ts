@@ -26,7 +26,7 @@ const withMd5 = (body: string) => ({
 });
 const TAGS = withMd5('<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>');
 
-/** Repeats a request that stores a key of 1 KiB until the quota refuses it. Returns the others. */
+/** Repeats a request that stores a 1 KiB key until over quota. Returns the successful replies. */
 async function fill(send: (n: number) => Promise<Reply>, quotas = 1): Promise<Reply[]> {
   const replies = [];
   for (let n = 0; n < (quotas * QUOTA_BYTES) / 1024; n += 1) {

@@ -5,7 +5,7 @@ const BODY = Buffer.alloc(10_000, 7);
 const ONE_ZONE = { 'x-amz-storage-class': 'ONEZONE_IA' };
 const ZONE = 'x-azimuth-zone';
 
-/** Two nodes, and one group in each of the zones a and b. New bodies go to the group in a. */
+/** Sets up two nodes, and a placement group in each of zones a and b. Writes go to zone a. */
 async function ready(): Promise<{ harness: Harness; inZoneB: () => void }> {
   const harness = await Harness.create();
   await harness.bucket();
@@ -52,7 +52,7 @@ describe('S-4: an object in one zone', () => {
     }
   });
 
-  it('costs a second question of a HEAD only where there may be an answer', async () => {
+  it('costs a HEAD a second query only if the object may be in one zone', async () => {
     const { harness } = await ready();
     await harness.put('in one zone', BODY, { headers: ONE_ZONE });
     await harness.put('inline', 'x', { headers: ONE_ZONE });

@@ -210,15 +210,15 @@ describe('versioning suspended', () => {
   it('V-24: only copies and deletions name the version null that they made', async () => {
     const harness = await ready('suspended');
     const headers = { 'x-amz-copy-source': `${BUCKET}/k` };
-    const answers: Record<string, Reply> = {
+    const responses: Record<string, Reply> = {
       PutObject: await harness.put('k', '1'),
       CompleteMultipartUpload: await complete(harness, '2'),
       CopyObject: await harness.send('CopyObject', { key: 'copy', headers }),
       DeleteObject: await harness.send('DeleteObject', { key: 'k' }),
     };
-    const ids = Object.entries(answers).map(([name, { status, headers: answered }]) => {
+    const ids = Object.entries(responses).map(([name, { status, headers: received }]) => {
       expect(status).toBeLessThan(300);
-      return [name, answered['x-amz-version-id']];
+      return [name, received['x-amz-version-id']];
     });
     expect(Object.fromEntries(ids)).toEqual({
       PutObject: undefined,

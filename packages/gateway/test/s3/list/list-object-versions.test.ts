@@ -225,7 +225,7 @@ describe('ListObjectVersions', () => {
     expect(texts(document, 'DeleteMarker', 'Size')).toEqual([]);
   });
 
-  it('V-15, K-21: a version that is deleted between two pages still marks its place', async () => {
+  it('V-15, K-21: a version that is deleted between two pages still marks its position', async () => {
     const harness = await ready();
     await harness.setVersioning('enabled');
     const ids: string[] = [];
@@ -240,7 +240,7 @@ describe('ListObjectVersions', () => {
     ]);
   });
 
-  it('V-3, V-15: an id that was never given has no place', async () => {
+  it('V-3, V-15: an id that was never given has no position', async () => {
     const harness = await ready('k');
     const markers = { 'key-marker': 'k', 'version-id-marker': 'a'.repeat(32) };
     expect(await list(harness, markers)).toMatchObject({

@@ -1,4 +1,4 @@
-/** Tests how much of a page each index group is asked for, and that this is enough. */
+/** Tests how many items a listing requests from each index group, and that they suffice. */
 import { seededRandom } from '@azimuth/common';
 import { compareKeys } from '@azimuth/records';
 import type { ListPosition } from '@azimuth/records';
@@ -20,7 +20,7 @@ interface Page {
   readonly next: ListPosition | null;
 }
 
-/** The answer of an index group with these keys, rolled up by `/`. */
+/** The listing page of an index group that holds these keys, with the delimiter `/`. */
 function pageOf(keys: readonly string[], { after, limit }: Part): Page {
   const rows = new Map<string, boolean>();
   for (const key of [...keys].sort(compareKeys)) {
@@ -173,7 +173,7 @@ describe('a page of several index groups', () => {
     }
     expect(pages.map(({ length }) => length)).toEqual([60, 60, 10]);
     expect(pages.flat()).toEqual(prefixes);
-    // Each of the 3 groups is asked twice for a full page, and once for the last page.
+    // Each of the 3 index groups is queried twice per full page, and once for the last page.
     expect(asked).toBe(3 * 2 + 3 * 2 + 3);
   });
 });

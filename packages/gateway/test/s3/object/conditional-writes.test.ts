@@ -11,7 +11,7 @@ const OTHER = '"00000000000000000000000000000000"';
 type State = 'absent' | 'marker' | 'present';
 type Headers = Readonly<Record<string, string>>;
 
-/** V-2: `absent` has no versions; `marker` has a delete marker above one version. */
+/** Prepares a key (V-2): `absent` has no versions; `marker` has a delete marker over one. */
 async function inState(state: State): Promise<Harness> {
   const harness = await Harness.create();
   await harness.bucket();

@@ -110,7 +110,7 @@ describe('CopyObject', () => {
     expect(await copy(harness, source('0'.repeat(32)))).toMatchObject({ code: 'NoSuchVersion' });
   });
 
-  // As rule C-1, except that the status is 412 instead of 304.
+  // The same truth table as for GET (C-1), but with status 412 instead of 304.
   it.each<[Record<string, string>, string | null]>([
     [{ 'if-match': ETAG }, null],
     [{ 'if-match': '"x"' }, 'If-Match'],

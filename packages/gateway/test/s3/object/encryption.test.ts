@@ -51,7 +51,7 @@ describe.each<[string, Record<string, string>, object]>([
   const later = name === 'SSE-C' ? chosen : {};
 
   it.each([0, 12, BODY.length])(
-    'an object of %i bytes is stored encrypted, and read in clear',
+    'an object of %i bytes is stored encrypted, and read as plaintext',
     async (size) => {
       const body = BODY.subarray(0, size);
       const put = await s3.put('k', body, secure(chosen));

@@ -94,9 +94,9 @@ describe('multipart uploads', () => {
     expect(write.mock.calls.map(([, { isBlob }]) => isBlob)).toEqual([false, true, false]);
   });
 
-  it('end at the pace of their account, by the number of all their parts', async () => {
+  it('end under the rate limit of their account, by the number of all their parts', async () => {
     const harness = await ready();
-    const paced = jest.spyOn(harness.context.changeLimiter, 'takeParts');
+    const throttled = jest.spyOn(harness.context.changeLimiter, 'takeParts');
     const begin = async (partsCount: number) => {
       const upload = await Upload.create(harness);
       for (let number = 2; number <= partsCount; number += 1) await upload.part(number, SECOND);
@@ -108,7 +108,7 @@ describe('multipart uploads', () => {
     await begin(4);
     await harness.send('DeleteObject', { key: 'big' });
     await harness.send('DeleteBucket');
-    expect(paced.mock.calls.map(([, partsCount]) => partsCount)).toEqual([2, 3, 4]);
+    expect(throttled.mock.calls.map(([, partsCount]) => partsCount)).toEqual([2, 3, 4]);
   });
 
   it('M-4, M-11: become the object that the parts make', async () => {
@@ -175,7 +175,7 @@ describe('multipart uploads', () => {
     expect(await upload.complete([current])).toMatchObject({ status: 200 });
   });
 
-  it('M-6: completing again answers the same, for a day', async () => {
+  it('M-6: completing again returns the same, for a day', async () => {
     const harness = await ready();
     const upload = await Upload.create(harness, {
       headers: { 'x-amz-checksum-algorithm': 'CRC32' },
@@ -184,7 +184,7 @@ describe('multipart uploads', () => {
     const first = await upload.complete(parts);
     const second = await upload.complete(parts);
     expect(second.bytes.toString()).toBe(first.bytes.toString());
-    // The answer is the same after the object was deleted.
+    // The response is the same after the object was deleted.
     await harness.send('DeleteObject', { key: 'big' });
     expect((await upload.complete(parts)).bytes.toString()).toBe(first.bytes.toString());
     expect(await harness.get('big')).toMatchObject({ code: 'NoSuchKey' });
@@ -236,10 +236,10 @@ describe('multipart uploads', () => {
       ['CompleteMultipartUpload', { body, headers: { 'if-none-match': '*' } }],
       ['AbortMultipartUpload', {}],
     ];
-    for (const { uploadId: id, ...place } of uploads) {
+    for (const { uploadId: id, ...address } of uploads) {
       for (const [name, call] of calls) {
         const query = { ...call.query, uploadId: id };
-        const { status, code, detail } = await harness.send(name, { ...call, ...place, query });
+        const { status, code, detail } = await harness.send(name, { ...call, ...address, query });
         expect([name, id, status, code]).toEqual([name, id, 404, 'NoSuchUpload']);
         expect(detail).toEqual({ UploadId: id });
       }
@@ -333,7 +333,7 @@ describe('multipart uploads', () => {
     expect(await upload.complete(parts)).toMatchObject({ status: 200 });
   });
 
-  // As AWS was recorded in December 2026.
+  // Matches AWS's behaviour as recorded in December 2026.
   it.each([
     ['if-none-match', '', '', 200],
     ['if-none-match', 'put delete', '', 200],
@@ -509,7 +509,7 @@ describe('checksums of multipart uploads', () => {
       headers: { 'x-amz-object-attributes': 'Checksum,ObjectParts' },
     });
     const shown = documentOf(attributes);
-    // Here the number of parts is in its own element.
+    // GetObjectAttributes omits the `-N` suffix, because the parts count has its own element.
     const value = expected.replace(/-2$/, '');
     expect(text(shown, 'Checksum', checksumElement(algorithm))).toBe(value);
     expect(texts(shown, 'ObjectParts', 'Part', checksumElement(algorithm))).toHaveLength(2);

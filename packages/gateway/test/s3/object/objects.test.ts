@@ -146,7 +146,7 @@ describe('PutObject and GetObject', () => {
     expect((await harness.get('k')).bytes.toString()).toBe('second');
   });
 
-  it('answers 404 for what is not there', async () => {
+  it('returns 404 for what is not there', async () => {
     const harness = await ready();
     expect(await harness.get('k')).toMatchObject({
       status: 404,

@@ -213,7 +213,7 @@ describe('PostObject', () => {
     expect((await harness.get(key)).bytes.toString()).toBe('content');
   });
 
-  it('G-12: answers as success_action_status says', async () => {
+  it('G-12: responds as success_action_status says', async () => {
     const harness = await ready();
     const send = (status: string): Promise<Reply> =>
       post(harness, { fields: { key: 'a/b c', success_action_status: status } });

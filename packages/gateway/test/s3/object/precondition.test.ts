@@ -16,7 +16,7 @@ const SAME_SECOND = 'Thu, 05 Mar 2026 10:20:30 GMT';
 const BEFORE = 'Thu, 05 Mar 2026 10:20:29 GMT';
 
 const IM = { t: '"abc"', f: '"other"' };
-/** `t` makes the condition true, so its tag does not match. */
+/** If-None-Match values that make the condition true (`t`) or false (`f`). */
 const INM = { t: '"other"', f: '"abc"' };
 const IMS = { t: BEFORE, f: SAME_SECOND };
 const IUS = { t: SAME_SECOND, f: BEFORE };

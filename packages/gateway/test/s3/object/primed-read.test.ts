@@ -32,7 +32,7 @@ describe('a primed read', () => {
     expect(bytes).toEqual([1, 2, 3]);
   });
 
-  it('fails before there is anything to answer with', async () => {
+  it('fails before there is anything to respond with', async () => {
     const read = (): Promise<void> => Promise.reject(new Error('no shards'));
     await expect(primeRead(read, signal)).rejects.toThrow('no shards');
   });

@@ -1,4 +1,4 @@
-/** Reads at a time through a whole gateway, with the AWS SDK. */
+/** Tests point-in-time reads through a full gateway, with the AWS SDK. */
 import { IAM } from '@aws-sdk/client-iam';
 import { S3 } from '@aws-sdk/client-s3';
 import { STS } from '@aws-sdk/client-sts';
@@ -22,7 +22,7 @@ function admin<Name extends OperationName>(name: Name, input: InputOf<Name>) {
   return callOperation(accessTo(gateway.metadata, systemClock), name, input);
 }
 
-/** The time of the last change. Every later one has a greater time. */
+/** Returns a point in time that includes all changes so far, and no later one. */
 async function mark(): Promise<string> {
   const nowMs = Date.now() + 1;
   while (Date.now() <= nowMs) await s3.headBucket({ Bucket });

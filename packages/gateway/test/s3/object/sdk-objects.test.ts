@@ -115,7 +115,7 @@ describe('clients over HTTP', () => {
     expect(attributes.LastModified).toBeInstanceOf(Date);
   });
 
-  it('G-10: a file name beyond ASCII is an answer, not an internal error', async () => {
+  it('G-10: a file name beyond ASCII gets a response, not an internal error', async () => {
     await client.send(new PutObjectCommand({ Bucket, Key: 'named', Body: 'x' }));
     const ResponseContentDisposition = 'attachment; filename="é.txt"';
     const input = { Bucket, Key: 'named', ResponseContentDisposition };

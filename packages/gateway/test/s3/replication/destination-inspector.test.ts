@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { IncomingHttpHeaders, RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { sealText, systemClock, systemNetwork, systemRandom } from '@azimuth/common';
+import { encryptText, systemClock, systemNetwork, systemRandom } from '@azimuth/common';
 import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 
 import { destinationInspector } from '../../../src/s3/configuration/replication/destination-inspector';
@@ -15,7 +15,7 @@ const OWNER = '000000000002';
 
 describe('a bucket in another region is asked about its versioning', () => {
   let server: Server;
-  let answer: (headers: IncomingHttpHeaders) => readonly [status: number, body: string];
+  let respond: (headers: IncomingHttpHeaders) => readonly [status: number, body: string];
   const seen: string[] = [];
   let own: object;
 
@@ -25,7 +25,7 @@ describe('a bucket in another region is asked about its versioning', () => {
     const listener: RequestListener = (request, response) => {
       const { method = '', url = '', headers } = request;
       seen.push(`${method} ${url} ${headers.authorization ?? ''}`);
-      const [status, body] = answer(headers);
+      const [status, body] = respond(headers);
       response.writeHead(status, { location: 'http://127.0.0.1:1/', ...own }).end(body);
     };
     server = createServer(listener);
@@ -43,7 +43,7 @@ describe('a bucket in another region is asked about its versioning', () => {
       region: 'us-west-2',
       kind: 'azimuth',
       accessKey: 'AZREPLICATION',
-      sealedSecretKey: sealText(ROOT_KEY, PURPOSE, 'the secret key'),
+      sealedSecretKey: encryptText(ROOT_KEY, PURPOSE, 'the secret key'),
     } as const;
     const destination = { bucket: 'copy', accountId, target, secretPurpose: PURPOSE };
     const { signal } = new AbortController();
@@ -64,7 +64,7 @@ describe('a bucket in another region is asked about its versioning', () => {
     [307, '', 'refused'],
     [503, '', 'unreachable'],
   ])('%d %s: %s', async (status, body, state) => {
-    answer = () => [status, body];
+    respond = () => [status, body];
     seen.length = 0;
     expect(await inspect()).toBe(state);
     // One signed request, and no redirect is followed.
@@ -74,19 +74,19 @@ describe('a bucket in another region is asked about its versioning', () => {
   });
 
   it('R-28: notices another store behind a target of the kind azimuth', async () => {
-    [own, answer] = [{}, () => [200, VERSIONED]];
+    [own, respond] = [{}, () => [200, VERSIONED]];
     expect(await inspect()).toBe('not-azimuth');
   });
 
   it('tells another owner from wrong credentials', async () => {
     const header = 'x-amz-expected-bucket-owner';
-    answer = (headers) => [
+    respond = (headers) => [
       headers[header] === OWNER || !(header in headers) ? 200 : 403,
       VERSIONED,
     ];
     expect(await inspect(OWNER)).toBe('ready');
     expect(await inspect('000000000003')).toBe('other-owner');
-    answer = () => [403, ''];
+    respond = () => [403, ''];
     expect(await inspect(OWNER)).toBe('refused');
   });
 

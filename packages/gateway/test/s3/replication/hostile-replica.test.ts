@@ -7,7 +7,7 @@ import { HOLD_REGIONS_MAX, plainAttributes, REPLICA_HEADER } from '@azimuth/reco
 import { BUCKET, documentOf, Harness, OWNER, texts } from '../harness';
 import type { Reply } from '../harness';
 
-/** Any account can create this user. */
+/** A replication user, which any account can create. */
 const SENDER: Principal = {
   ...OWNER,
   kind: 'user',
@@ -87,9 +87,9 @@ describe('a tenant that sends replicas to its own bucket', () => {
   });
 
   it.each<[string, object]>([
-    ['a place at the edge of the timed ones', { sequence: 2_048e12 }],
+    ['a position at the edge of the timed ones', { sequence: 2_048e12 }],
     ['a time after tomorrow', { lastModifiedMs: 2e14 }],
-  ])('gets no place for a replica with %s', async (_, change) => {
+  ])('gets no position for a replica with %s', async (_, change) => {
     const harness = await lockedBucket();
     const replica = { ...originAt(harness.clock.wallMs()), ...change };
     expect(await sendReplica(harness, { replica })).toMatchObject({ code: 'PreconditionFailed' });

@@ -39,7 +39,7 @@ const DETAILS: Readonly<Record<string, Call>> = {
   DeleteObjects: { key: null },
 };
 
-/** They refuse every request, or have nothing to change. */
+/** Write operations that always fail or never change anything. */
 const WITHOUT_EFFECT = [
   ...['PutObjectLegalHold', 'PutObjectRetention', 'RestoreObject', 'DeleteObjectAnnotation'],
 ];
@@ -98,7 +98,7 @@ describe('a passive region', () => {
     const headers = { [REPLICA_HEADER]: encodeReplicaHeader(head, 'one') };
     const reply = await harness.put(KEY, 'text', { principal: SENDER, headers });
     expect(reply).toMatchObject({ status: 200 });
-    // A replication user is not above the fence: what it writes must be a replica.
+    // The region's write fence applies to replication users too: they may write only replicas.
     const written = await harness.put(KEY, 'text', { principal: SENDER });
     expect(written).toMatchObject({ code: 'ServiceUnavailable' });
   });

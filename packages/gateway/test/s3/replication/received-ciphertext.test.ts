@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { deflateRawSync } from 'node:zlib';
 
-import { sealBytes } from '@azimuth/common';
+import { encryptBytes } from '@azimuth/common';
 import type { Principal } from '@azimuth/iam';
 import { locateObject } from '@azimuth/objects';
 import {
@@ -14,7 +14,7 @@ import {
 import { BUCKET, documentOf, Harness, OWNER, text, texts } from '../harness';
 import type { Call, Reply } from '../harness';
 
-/** Any account can create this user. */
+/** A replication user, which any account can create. */
 const SENDER: Principal = {
   ...OWNER,
   kind: 'user',
@@ -32,20 +32,20 @@ const WITH_KEY = {
 };
 const SOURCE = 'b'.repeat(32);
 const STREAM = { number: 0, sizeBytes: 4, nonce: '0'.repeat(16) };
-/** As long as the ciphertext of the stream. */
+/** A fake ciphertext of the length that the declared stream needs. */
 const BODY = 'x'.repeat(20);
 let s3: Harness;
 
 interface Change {
   readonly key?: object;
   readonly facts?: object;
-  /** Undefined leaves a header out. */
+  /** Header overrides. Undefined omits a header. */
   readonly headers?: Readonly<Record<string, string | undefined>>;
   readonly principal?: Principal;
 }
 
 function wrapped(secretBytes: number): string {
-  return sealBytes(KEY, `SSE-C [] ${SOURCE}/key`, Buffer.alloc(secretBytes)).toString('base64');
+  return encryptBytes(KEY, `SSE-C [] ${SOURCE}/key`, Buffer.alloc(secretBytes)).toString('base64');
 }
 
 function callOf({ key, facts, headers, principal = SENDER }: Change): Call {
@@ -140,7 +140,7 @@ describe('R-25: a tenant that sends a ciphertext to its own bucket', () => {
       'a checksum of another length',
       { facts: { checksum: { algorithm: 'CRC32', value: 'AA==' } } },
     ],
-    ['bytes that were damaged', { headers: { 'x-amz-checksum-crc32c': 'AAAAAA==' } }],
+    ['bytes that were corrupted', { headers: { 'x-amz-checksum-crc32c': 'AAAAAA==' } }],
   ])('is refused, and stores nothing, with %s', async (_, change) => {
     expect(await put(change)).toMatchObject({ status: 400 });
     const listed = documentOf(await s3.send('ListObjectVersions', { bucket: BUCKET }));

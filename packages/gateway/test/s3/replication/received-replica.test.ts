@@ -17,7 +17,7 @@ import type { Call, Reply } from '../harness';
 const KEY = 'a key';
 const ACCOUNT = 'arn:aws:iam::000000000001:user';
 
-/** The user of the destination with which the source region signs. */
+/** The destination's replication user, as whom the source region signs. */
 const SENDER: Principal = { ...OWNER, kind: 'user', arn: `${ACCOUNT}/replication/from-one` };
 
 async function region(name: string): Promise<Harness> {
@@ -82,7 +82,7 @@ describe('replicas from another region', () => {
     };
     await upload(one, { key: KEY });
     const call = await replicaOf(one);
-    // The second copy is a repetition after a lost answer.
+    // The second upload is a retry after a lost response.
     for (let copy = 0; copy < 2; copy += 1) headersOf(await upload(two, call));
     const part = { query: { partNumber: '2' } };
     const { headers: original } = await one.get(KEY, part);

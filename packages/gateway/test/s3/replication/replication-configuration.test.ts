@@ -81,7 +81,7 @@ describe('the replication of a bucket', () => {
     expect(await storedIds()).toEqual(ids);
   });
 
-  it('R-3: has room for a thousand rules', async () => {
+  it('R-3: accepts a thousand rules', async () => {
     const rules = Array.from({ length: 1_000 }, (_, i) => rule(i)).join('');
     expect(await put(rules)).toMatchObject({ status: 200 });
     expect(await storedIds()).toHaveLength(1_000);

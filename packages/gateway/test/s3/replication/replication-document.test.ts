@@ -20,7 +20,7 @@ function configuration(...rules: string[]): string {
   return `<ReplicationConfiguration><Role>${ROLE}</Role>${all}</ReplicationConfiguration>`;
 }
 
-/** A whole rule of the second version, in the order of elements that AWS returns. */
+/** Renders a complete V2 replication rule, in the element order that AWS returns. */
 function rule({ id = 'r', priority = 1, filter = '', source = '', destination = '' }): string {
   return (
     `<ID>${id}</ID><Priority>${priority}</Priority><Filter>${filter}</Filter>` +

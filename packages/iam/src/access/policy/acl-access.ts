@@ -11,7 +11,7 @@ export interface AclRule {
   readonly ownOnly?: true;
 }
 
-/** By action in lower case. */
+/** ACL rules by lower-case action name. */
 const RULES: ReadonlyMap<string, AclRule> = new Map([
   ['s3:listbucket', { scope: 'bucket', permission: 'READ' }],
   ['s3:listbucketversions', { scope: 'bucket', permission: 'READ' }],

@@ -1,8 +1,8 @@
 /**
- * Compares a pattern with all actions of S3 at once, in one step for each of its characters. One
- * action at a time, a policy with thousands of patterns would hold the thread for seconds.
+ * Matches a pattern against all S3 actions at once, in one step per character. Matching them one by
+ * one, a policy with thousands of patterns would block the event loop for seconds.
  *
- * A number has a bit for each place in each name, and for its end. A guard bit follows each name.
+ * A bit vector has a bit for each position in each name and its end, then a guard bit.
  * @see Baeza-Yates and Gonnet, "A new approach to text searching" (Shift-And)
  */
 import { S3_ACTIONS } from './s3-actions';
@@ -10,31 +10,31 @@ import type { ActionScope } from './s3-actions';
 
 let bits: ReturnType<typeof bitsOfNames> | undefined;
 
-/** The kinds of resources of the actions that match a pattern in lower case; none for no action. */
+/** The resource scopes of the S3 actions that match a lower-case pattern; empty if none match. */
 export function scopesOf(pattern: string): readonly ActionScope[] {
-  const { starts, guards, all, places, ends } = (bits ??= bitsOfNames());
+  const { starts, guards, all, positions, ends } = (bits ??= bitsOfNames());
   let reached = starts;
   for (const character of pattern) {
-    // The subtraction borrows from the guard, so a star reaches all places after the first one.
+    // The subtraction borrows from the guard bit, so `*` reaches every later position.
     if (character === '*') reached = (reached | (guards - reached)) & all;
-    else reached = (reached & (places.get(character) ?? 0n)) << 1n;
+    else reached = (reached & (positions.get(character) ?? 0n)) << 1n;
   }
   return [...ends].filter(([, end]) => (reached & end) !== 0n).map(([scope]) => scope);
 }
 
 function bitsOfNames() {
-  const places = new Map<string, bigint>();
+  const positions = new Map<string, bigint>();
   const ends = new Map<ActionScope, bigint>();
   let [starts, guards, bit] = [0n, 0n, 1n];
   for (const [name, scope] of S3_ACTIONS) {
     starts |= bit;
     for (const character of name.toLowerCase()) {
-      for (const each of [character, '?']) places.set(each, (places.get(each) ?? 0n) | bit);
+      for (const each of [character, '?']) positions.set(each, (positions.get(each) ?? 0n) | bit);
       bit <<= 1n;
     }
     ends.set(scope, (ends.get(scope) ?? 0n) | bit);
     guards |= bit << 1n;
     bit <<= 2n;
   }
-  return { starts, guards, all: guards - starts, places, ends };
+  return { starts, guards, all: guards - starts, positions, ends };
 }

@@ -21,16 +21,16 @@ import type { PolicyPrincipal } from './policy-principal';
 export interface PrincipalIds {
   /** Returns `AIDA…`, `AROA…`, or `AROA…:name` for a session. Null when no identity has the ARN. */
   idOf(arn: string): string | null;
-  /** Returns null when no identity has the id. */
+  /** Returns the ARN for a unique id, or null if no identity has the id. */
   arnOf(id: string): string | null;
 }
 
-/** `arn:aws:sts::123456789012:assumed-role/reader/session` */
+/** Matches a session ARN, such as `arn:aws:sts::123456789012:assumed-role/reader/session`. */
 const SESSION_ARN = /^arn:aws:sts::(\d{12}):assumed-role\/([^/]+)\/([^/]+)$/;
 
 const known = new WeakMap<IdentitySnapshot, PrincipalIds>();
 
-/** Finds the users and roles of all accounts. */
+/** Returns the cached mapping between ARNs and unique ids for all users and roles. */
 export function principalIds(snapshot: IdentitySnapshot): PrincipalIds {
   return getOrAdd(known, snapshot, () => indexOf(snapshot));
 }
@@ -56,7 +56,7 @@ function indexOf(snapshot: IdentitySnapshot): PrincipalIds {
   };
 }
 
-/** Like `idOf` of {@link PrincipalIds}, for the given identities. */
+/** Returns the unique id of the user, role or session with this ARN, or null. */
 export function principalIdOf(
   arn: string,
   identities: Pick<IdentitySnapshot, 'get'>,
@@ -75,10 +75,7 @@ export function principalIdOf(
   return role !== null && roleArn(role) === arn ? role.roleId : null;
 }
 
-/**
- * Returns false for a user or role that does not exist. Other principals are not identities, so the
- * result for them is true.
- */
+/** False for a user or role that does not exist; true for every other principal. */
 export function isKnownIdentity(principal: PolicyPrincipal, ids: PrincipalIds): boolean {
   if (principal.kind === 'arn') return ids.idOf(principal.arn) !== null;
   return principal.kind !== 'id' || ids.arnOf(principal.id) !== null;

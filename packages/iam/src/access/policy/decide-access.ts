@@ -1,12 +1,12 @@
-import type { PolicyQuestion, PolicyVerdict } from './evaluate-policy';
+import type { PolicyQuery, PolicyVerdict } from './evaluate-policy';
 import { evaluatePolicies, evaluatePolicy } from './evaluate-policy';
 import type { PolicyDocument } from './policy-document';
 import type { PrincipalMatch, PrincipalNames } from './policy-principal';
 
-/** All inputs of one decision. */
+/** All inputs of one authorization decision. */
 export interface AccessCase {
-  readonly question: PolicyQuestion & { readonly names: PrincipalNames };
-  /** Null for callers without identity policies: the root of an account, and anonymous callers. */
+  readonly query: PolicyQuery & { readonly names: PrincipalNames };
+  /** The caller's identity policies. Null for an account root and for anonymous callers. */
   readonly identity: readonly PolicyDocument[] | null;
   readonly boundary: PolicyDocument | null;
   /** Policies of the session. Each of them must allow the action. */
@@ -22,7 +22,7 @@ export interface AccessCase {
   readonly isOwner: boolean;
   /** The bucket's owner owns the target, so the bucket's policy can allow access to it. */
   readonly isBucketOwners: boolean;
-  /** The caller began the upload in question, and so needs no policy for it (M-16). */
+  /** The caller initiated the target multipart upload, and so needs no policy for it (M-16). */
   readonly isInitiator: boolean;
   /** The access that an ACL grants, or that an upload grants to the account of its initiator. */
   readonly grant: PrincipalMatch;
@@ -30,7 +30,7 @@ export interface AccessCase {
   readonly isOwnerGranted: boolean;
 }
 
-/** With these, the account's root can always repair a policy that locks everybody out (P-4). */
+/** Actions that no bucket policy can deny the owner's root, so a lockout is fixable (P-4). */
 const POLICY_ACTIONS: ReadonlySet<string> = new Set([
   's3:getbucketpolicy',
   's3:putbucketpolicy',
@@ -38,22 +38,21 @@ const POLICY_ACTIONS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * P-1. An explicit deny in any policy wins. Boundary and session policies must allow the action
- * too, and no other policy can replace their allow.
+ * Decides access (P-1). An explicit deny in any policy wins. Boundary and session policies must
+ * allow the action too, and no other policy can replace their allow.
  *
  * After that, a caller from the owner's account needs one allow: from the account's own policies,
- * or from a rule of the resource that names the caller. A caller from another account needs an
- * allow from both sides.
+ * or from a resource rule that names the caller. A cross-account caller needs both.
  */
 export function decideAccess(access: AccessCase): boolean {
-  const { question, identity } = access;
+  const { query, identity } = access;
   const policy = bucketVerdict(access);
-  const own = question.names.isRoot ? 'allow' : evaluatePolicies(identity ?? [], question);
+  const own = query.names.isRoot ? 'allow' : evaluatePolicies(identity ?? [], query);
   if (policy === 'deny' || own === 'deny' || !isWithinLimits(access)) return false;
   if (access.isInitiator) return true;
 
   const isNamed = policy === 'allow' || access.grant === 'direct';
-  if (question.names.accountId === '') return isNamed;
+  if (query.names.accountId === '') return isNamed;
   if (access.isOwner) {
     const isGranted = access.isOwnerGranted || policy !== 'none';
     return isNamed || (own === 'allow' && isGranted);
@@ -62,24 +61,24 @@ export function decideAccess(access: AccessCase): boolean {
 }
 
 function isWithinLimits(access: AccessCase): boolean {
-  const { question, boundary, session, isRestricted, isBucketOwner } = access;
+  const { query, boundary, session, isRestricted, isBucketOwner } = access;
   if (isRestricted && !isBucketOwner) return false;
   const limits = boundary === null ? session : [boundary, ...session];
-  return limits.every((each) => evaluatePolicy(each, question) === 'allow');
+  return limits.every((each) => evaluatePolicy(each, query) === 'allow');
 }
 
 /**
  * Returns the bucket policy's verdict. An allow counts only if the bucket's owner owns the target.
  */
 function bucketVerdict(access: AccessCase): PolicyVerdict {
-  const { bucketPolicy, question, isBucketOwner, isBucketOwners } = access;
+  const { bucketPolicy, query, isBucketOwner, isBucketOwners } = access;
   if (bucketPolicy === null) return 'none';
-  const isMending = isBucketOwner && question.names.isRoot && POLICY_ACTIONS.has(question.action);
-  if (isMending) return 'none';
+  const isPolicyRepair = isBucketOwner && query.names.isRoot && POLICY_ACTIONS.has(query.action);
+  if (isPolicyRepair) return 'none';
   const { policyResource: resource } = access;
   const verdict = evaluatePolicy(
     bucketPolicy,
-    resource === undefined ? question : { ...question, resource },
+    resource === undefined ? query : { ...query, resource },
   );
   return verdict === 'deny' || isBucketOwners ? verdict : 'none';
 }

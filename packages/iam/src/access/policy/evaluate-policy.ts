@@ -7,17 +7,17 @@ import { matchPrincipal } from './policy-principal';
 import type { PrincipalNames } from './policy-principal';
 
 /** An action, its target, and the data for conditions. */
-export interface PolicyQuestion {
-  /** Lower case. */
+export interface PolicyQuery {
+  /** The IAM action, in lower case. */
   readonly action: string;
   /** ARN of the target. '' for trust policies. Null asks whether any target could be allowed. */
   readonly resource: string | null;
   /** The ARNs of the target under the former names of its bucket. They only restrict access. */
   readonly formerResources?: readonly string[] | undefined;
   readonly context: VariableSource;
-  /** Null for policies without principals. */
+  /** The names by which a policy may refer to the caller. Null for policies without principals. */
   readonly names: PrincipalNames | null;
-  /** Statements that questions with other targets have already found. */
+  /** Cache of candidate statements, shared by queries that differ only in their target. */
   readonly known?: OpenStatements;
 }
 
@@ -38,10 +38,10 @@ interface OpenStatement {
 export type OpenStatements = Map<PolicyDocument, readonly OpenStatement[]>;
 
 /** Evaluates one policy. An explicit deny wins over every allow, in any order. */
-export function evaluatePolicy(policy: PolicyDocument, question: PolicyQuestion): PolicyVerdict {
+export function evaluatePolicy(policy: PolicyDocument, query: PolicyQuery): PolicyVerdict {
   let verdict: PolicyVerdict = 'none';
-  for (const statement of openStatements(policy, question)) {
-    if (!concernsTarget(statement, question)) continue;
+  for (const statement of openStatements(policy, query)) {
+    if (!concernsTarget(statement, query)) continue;
     if (statement.verdict === 'deny') return 'deny';
     if (statement.verdict === 'allow' || verdict === 'none') verdict = statement.verdict;
   }
@@ -51,72 +51,69 @@ export function evaluatePolicy(policy: PolicyDocument, question: PolicyQuestion)
 /** Evaluates all policies of one source. Each of them may allow the action. */
 export function evaluatePolicies(
   policies: readonly PolicyDocument[],
-  question: PolicyQuestion,
+  query: PolicyQuery,
 ): PolicyVerdict {
   let verdict: PolicyVerdict = 'none';
   for (const policy of policies) {
-    const found = evaluatePolicy(policy, question);
+    const found = evaluatePolicy(policy, query);
     if (found === 'deny') return 'deny';
     if (found === 'allow' || verdict === 'none') verdict = found;
   }
   return verdict;
 }
 
-function openStatements(
-  policy: PolicyDocument,
-  question: PolicyQuestion,
-): readonly OpenStatement[] {
-  const known = question.known?.get(policy);
+function openStatements(policy: PolicyDocument, query: PolicyQuery): readonly OpenStatement[] {
+  const known = query.known?.get(policy);
   if (known !== undefined) return known;
   const open: OpenStatement[] = [];
   for (const statement of policy.statements) {
-    const verdict = verdictOf(statement, question);
+    const verdict = verdictOf(statement, query);
     if (verdict === 'none') continue;
     const conditions = statement.conditions.filter((condition) => condition.isAboutTarget);
     open.push({ verdict, resource: statement.resource, conditions });
   }
-  question.known?.set(policy, open);
+  query.known?.set(policy, open);
   return open;
 }
 
 /** Returns the effect of the statement on targets that match its resource and its conditions. */
 function verdictOf(
   { action, principal, effect, conditions }: Statement,
-  question: PolicyQuestion,
+  query: PolicyQuery,
 ): PolicyVerdict {
-  if (lists(action, question.action, noVariables) === action.isNegated) return 'none';
+  if (lists(action, query.action, noVariables) === action.isNegated) return 'none';
   let isForAccount = false;
   if (principal !== null) {
-    const match = question.names === null ? 'none' : matchPrincipal(principal, question.names);
+    const match = query.names === null ? 'none' : matchPrincipal(principal, query.names);
     if (match === 'none') return 'none';
     isForAccount = match === 'account';
   }
   const ofRequest = conditions.filter((condition) => !condition.isAboutTarget);
-  if (!conditionsHold(ofRequest, question.context, effect === 'Deny')) return 'none';
+  if (!conditionsHold(ofRequest, query.context, effect === 'Deny')) return 'none';
   if (effect === 'Deny') return 'deny';
   return isForAccount ? 'allow-account' : 'allow';
 }
 
 function concernsTarget(
   { verdict, resource, conditions }: OpenStatement,
-  question: PolicyQuestion,
+  query: PolicyQuery,
 ): boolean {
-  // The target is not known yet, so count every possible allow, and ignore every possible deny.
-  if (question.resource === null) return verdict !== 'deny';
+  // The target is not known yet, so count each possible allow, and ignore each possible deny.
+  if (query.resource === null) return verdict !== 'deny';
   if (resource !== null) {
     // A Deny still covers a former name, and a `NotResource` still excludes it from an Allow.
     const isRestriction = (verdict === 'deny') !== resource.isNegated;
     const isListed =
-      lists(resource, question.resource, question.context) ||
+      lists(resource, query.resource, query.context) ||
       (isRestriction &&
-        question.formerResources?.some((arn) => lists(resource, arn, question.context)) === true);
+        query.formerResources?.some((arn) => lists(resource, arn, query.context)) === true);
     if (isListed === resource.isNegated) return false;
     // A `NotResource` without a resolved name would allow everything.
     const isUnclear = (): boolean =>
-      resource.patterns.some((pattern) => isUnresolved(pattern, question.context));
+      resource.patterns.some((pattern) => isUnresolved(pattern, query.context));
     if (verdict !== 'deny' && resource.isNegated && isUnclear()) return false;
   }
-  return conditionsHold(conditions, question.context, verdict === 'deny');
+  return conditionsHold(conditions, query.context, verdict === 'deny');
 }
 
 function lists(element: PatternElement, text: string, variables: VariableSource): boolean {

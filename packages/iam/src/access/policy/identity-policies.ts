@@ -11,7 +11,7 @@ import { denyAll } from './policy-cache';
 import type { PolicyCache } from './policy-cache';
 import type { PolicyDocument } from './policy-document';
 
-/** The policies that the caller's account has for the caller. */
+/** The identity-based policies that apply to a caller. */
 export interface IdentityPolicies {
   /** Inline and attached policies of the user and the user's groups, or of the role. */
   readonly policies: readonly PolicyDocument[];
@@ -36,7 +36,7 @@ export class IdentityPolicyIndex {
     this.#cache = cache;
   }
 
-  /** Returns only a denial for a user or role that is gone, even if another one has its name. */
+  /** Returns a principal's policies: deny-all if it was deleted, even if its name was reused. */
   of(principal: Principal, snapshot: IdentitySnapshot): IdentityPolicies {
     const byId = getOrAdd(this.#bySnapshot, snapshot, () => new Map());
     return getOrAdd(byId, entityIdOf(principal), () => this.#gather(principal, snapshot));

@@ -21,12 +21,12 @@ export function parseJson(text: string): unknown {
   return value;
 }
 
-/** A policy may give one value instead of a list. */
+/** Wraps a single value in a list, because a policy may give either form. */
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
 }
 
-/** Matches every string of a valid JSON text, and the marks between the strings. */
+/** Matches each string and punctuation token of a valid JSON text. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]/g;
 
 function requireDistinctNames(text: string): void {

@@ -8,7 +8,7 @@ import { parsePattern } from './policy-pattern';
 import { parsePrincipal } from './policy-principal';
 import type { PrincipalElement } from './policy-principal';
 
-/** P-4: limit for a bucket policy. IAM has lower limits, which its operations check. */
+/** Maximum size of a bucket policy (P-4). IAM operations check their own, lower limits. */
 export const POLICY_BYTES_MAX = 20 * 1024;
 
 const VERSIONS = ['2008-10-17', '2012-10-17'] as const;

@@ -38,7 +38,7 @@ export interface PolicyAuthorizerOptions {
 /** The rules that apply to one request, before the object is looked up. */
 interface Applicable {
   readonly request: AccessRequest;
-  /** Lower case. */
+  /** The IAM action, in lower case. */
   readonly action: string;
   readonly identity: IdentityPolicies | null;
   readonly session: readonly PolicyDocument[];
@@ -77,7 +77,7 @@ export class PolicyAuthorizer implements Authorizer {
   readonly #identities = new IdentityPolicyIndex(this.#cache);
   readonly #isPublic = new WeakMap<PolicyDocument, boolean>();
   readonly #policyNames = new WeakMap<BucketRecord, string | null>();
-  /** Statements by request, and then by action and principal. */
+  /** Cache of candidate statements by request, and then by action and principal. */
   readonly #open = new WeakMap<RequestFacts, Map<string, OpenStatements>>();
 
   constructor(options: PolicyAuthorizerOptions) {
@@ -126,7 +126,7 @@ export class PolicyAuthorizer implements Authorizer {
     return this.#nameIn(policy, bucket) === null ? denyAll('resource') : policy;
   }
 
-  /** The name of the bucket for which its policy was written; null when that is forgotten. */
+  /** The current or former bucket name that the policy was written for; null if none matches. */
   #nameIn(policy: PolicyDocument, bucket: BucketRecord): string | null {
     if (!isRenamed(bucket)) return bucket.name;
     const find = () =>
@@ -165,7 +165,7 @@ export class PolicyAuthorizer implements Authorizer {
     const initiator = matchInitiator(upload, principal);
     const former = this.#formerArns(applicable);
     return decideAccess({
-      question: {
+      query: {
         action,
         resource: target.isUnknown === true ? null : resourceArn(target),
         formerResources: former?.all,
@@ -189,7 +189,7 @@ export class PolicyAuthorizer implements Authorizer {
     });
   }
 
-  /** The policy of a KMS key takes the place of a bucket policy, and its grants that of an ACL. */
+  /** Maps a KMS key's policy and grants to the roles of a bucket policy and an ACL. */
   #rulesOfKey({ target: { kmsKey }, principal }: AccessRequest): Partial<AccessCase> | null {
     if (kmsKey === undefined) return null;
     const { policy, accountId, grant } = kmsKey;
@@ -202,9 +202,8 @@ export class PolicyAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns the statements that earlier decisions of this request have found. Any condition may
-   * read the values that an operation gives for one target, so a decision with such values starts
-   * again.
+   * Returns the request's cache of candidate statements. Any condition may read per-target
+   * condition values, so a decision that has them bypasses the cache.
    */
   #openStatements({ principal, action, facts, conditions }: AccessRequest): OpenStatements {
     if (conditions !== undefined) return new Map();
@@ -248,9 +247,8 @@ export class PolicyAuthorizer implements Authorizer {
 }
 
 /**
- * True for the root of an account that uses the account's own resources, when only ownership
- * matters. In a cluster with one user, nearly every request is like this, so it costs only these
- * comparisons.
+ * Fast path: true for an account root that uses its own resources, when only ownership matters.
+ * This covers nearly every request in a single-user cluster.
  */
 function isPlainlyOwn({ principal, target }: AccessRequest): boolean {
   if (principal.kind !== 'root') return false;
@@ -298,7 +296,7 @@ function ownerOf({ request, action, hasAcls }: Applicable, object: VersionHead |
   return object.owner;
 }
 
-/** Owners can take READ or WRITE from themselves, but they always keep control of the ACL. */
+/** False if the ACL withholds READ or WRITE from the owner, who always controls the ACL itself. */
 function isOwnerGranted(
   { request, aclRule, hasAcls }: Applicable,
   object: VersionHead | null,
@@ -318,7 +316,7 @@ function bucketAcl(bucket: BucketRecord): ReturnType<typeof privateAcl> {
   return bucketConfiguration(bucket, ACL) ?? privateAcl(bucket.owner);
 }
 
-/** Returns null for a stored configuration that cannot be read. */
+/** Returns the stored bucket policy, or null if it cannot be parsed. */
 function readPolicy(bucket: BucketRecord): unknown {
   try {
     return bucketConfiguration(bucket, POLICY);

@@ -3,7 +3,7 @@ import { S3Error } from '@azimuth/s3-protocol';
 import { parsePolicyDocument } from './parse-policy';
 import type { PolicyDocument, PolicyKind } from './policy-document';
 
-/** Limit for the texts of all policies. Compiled, they take a few times as much memory. */
+/** Cache capacity in characters of policy text. Compiled policies take a few times as much. */
 const CHARACTERS_MAX = 4 * 1024 * 1024;
 
 export const DENY_ALL = {

@@ -20,12 +20,12 @@ export interface PatternElement {
 export interface Statement {
   readonly sid: string | null;
   readonly effect: 'Allow' | 'Deny';
-  /** Null in identity policies, which apply to the identities that have them. */
+  /** Whom the statement applies to. Null in identity policies, which apply to their holders. */
   readonly principal: PrincipalElement | null;
   readonly action: PatternElement;
-  /** Null in trust policies, which apply to the role that has them. */
+  /** The statement's resources. Null in trust policies, which apply to their role. */
   readonly resource: PatternElement | null;
-  /** All conditions must hold. */
+  /** The statement applies only if all of these conditions hold. */
   readonly conditions: readonly Condition[];
 }
 

@@ -22,16 +22,16 @@ export interface PolicyPattern {
   readonly literal: string | null;
   /** The beginning of every matching text. It is enough to decide most patterns. */
   readonly prefix: string;
-  /** Only a star follows the prefix. */
+  /** True if the pattern is `prefix` followed by a single `*`. */
   readonly isPrefix: boolean;
   readonly hasVariable: boolean;
-  /** Null when a match does not need them, or when a variable must be replaced first. */
+  /** The pattern split at each `*`. Null if matching needs no search, or there are variables. */
   readonly runs: readonly PatternRun[] | null;
 }
 
 export interface PatternOptions {
   readonly wildcards: boolean;
-  /** Policies of version 2008-10-17 take `${…}` literally. */
+  /** Whether `${…}` is a variable. Policies of version 2008-10-17 take it literally. */
   readonly variables: boolean;
 }
 
@@ -64,7 +64,7 @@ function partsOf(source: string, options: PatternOptions): readonly Part[] {
     text = '';
     parts.push(part);
   };
-  // Without it, each of thousands of `${` that never close would search the rest of the text.
+  // Find the last `}` once, or thousands of unclosed `${` would each scan the rest of the text.
   const lastBrace = options.variables ? source.lastIndexOf('}') : -1;
   for (let at = 0; at < source.length; at += 1) {
     const character = source[at] ?? '';
@@ -135,7 +135,7 @@ function textOf(part: Part, variables: VariableSource): string | null {
   }
 }
 
-/** Returns null when a variable has no value. */
+/** Substitutes variables and splits a pattern at each `*`. Null if a variable has no value. */
 function runsOf(parts: readonly Part[], variables: VariableSource): readonly PatternRun[] | null {
   let run: PatternCharacter[] = [];
   const runs = [run];
@@ -154,7 +154,7 @@ function runsOf(parts: readonly Part[], variables: VariableSource): readonly Pat
   return runs;
 }
 
-/** Many patterns in a row are compared with the same text, so we keep its index. */
+/** The last indexed text, cached because many patterns in a row are matched against it. */
 let latest = new SearchedText('');
 
 function searchedText(text: string): SearchedText {

@@ -42,7 +42,7 @@ export interface PrincipalNames {
   readonly canonicalId: string;
   /** ARN of the user, or ARNs of the session and its role. */
   readonly arns: readonly string[];
-  /** The same identities as unique ids, which are never reused. */
+  /** Unique ids of the user, or of the session and its role. They are never reused. */
   readonly ids: readonly string[];
   /** ARN of the identity provider that confirms a web identity. Null for all other callers. */
   readonly provider: string | null;
@@ -114,7 +114,7 @@ const PRINCIPAL_ARN =
   /^arn:aws:(?:iam::\d{12}:(?:user|role)|sts::\d{12}:(?:assumed-role|federated-user))\/[\w+=,.@/-]+$/;
 const PRINCIPAL_ID = /^(?:AIDA[A-Z0-9]+|AROA[A-Z0-9]+(?::[\w+=,.@-]+)?)$/;
 
-/** @throws S3Error MalformedPolicy */
+/** Parses a `Principal` or `NotPrincipal` element. @throws S3Error MalformedPolicy */
 export function parsePrincipal(element: unknown, isNegated: boolean): PrincipalElement {
   if (element === '*') return { isNegated, principals: [{ kind: 'everybody' }] };
   if (!isDictionary(element)) throw malformedPolicy(INVALID);

@@ -36,7 +36,7 @@ const EQUALITIES: ReadonlySet<string> = new Set([
   's3:dataaccesspointarn',
   's3:dataaccesspointaccount',
 ]);
-/** The values of these keys are ARNs. Only the account in them must be fixed. */
+/** Condition keys with ARN values, in which only the account must be fixed. */
 const ACCOUNT_WIDE: ReadonlySet<string> = new Set(['s3:dataaccesspointarn', 'aws:sourcearn']);
 
 function restricts(condition: Condition): boolean {
@@ -60,7 +60,7 @@ function hasFixedAccount(arn: string): boolean {
 
 const PREFIX_LENGTH_MIN = { ipv4: 8, ipv6: 32 } as const;
 
-/** A private range counts like any other range. */
+/** True if an IP range is too narrow to be public. Private ranges get no exception. */
 function isNarrow(range: IpRange | null): boolean {
   return range !== null && range.prefixLength >= PREFIX_LENGTH_MIN[range.family];
 }

@@ -1,7 +1,7 @@
 /** The kind of resource that an S3 action applies to. */
 export type ActionScope = 'service' | 'bucket' | 'object';
 
-/** The actions in AWS's service reference for S3. With them we can refuse a misspelt one (P-4). */
+/** The object actions in AWS's S3 service reference, for rejecting misspelt ones (P-4). */
 const OBJECT_ACTIONS = [
   'AbortMultipartUpload',
   'BypassGovernanceRetention',
@@ -82,7 +82,7 @@ const BUCKET_ACTIONS = [
   'ListBucketMultipartUploads',
   'ListBucketVersions',
   'ListTagsForResource',
-  // MinIO's, for `mc watch`.
+  // A MinIO extension, for `mc watch`.
   'ListenBucketNotification',
   'PutAccelerateConfiguration',
   'PutAnalyticsConfiguration',

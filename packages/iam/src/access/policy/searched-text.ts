@@ -1,4 +1,4 @@
-/** A code point, or `ONE`. */
+/** One pattern character: a code point, or the wildcard `ONE`. */
 export type PatternCharacter = number;
 /** `?`, which matches any one character. */
 export const ONE = -1;
@@ -9,28 +9,28 @@ export type PatternRun = readonly PatternCharacter[];
 const WORD_BITS = 32;
 
 /**
- * A text in which patterns are searched. It stores the places of every character as bits, so one
- * step compares one character of a pattern with 32 places of the text. A pattern of `m` characters
- * and a text of `n` characters take at most `m × (n / 32 + 2)` steps.
+ * A text indexed for bit-parallel wildcard matching. Each character has a bitmap of its positions,
+ * so one step compares a pattern character with 32 positions. A pattern of `m` characters and a
+ * text of `n` take at most `m × (n / 32 + 2)` steps.
  */
 export class SearchedText {
   readonly text: string;
   readonly #length: number;
-  readonly #places = new Map<number, Uint32Array>();
+  readonly #positions = new Map<number, Uint32Array>();
   #steps = 0;
 
   constructor(text: string) {
     this.text = text;
     const points = codePoints(text);
     this.#length = points.length;
-    for (const [place, point] of points.entries()) {
-      let words = this.#places.get(point);
+    for (const [position, point] of points.entries()) {
+      let words = this.#positions.get(point);
       if (words === undefined) {
         words = new Uint32Array(Math.ceil(points.length / WORD_BITS) + 1);
-        this.#places.set(point, words);
+        this.#positions.set(point, words);
       }
-      const word = Math.floor(place / WORD_BITS);
-      words[word] = (words[word] ?? 0) | (1 << (place % WORD_BITS));
+      const word = Math.floor(position / WORD_BITS);
+      words[word] = (words[word] ?? 0) | (1 << (position % WORD_BITS));
     }
   }
 
@@ -47,7 +47,7 @@ export class SearchedText {
     const end = this.#length - last.length;
     if (first.length > end || !this.#has(first, 0) || !this.#has(last, end)) return false;
     let at = first.length;
-    // Take the first place, because it leaves the most text for the runs that follow.
+    // Take the leftmost match, because it leaves the most text for the following runs.
     for (const run of others) {
       const found = this.#find(run, at, end - run.length);
       if (found < 0) return false;
@@ -56,16 +56,16 @@ export class SearchedText {
     return true;
   }
 
-  #has(run: PatternRun, place: number): boolean {
-    return this.#find(run, place, place) === place;
+  #has(run: PatternRun, position: number): boolean {
+    return this.#find(run, position, position) === position;
   }
 
-  /** Returns the first place from `from` to `to` where the run begins, or -1 when there is none. */
+  /** Returns the first position in `from..to` at which the run starts, or -1. */
   #find(run: PatternRun, from: number, to: number): number {
     for (let at = from; at <= to; at += WORD_BITS) {
       let begins = -1;
       for (let index = 0; index < run.length && begins !== 0; index += 1) {
-        begins &= this.#placesOf(run[index] ?? ONE, at + index);
+        begins &= this.#positionsOf(run[index] ?? ONE, at + index);
       }
       if (begins === 0) continue;
       const found = at + lowestBit(begins);
@@ -74,11 +74,11 @@ export class SearchedText {
     return -1;
   }
 
-  /** Returns a bit for each of the 32 places from `at` on. It is set where the character stands. */
-  #placesOf(character: PatternCharacter, at: number): number {
+  /** Returns a bitmap of where the character occurs in the 32 positions starting at `at`. */
+  #positionsOf(character: PatternCharacter, at: number): number {
     this.#steps += 1;
     if (character === ONE) return -1;
-    const words = this.#places.get(character);
+    const words = this.#positions.get(character);
     if (words === undefined) return 0;
     const word = Math.floor(at / WORD_BITS);
     const shift = at % WORD_BITS;

@@ -5,10 +5,10 @@ import type { VariableSource } from './policy-pattern';
 import type { PrincipalNames } from './policy-principal';
 
 /** A request to assume a role. */
-export interface TrustQuestion {
-  /** `sts:AssumeRole`, `sts:AssumeRoleWithWebIdentity` … */
+export interface TrustQuery {
+  /** The STS action, such as `sts:AssumeRole` or `sts:AssumeRoleWithWebIdentity`. */
   readonly action: string;
-  /** `namesOf(principal, …)`, or {@link webIdentityNames} for a web identity. */
+  /** The caller's names, from `namesOf` or {@link webIdentityNames}. */
   readonly names: PrincipalNames;
   /** Condition keys by lower-case name: `aws:*`, `sts:*`, `issuer.example.com:sub`. */
   readonly context: VariableSource;
@@ -24,13 +24,13 @@ export interface TrustQuestion {
  *
  * @throws S3Error MalformedPolicy for a document that could not have been stored.
  */
-export function evaluateTrustPolicy(document: string, question: TrustQuestion): PolicyVerdict {
+export function evaluateTrustPolicy(document: string, query: TrustQuery): PolicyVerdict {
   const policy = parsePolicyDocument(document, 'trust');
-  const { action, names, context } = question;
+  const { action, names, context } = query;
   return evaluatePolicy(policy, { action: action.toLowerCase(), resource: '', names, context });
 }
 
-/** A web identity has no identity in the cluster until it has assumed a role. */
+/** The principal names of a web identity: only its provider, until it has assumed a role. */
 export function webIdentityNames(providerArn: string): PrincipalNames {
   return {
     isRoot: false,

@@ -1,6 +1,6 @@
 import type { OidcProviderRecord, PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
 
-/** Clients see identities as ARNs, such as `arn:aws:iam::123456789012:user/division/alice`. */
+/** Formats an IAM ARN, such as `arn:aws:iam::123456789012:user/division/alice`. */
 export function iamArn(accountId: string, type: string, path: string, name: string): string {
   return `arn:aws:iam::${accountId}:${type}${path}${name}`;
 }
@@ -31,9 +31,9 @@ export function oidcProviderArn(provider: Pick<OidcProviderRecord, 'accountId' |
 
 export interface IamArn {
   readonly accountId: string;
-  /** `user`, `role`, `policy`, `oidc-provider` … */
+  /** The resource type, such as `user`, `role`, `policy` or `oidc-provider`. */
   readonly type: string;
-  /** `/`, `/division/` */
+  /** The IAM path, such as `/` or `/division/`. */
   readonly path: string;
   readonly name: string;
 }

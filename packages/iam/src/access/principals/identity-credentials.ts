@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 
 import { CUT_OFF_AGE_MS, requireRecentView } from '@azimuth/cluster-client';
 import type { ClusterView, IdentitySnapshot, RootKey } from '@azimuth/cluster-client';
-import { StoreError, tryOpenText } from '@azimuth/common';
+import { StoreError, tryDecryptText } from '@azimuth/common';
 import { accessKeyPurpose, identityName } from '@azimuth/records';
 import type { AccessKeyRecord } from '@azimuth/records';
 import { S3Error } from '@azimuth/s3-protocol';
@@ -22,12 +22,12 @@ import {
 import type { Revocations } from './lineage';
 import { entityIdOf, principalOfRole, principalOfUser, rootOfAccount } from './principal';
 import type { Principal } from './principal';
-import { openSessionToken, openTokenKey } from './session-token';
+import { decryptSessionToken, unwrapTokenKey } from './session-token';
 import type { SessionContent } from './session-token';
 
-/** How many credentials of one snapshot we keep. Beyond that, we look all of them up again. */
-const FOUND_MAX = 4_096;
-/** Enough to notice a replaced secret. The hash travels only inside sealed tokens. */
+/** Maximum cached credentials. The cache is cleared when it is full. */
+const CACHED_MAX = 4_096;
+/** Length of the hash that detects a replaced secret. It appears only in encrypted tokens. */
 const SECRET_HASH_LENGTH = 12;
 
 export interface IdentityCredentialOptions {
@@ -51,9 +51,9 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // A change of any document replaces the map, also an empty one.
+    // Any document change replaces the revocation map, so ignore that if both are empty.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
-    if (view.identities() !== snapshot || mayBeRevoked || found.size >= FOUND_MAX) {
+    if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];
       found = new Map();
     }
@@ -64,7 +64,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
       sessionToken === null
         ? unrevokedKey(accessKeyId, snapshot, options)
         : sessionCredential(accessKeyId, sessionToken, snapshot, options);
-    // Do not keep unknown keys: an attacker can invent any number of them.
+    // Do not cache unknown keys: an attacker can invent any number of them.
     if (credential === null) {
       requireCertainty(options);
       return null;
@@ -80,7 +80,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
       try {
         return name !== undefined && lookup(...name) === null;
       } catch (error) {
-        // A StoreError says that this gateway cannot tell at the moment.
+        // A StoreError means that the gateway cannot tell right now, not that the key is revoked.
         return !(error instanceof StoreError);
       }
     },
@@ -88,8 +88,8 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
 }
 
 /**
- * Clients do not retry with credentials that were called invalid. So only a gateway that knows all
- * credentials may say that.
+ * Throws unless this gateway knows all credentials. Clients do not retry after being told that
+ * theirs are invalid.
  *
  * @throws StoreError UNAVAILABLE, KMS_UNAVAILABLE
  */
@@ -134,15 +134,21 @@ function longTermCredential(
   const account = accounts.byAccountId(record.accountId);
   if (account === null) return null;
   const { sealedSecretKey, userName } = record;
-  const secretKey = tryOpenText(rootKey.opening(), accessKeyPurpose(record), sealedSecretKey);
+  const secretKey = tryDecryptText(
+    rootKey.decryptionKeys(),
+    accessKeyPurpose(record),
+    sealedSecretKey,
+  );
   if (secretKey === null)
-    throw new StoreError('KMS_UNAVAILABLE', { reason: 'the root key does not open an access key' });
+    throw new StoreError('KMS_UNAVAILABLE', {
+      reason: 'the root key cannot decrypt an access key',
+    });
   if (userName === null) return { accessKeyId, secretKey, principal: rootOfAccount(account) };
   const principal = holderOf(record, account, snapshot);
   return principal && { accessKeyId, secretKey, principal };
 }
 
-/** Null when the user or the role of the key is gone. */
+/** The principal that an access key acts as; null if its user or role was deleted. */
 function holderOf(
   key: AccessKeyRecord,
   account: Account,
@@ -163,7 +169,7 @@ function holderOf(
   return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 
-/** A session is valid only while its source key is. @throws S3Error InvalidToken */
+/** Resolves a session token, which needs a valid source key. @throws S3Error InvalidToken */
 function sessionCredential(
   accessKeyId: string,
   sessionToken: string,
@@ -171,9 +177,9 @@ function sessionCredential(
   options: IdentityCredentialOptions,
 ): Credential {
   const { accounts, rootKey } = options;
-  const content = openSessionToken(sessionToken, accessKeyId, (keyId) => {
+  const content = decryptSessionToken(sessionToken, accessKeyId, (keyId) => {
     const record = snapshot.get('token-key', keyId);
-    const key = record && openTokenKey(record, rootKey.opening());
+    const key = record && unwrapTokenKey(record, rootKey.decryptionKeys());
     if (key === null) requireCertainty(options);
     return key;
   });
@@ -192,7 +198,7 @@ function sessionCredential(
   throw new S3Error('InvalidToken');
 }
 
-/** Returns null for a session whose user or role is gone, even if another one has its name. */
+/** A session's principal; null if its user or role was deleted, even if the name was reused. */
 export function sessionPrincipal(
   content: Omit<SessionContent, 'secretKey'>,
   account: Account,
@@ -200,7 +206,7 @@ export function sessionPrincipal(
 ): Principal | null {
   const { kind, name, entityId, sessionName } = content;
   const { issuedMs, expiresMs, claims, tags, transitiveTagKeys } = content;
-  // Without a policy that no longer exists, the session could do more.
+  // A deleted session policy denies everything: dropping it would widen the session.
   const managed = content.policyArns.map(
     (arn) => managedPolicyDocument(snapshot, arn) ?? DENY_ALL.identity,
   );

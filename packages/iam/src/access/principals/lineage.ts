@@ -6,7 +6,7 @@ import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/record
 /** The revoked principals, by id. */
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
-/** Key rotation adds aliases without end, so only this many of the first and of the last stay. */
+/** How many of the oldest and of the newest aliases a lineage keeps. Key rotation adds more. */
 const ALIASES_PER_END = 4;
 
 type Claims = Readonly<Record<string, string>>;
@@ -19,14 +19,14 @@ export function isRevoked(lineage: Lineage, revocations: Revocations): boolean {
   });
 }
 
-/** The principal's own access keys that its revocations have ended. */
+/** The ids of a principal's own access keys that are currently revoked. */
 export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
   return record?.revocations.flatMap(({ keyIds, isUndone }) => (isUndone ? [] : keyIds)) ?? [];
 }
 
 /**
- * The lineage that a principal adds to what it derives now. A suspended principal stays in the
- * generation that was revoked. Without `revocations`, it is that of a session from release 1.0.
+ * The lineage entries that a principal adds to credentials that it creates now. A suspended one
+ * stays in the revoked generation. Omit `revocations` for a session from release 1.0.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];

@@ -6,11 +6,11 @@ import { parseIamArn, rootArn, sessionArn, userArn } from './arn';
 export const ANONYMOUS_CANONICAL_ID =
   '65a011a29cdf8ec533ec3d1ccaae921c65a011a29cdf8ec533ec3d1ccaae921c';
 
-/** The proven sender of a request. */
+/** The authenticated sender of a request. */
 export interface Principal {
   /** `root`: the root of an account · `assumed-role`: a session of a role. */
   readonly kind: 'anonymous' | 'root' | 'user' | 'assumed-role';
-  /** 12 digits; empty for anonymous requests. */
+  /** The 12-digit account id; empty for anonymous requests. */
   readonly accountId: string;
   /** 64 hexadecimal digits: the id of the principal's account as an owner. */
   readonly canonicalId: string;
@@ -20,9 +20,9 @@ export interface Principal {
   readonly arn: string;
   /** Value of `aws:userid`. */
   readonly userId: string;
-  /** Set for users only. */
+  /** The IAM user name; null for other kinds of principal. */
   readonly userName: string | null;
-  /** Set for sessions of a role only. */
+  /** The assumed role's name; null for other kinds of principal. */
   readonly roleName: string | null;
   /** `aws:PrincipalTag`: the tags of the user or role, and of the session. */
   readonly tags: Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ export interface Principal {
 
 export interface PrincipalSession {
   readonly issuedMs: number;
-  /** Infinity for a stored key that only has a policy. */
+  /** Expiry time. Infinity for a stored key that has a policy but no expiry. */
   readonly expiresMs: number;
   /** Policy documents that limit the session. Empty when there is no such limit. */
   readonly policies: readonly string[];
@@ -85,7 +85,7 @@ export function rootOfAccount(account: AccountNames): Principal {
   };
 }
 
-/** The users that may send replicas have this path. */
+/** The IAM path of the users that may write replicas. */
 const REPLICATION_PATH = '/replication/';
 
 /** True for a user with which another region sends replicas. */
@@ -127,7 +127,7 @@ export function principalOfRole(
   };
 }
 
-/** Keys that differ only in case are the same key. */
+/** Merges two tag sets. `by` wins, and keys are case-insensitive. */
 function overridden(tags: Principal['tags'], by: Principal['tags']): Principal['tags'] {
   const keys = new Set(Object.keys(by).map((key) => key.toLowerCase()));
   const others = Object.entries(tags).filter(([key]) => !keys.has(key.toLowerCase()));

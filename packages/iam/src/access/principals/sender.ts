@@ -1,11 +1,11 @@
-/** The names under which requests share capacity. See docs/operations/rate-limits.md. */
+/** Sender ids, by which requests get fair shares. See docs/operations/rate-limits.md. */
 import { memberOf } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 import { entityIdOf } from './principal';
 import type { Principal } from './principal';
 
-/** Prefix of the senders without credentials. The owner of the bucket follows. */
+/** Sender id prefix for anonymous requests. The bucket owner's id follows. */
 export const ANONYMOUS_SENDER = 'anonymous/';
 
 /**
@@ -34,7 +34,7 @@ export function controlSenderOf(principal: Principal): string {
   return credentialIn(`control/${canonicalId}${kind === 'root' ? '/root' : ''}`, principal);
 }
 
-/** A stolen key can create any number of sessions, so those of a user or role have one share. */
+/** A credential's sender id. All sessions of a user or role share one, since they are unlimited. */
 function credentialIn(account: string, principal: Principal): string {
   const member = memberOf(account, principal.accessKeyId ?? entityIdOf(principal));
   return principal.kind === 'assumed-role' ? memberOf(member, principal.userId) : member;

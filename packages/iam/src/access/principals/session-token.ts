@@ -3,10 +3,10 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import {
   assert,
   dictionaryOf,
-  openSealedBytes,
-  sealBytes,
-  sealText,
-  tryOpenText,
+  decryptBytes,
+  encryptBytes,
+  encryptText,
+  tryDecryptText,
 } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { lineageSchema } from '@azimuth/records';
@@ -15,7 +15,7 @@ import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
 /**
- * The token of temporary credentials contains all their data, sealed with AES-256-GCM:
+ * The token of temporary credentials contains all their data, encrypted with AES-256-GCM:
  *
  *     version (1) | key id (8) | nonce (12) | ciphertext | tag (16)    in base64url
  *
@@ -27,7 +27,7 @@ const VERSION = 2;
 const KEY_ID_BYTES = 8;
 const KEY_BYTES = 32;
 const HEADER_BYTES = 1 + KEY_ID_BYTES;
-/** The limit for the header section (G-13) leaves no room for a longer token. */
+/** Maximum token length. A longer one would not fit in the request headers (G-13). */
 const TOKEN_LENGTH_MAX = 8 * 1024;
 const CONTENT_BYTES_MAX = 64 * 1024;
 
@@ -39,7 +39,7 @@ const contentSchema = z.object({
   name: z.string().nullable(),
   /** `AIDA…` or `AROA…`. It differs for a later user or role with the same name. */
   entityId: z.string().nullable(),
-  /** RoleSessionName. */
+  /** The caller's RoleSessionName; null unless a role was assumed. */
   sessionName: z.string().nullable(),
   issuedMs: z.number().int().positive(),
   expiresMs: z.number().int().positive(),
@@ -49,7 +49,7 @@ const contentSchema = z.object({
   claims: dictionaryOf(z.string(), z.string()),
   tags: dictionaryOf(z.string(), z.string()),
   transitiveTagKeys: z.array(z.string()).readonly(),
-  /** As in `Principal`. Tokens of release 1.0 have neither, and a web identity has no key. */
+  /** The principals whose revocation ends the session. Absent in tokens from release 1.0. */
   lineage: lineageSchema.optional(),
   sourceKey: z.object({ accessKeyId: z.string(), secretHash: z.string() }).optional(),
 });
@@ -57,19 +57,19 @@ const contentSchema = z.object({
 /** The content of a token. */
 export type SessionContent = Readonly<z.infer<typeof contentSchema>>;
 
-/** A token key in clear. `secret` is 32 bytes in base64. */
+/** A plaintext token key. `secret` is 32 bytes in base64. */
 export type SessionKey = Omit<TokenKeyRecord, 'sealedSecret'> & { readonly secret: string };
 
-export function sealTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): TokenKeyRecord {
-  return { ...key, sealedSecret: sealText(rootKey, `token-key:${key.keyId}`, secret) };
+export function wrapTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): TokenKeyRecord {
+  return { ...key, sealedSecret: encryptText(rootKey, `token-key:${key.keyId}`, secret) };
 }
 
-/** Null when another root key has sealed it. So no session outlives the root key of its time. */
-export function openTokenKey(
+/** Unwraps a token key. Null if another root key wrapped it, so sessions end with that key. */
+export function unwrapTokenKey(
   { sealedSecret, ...key }: TokenKeyRecord,
   rootKey: Buffer,
 ): SessionKey | null {
-  const secret = tryOpenText(rootKey, `token-key:${key.keyId}`, sealedSecret);
+  const secret = tryDecryptText(rootKey, `token-key:${key.keyId}`, sealedSecret);
   return secret === null ? null : { ...key, secret };
 }
 
@@ -81,8 +81,8 @@ export function makeTokenKey(random: Random, nowMs: number): SessionKey {
   };
 }
 
-/** Returns null when the content does not fit into a token, because its policies are too large. */
-export function sealSessionToken(
+/** Encrypts a session into a token. Returns null if its policies make it too large. */
+export function encryptSessionToken(
   key: SessionKey,
   accessKeyId: string,
   content: SessionContent,
@@ -92,16 +92,16 @@ export function sealSessionToken(
   const plain = Buffer.from(JSON.stringify(contentSchema.parse(content)), 'utf8');
   if (plain.length > CONTENT_BYTES_MAX) return null;
   const secret = Buffer.from(key.secret, 'base64');
-  const sealed = sealBytes(secret, purposeOf(header, accessKeyId), deflateRawSync(plain));
-  const token = Buffer.concat([header, sealed]).toString('base64url');
+  const ciphertext = encryptBytes(secret, purposeOf(header, accessKeyId), deflateRawSync(plain));
+  const token = Buffer.concat([header, ciphertext]).toString('base64url');
   return token.length > TOKEN_LENGTH_MAX ? null : token;
 }
 
 /**
- * @param keyOf returns the token key of an id, or null when there is none.
- * @throws S3Error InvalidToken for anything but a token that was sealed here for this access key.
+ * Decrypts a session token. `keyOf` returns the token key for an id, or null.
+ * @throws S3Error InvalidToken unless this cluster issued the token for this access key.
  */
-export function openSessionToken(
+export function decryptSessionToken(
   token: string,
   accessKeyId: string,
   keyOf: (keyId: string) => SessionKey | null,
@@ -111,11 +111,7 @@ export function openSessionToken(
   const key = header[0] === VERSION ? keyOf(header.subarray(1).toString('hex')) : null;
   if (key === null) throw invalidToken();
   const secret = Buffer.from(key.secret, 'base64');
-  const plain = openSealedBytes(
-    secret,
-    purposeOf(header, accessKeyId),
-    bytes.subarray(HEADER_BYTES),
-  );
+  const plain = decryptBytes(secret, purposeOf(header, accessKeyId), bytes.subarray(HEADER_BYTES));
   if (plain === null) throw invalidToken();
   // From here on, we know that a gateway of this cluster has written the content.
   const content = inflateRawSync(plain, { maxOutputLength: CONTENT_BYTES_MAX }).toString('utf8');
@@ -131,7 +127,7 @@ function purposeOf(header: Buffer, accessKeyId: string): string {
 function decodeToken(token: string): Buffer {
   if (token.length > TOKEN_LENGTH_MAX) throw invalidToken();
   const bytes = Buffer.from(token, 'base64url');
-  // Node also decodes text that is not valid base64url, but a token must have only one text.
+  // Node also decodes invalid base64url, so require the canonical encoding.
   if (bytes.toString('base64url') !== token) throw invalidToken();
   if (bytes.length <= HEADER_BYTES) throw invalidToken();
   return bytes;

@@ -37,7 +37,7 @@ import { ChunkSignatureChain } from './sigv4-streaming';
 export const S3_SERVICE = 's3';
 /** Clients sign for this region before they know any other, and for services without regions. */
 const DEFAULT_REGION = 'us-east-1';
-/** Stands for the secret of an unknown key id, so that it takes the same work as a wrong secret. */
+/** Dummy secret for an unknown key id, so that it takes as long to reject as a wrong secret. */
 const NO_SECRET = 'a key that does not exist has no secret';
 const UNSIGNED = 'UNSIGNED-PAYLOAD';
 
@@ -57,9 +57,9 @@ export interface AuthenticatorOptions {
    * clients keep their settings after a failover.
    */
   readonly otherRegions?: ExpectedScope['otherRegions'];
-  /** Accepts it in headers. Off by default. */
+  /** Accepts Signature Version 2 in the Authorization header. Off by default. */
   readonly allowsSignatureV2?: boolean;
-  /** Refuses it in URLs and POST forms, where SDKs still use it. Off by default. */
+  /** Rejects Signature Version 2 in presigned URLs and POST forms. Off, as SDKs still use it. */
   readonly refusesPresignedV2?: boolean;
 }
 
@@ -81,7 +81,7 @@ export class Authenticator {
   readonly #credentials: CredentialStore;
   readonly #region: string;
   readonly #otherRegions: ExpectedScope['otherRegions'];
-  /** With the region that clients sign for before they know any other. */
+  /** `#otherRegions` plus us-east-1, which clients sign for before they know the region. */
   readonly #defaultRegions: ExpectedScope['otherRegions'];
   readonly #options: AuthenticatorOptions;
   readonly #signingKeys = new SigningKeyCache();
@@ -264,10 +264,7 @@ export class Authenticator {
     return { signingKey, principal: requireCurrent(principal, scope.accessKeyId, nowMs) };
   }
 
-  /**
-   * Returns the signing key of a credential. An unknown key id gets one too, so that its refusal
-   * takes as long.
-   */
+  /** Returns a credential's signing key. An unknown id gets a dummy, for constant timing. */
   #signingKey(
     scope: CredentialScope,
     sessionToken: string | null,
@@ -356,10 +353,7 @@ function requireCurrent(
   return principal;
 }
 
-/**
- * The signature covers both places: a token in a header like other headers, and a token in the
- * query like the rest of the query.
- */
+/** Returns the session token from the header or the query. The signature covers either. */
 function sessionTokenOf(mechanism: AuthMechanism, { headers, query }: RequestHead): string | null {
   const inHeader = headers.get('x-amz-security-token');
   const inQuery = query.get('X-Amz-Security-Token') ?? query.get('x-amz-security-token');

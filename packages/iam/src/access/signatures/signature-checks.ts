@@ -7,18 +7,18 @@ import type { CredentialScope } from './sigv4';
 
 export const CLOCK_SKEW_MS_MAX = 15 * 60 * 1000;
 const TERMINAL = 'aws4_request';
-/** Bounded, because the region is part of a cache key. DuckDB signs for the empty region. */
+/** The region names accepted as `any`. Bounded for the key cache; DuckDB signs an empty one. */
 const ANY_REGION = /^[ -~]{0,64}$/;
 
 /** The credential scope that a request must have. */
 export interface ExpectedScope {
   readonly service: string;
   readonly region: string;
-  /** Regions that are accepted too. */
+  /** Further regions that a signature may name, besides `region`. */
   readonly otherRegions: readonly string[] | 'any';
 }
 
-/** @throws S3Error AuthorizationHeaderMalformed, AuthorizationQueryParametersError (G-2) */
+/** Checks the credential scope (G-2). @throws S3Error as `malformedScope` builds it */
 export function requireScope(
   mechanism: AuthMechanism,
   scope: CredentialScope,
@@ -62,7 +62,7 @@ export function requireScope(
   );
 }
 
-/** @throws S3Error RequestTimeTooSkewed, AccessDenied (G-1, G-9) */
+/** Checks skew and expiry (G-1, G-9). @throws S3Error RequestTimeTooSkewed, AccessDenied */
 export function requireTime(
   { timestamp, timestampMs, expiresSeconds }: SignedRequest,
   nowMs: number,
@@ -111,7 +111,7 @@ function isoSeconds(milliseconds: number): string {
 export function requireSignedHeaders(signed: SignedRequest, head: RequestHead): void {
   let unsigned = signed.signedHeaders.includes('host') ? '' : 'host';
   for (const name of head.receivedHeaders.keys()) {
-    // The signature covers its value anyway, as the hash of the payload.
+    // The signature covers this header's value anyway, as the payload hash.
     if (name === 'x-amz-content-sha256' && signed.mechanism === 'query') continue;
     if (name.startsWith('x-amz-') && !signed.signedHeaders.includes(name)) {
       unsigned = unsigned === '' ? name : `${unsigned}, ${name}`;

@@ -1,10 +1,10 @@
 /** The signature of a POST form (G-12), from the fields of the form. */
 export interface SignedPolicy {
-  /** Base64 as received, because the signature covers this text. */
+  /** The POST policy in base64, exactly as received, because the signature covers this text. */
   readonly policy: string;
   readonly algorithm: string;
   readonly credential: string;
-  /** `x-amz-date` */
+  /** The form's `x-amz-date` field. */
   readonly timestamp: string;
   readonly signatureHex: string;
   readonly sessionToken: string | null;
@@ -14,7 +14,7 @@ export interface SignedPolicy {
 export interface SignedPolicyV2 {
   readonly policy: string;
   readonly accessKeyId: string;
-  /** Base64 of 20 bytes. */
+  /** The HMAC-SHA1 signature in base64. */
   readonly signature: string;
   readonly sessionToken: string | null;
 }

@@ -4,17 +4,17 @@ import type { RequestHead } from '@azimuth/s3-protocol';
 import { ALGORITHM, formatTimestamp, parseCredentialScope, parseTimestamp } from './sigv4';
 import type { CredentialScope } from './sigv4';
 
-/** The place in which the signature was found. */
+/** Where a request carries its signature: the Authorization header or the query string. */
 export type AuthMechanism = 'header' | 'query';
 
 /** The signature data of a request. Nothing here is verified yet. */
 export interface SignedRequest {
   readonly mechanism: AuthMechanism;
   readonly scope: CredentialScope;
-  /** `20260102T030405Z` */
+  /** The signing time, such as `20260102T030405Z`. */
   readonly timestamp: string;
   readonly timestampMs: number;
-  /** Lower-case, in the order in which they were signed. */
+  /** Lower-case names of the signed headers, in signing order. */
   readonly signedHeaders: readonly string[];
   readonly signatureHex: string;
   /** Lifetime of a presigned URL. */
@@ -72,7 +72,7 @@ function isVersion4Query(query: RequestHead['query']): boolean {
   );
 }
 
-/** One of the two parameters is enough, because half a signature must not count as none. */
+/** True if the query has either SigV2 parameter: half a signature must not count as anonymous. */
 function isVersion2Query(query: RequestHead['query']): boolean {
   return query.has('AWSAccessKeyId') || query.has('Signature');
 }
@@ -105,7 +105,7 @@ function parseAuthorization(authorization: string, head: RequestHead): SignedReq
 
 const NOT_ASCII = /[\u0080-\u00ff]/;
 
-/** A header has one character for each byte. The id of an imported key may be any UTF-8. */
+/** Decodes the key id as UTF-8, which imported ids may be. Header text arrives as Latin-1. */
 function withDecodedKey(scope: CredentialScope): CredentialScope {
   return { ...scope, accessKeyId: Buffer.from(scope.accessKeyId, 'latin1').toString() };
 }
@@ -138,7 +138,7 @@ function parseFields(text: string) {
   return { credential, signedHeaders, signatureHex };
 }
 
-/** `x-amz-date` takes precedence over `Date`. */
+/** Returns the signing time from `x-amz-date`, or else from `Date`. */
 function requireTimestamp({ headers }: RequestHead): { timestamp: string; timestampMs: number } {
   const amzDate = headers.get('x-amz-date');
   if (amzDate !== undefined) {
@@ -194,8 +194,8 @@ function parsePresigned({ query }: RequestHead): SignedRequest {
 }
 
 /**
- * Accepts only names of headers. With a line feed in a name, two different requests could have the
- * same canonical request.
+ * Parses SignedHeaders, and accepts only valid header names. With a line feed in a name, two
+ * different requests could have the same canonical request.
  */
 function parseSignedHeaders(mechanism: AuthMechanism, text: string): readonly string[] {
   if (/^[a-z0-9!#$%&'*+.^_`|~;-]+$/.test(text)) return text.split(';');

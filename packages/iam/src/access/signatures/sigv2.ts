@@ -15,7 +15,7 @@ import type { AuthMechanism } from './signed-request';
  */
 export interface SignatureV2 {
   readonly accessKeyId: string;
-  /** Base64 of 20 bytes. */
+  /** The HMAC-SHA1 signature in base64. */
   readonly signature: string;
   /** Third line of the string to sign: a date, seconds, or nothing. */
   readonly dateLine: string;
@@ -128,8 +128,8 @@ function refuseAmbiguousValues(head: RequestHead): void {
 }
 
 /**
- * @throws S3Error AccessDenied (a part is missing, too early or expired), RequestTimeTooSkewed,
- *   InvalidArgument.
+ * Parses a SigV2 signature and checks its time.
+ * @throws S3Error AccessDenied (incomplete or expired), RequestTimeTooSkewed, InvalidArgument
  */
 export function parseSignatureV2(
   head: RequestHead,
@@ -182,8 +182,8 @@ function denied(message: string): S3Error {
 }
 
 /**
- * Compares in constant time. A bucket is the same resource with and without a final slash: the AWS
- * SDK for Python signs `/bucket/` and requests `/bucket`.
+ * Verifies a SigV2 signature in constant time. A bucket path may be signed with a trailing slash:
+ * the AWS SDK for Python signs `/bucket/` and requests `/bucket`.
  */
 export function isSignatureV2(signed: SignatureV2, head: RequestHead, secretKey: string): boolean {
   const { signature } = signed;

@@ -18,7 +18,7 @@ export class ChunkSignatureChain {
     this.#previousHex = seedHex;
   }
 
-  /** True when `signatureHex` signs a chunk of this SHA-256 at this place; moves on by one. */
+  /** Verifies the next chunk's signature over its SHA-256, and advances the chain. */
   verifyChunk(chunkSha256Hex: string, signatureHex: string): boolean {
     return this.#verify(
       'AWS4-HMAC-SHA256-PAYLOAD',

@@ -17,7 +17,7 @@ export function scopeText(scope: CredentialScope): string {
   return `${scope.date}/${scope.region}/${scope.service}/${scope.terminal}`;
 }
 
-/** Returns null when the text does not have five parts. The key id itself may contain slashes. */
+/** Parses a credential scope; null with fewer than five parts. The key id may contain slashes. */
 export function parseCredentialScope(text: string): CredentialScope | null {
   const parts = text.split('/');
   if (parts.length < 5) return null;
@@ -33,10 +33,7 @@ export function deriveSigningKey(secretKey: string, scope: CredentialScope): Buf
   return hmac(serviceKey, scope.terminal);
 }
 
-/**
- * Caches signing keys by key id, day, region and service, which saves four HMACs per request. The
- * cache is bounded.
- */
+/** A bounded cache of signing keys by key id and scope. It saves four HMACs per request. */
 export class SigningKeyCache {
   readonly #keys = new Map<string, { readonly secretKey: string; readonly key: Buffer }>();
 
@@ -52,7 +49,7 @@ export class SigningKeyCache {
   }
 }
 
-/** `text` has one byte per character, because header values are signed as the bytes that came. */
+/** SHA-256 of a Latin-1 text, because header values are signed as the bytes received. */
 export function sha256Hex(text: string): string {
   return hash('sha256', Buffer.from(text, 'latin1'), 'hex');
 }

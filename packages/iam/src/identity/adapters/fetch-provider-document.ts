@@ -21,9 +21,9 @@ import { isLoopbackAddress } from '../sts/provider-address';
 const FETCH_TIMEOUT_MS = 5_000;
 const DOCUMENT_BYTES_MAX = 256 * 1024;
 
-/** Which servers we may ask, and which certificates we trust. */
+/** Which identity provider addresses may be contacted, and which certificates are trusted. */
 export interface FetchRules {
-  /** Gets the address that we connect to, because a name can get another address at any time. */
+  /** Filters resolved IP addresses, not names, to prevent DNS rebinding. */
   readonly allowsAddress: (address: string) => boolean;
   /** Allows `http:` to loopback addresses, for tests and development. */
   readonly allowsLoopbackHttp: boolean;
@@ -40,7 +40,7 @@ export type FetchProviderDocument = (url: string, rules: FetchRules) => Promise<
  * they could lead to an address that the rules forbid.
  *
  * @throws StoreError INVALID_ARGUMENT for a URL or an address that the rules forbid; the errors of
- *   `sendHttp`; StoreError UNAVAILABLE for any answer but a JSON document.
+ *   `sendHttp`; StoreError UNAVAILABLE for any response but a JSON document.
  */
 export const fetchProviderDocument: FetchProviderDocument = async (text, rules) => {
   const url = new URL(text);
@@ -103,7 +103,7 @@ async function get(
     // A pooled connection may have been made under the rules of another account.
     connection: { ...connection, agent: false },
     timeoutMs,
-    answerBytesMax: DOCUMENT_BYTES_MAX,
+    responseBytesMax: DOCUMENT_BYTES_MAX,
     network: systemNetwork,
     clock: systemClock,
   });

@@ -13,8 +13,8 @@ import { principalIds } from '../../access/policy/bound-principals';
 import type { PrincipalIds } from '../../access/policy/bound-principals';
 import { parseIamArn } from '../../access/principals/arn';
 import { QueryError } from '../query/query-error';
-import { placeOf } from './identity-place';
-import type { HolderName, HolderRecord, OwnedRecord } from './identity-place';
+import { addressOf } from './identity-address';
+import type { HolderName, HolderRecord, OwnedRecord } from './identity-address';
 
 /** The kinds of records whose names are unique in their account. */
 type NamedKind = HolderName | 'policy' | 'oidc-provider';
@@ -32,12 +32,12 @@ export class AccountIdentities {
     this.accountId = accountId;
   }
 
-  /** The ids for all accounts, because a trust policy may name any identity. */
+  /** The ARN-to-id mapping for all accounts, because a trust policy may name any identity. */
   get principalIds(): PrincipalIds {
     return principalIds(this.#snapshot);
   }
 
-  /** In the order of their names. The built-in policies are not among them. */
+  /** Lists the account's records of one kind by name, without the built-in policies. */
   list<Kind extends NamedKind>(kind: Kind): readonly IdentityRecords[Kind][] {
     return this.#snapshot.list(kind, identityName(this.accountId, ''));
   }
@@ -46,7 +46,7 @@ export class AccountIdentities {
     return this.#snapshot.get(kind, identityName(this.accountId, name));
   }
 
-  /** @throws QueryError NoSuchEntity */
+  /** Returns a user, IAM group or role by name. @throws QueryError NoSuchEntity */
   require<Kind extends HolderName>(kind: Kind, name: string): IdentityRecords[Kind] {
     const holder = this.get(kind, name);
     if (holder !== null) return holder;
@@ -60,7 +60,7 @@ export class AccountIdentities {
     return managedPolicy(this.#snapshot, arn);
   }
 
-  /** @throws QueryError NoSuchEntity */
+  /** Returns a managed policy by ARN. @throws QueryError NoSuchEntity */
   requirePolicy(arn: string): PolicyRecord {
     const policy = this.policy(arn);
     if (policy !== null) return policy;
@@ -103,10 +103,10 @@ export class AccountIdentities {
     return this.#snapshot.get('access-key', accessKeyId) !== null;
   }
 
-  /** Creates or replaces the record. */
+  /** Returns the change that creates or replaces the record. */
   put(record: OwnedRecord): IdentityChange {
     assert(record.accountId === this.accountId, 'a change of another account');
-    return { ...placeOf(record), record };
+    return { ...addressOf(record), record };
   }
 
   remove(record: OwnedRecord): IdentityChange {
@@ -114,7 +114,7 @@ export class AccountIdentities {
   }
 }
 
-/** Letter case does not matter in names of IAM. */
+/** Compares two IAM names, which are case-insensitive. */
 export function isSameName(a: string | null, b: string | null): boolean {
   return a?.toLowerCase() === b?.toLowerCase();
 }

@@ -5,20 +5,20 @@ import type { ClusterMapDocument, IdentityChange } from '@azimuth/records';
 import { CHANGES_PER_COMMIT_MAX } from './plan-declared-identities';
 
 const CONFLICTS_MAX = 20;
-/** A command ends with the change that makes its JSON longer than this. */
+/** JSON length at which a batch of identity changes is closed as one command. */
 const COMMIT_LENGTH_MAX = 512 * 1024;
 
 /** All identities, as the root leader has them now. */
 export async function readIdentities(metadata: Pick<MetadataAdministration, 'watch'>) {
-  const answer = await metadata.watch({ since: 0, waitMs: 0, withIdentities: true });
-  assert(answer.kind === 'full', 'a first watch without the whole map');
-  return answer.map;
+  const response = await metadata.watch({ since: 0, waitMs: 0, withIdentities: true });
+  assert(response.kind === 'full', 'a first watch without the whole map');
+  return response.map;
 }
 
 /**
- * Commits the changes of a plan in their order, with as many commands as they need. This is for
- * operators, who have no view of the identities. After a conflict it reads them and plans again,
- * so a plan must leave out what is done. Returns the last plan.
+ * Commits a plan's changes in order, in as many commands as needed, for callers without a cached
+ * view. After a conflict it reads the identities and plans again, so `plan` must omit what is done.
+ * Returns the last plan.
  *
  * @throws the errors of `plan` and of the command `CommitIdentities`
  */
@@ -42,7 +42,7 @@ export async function changeIdentities<Plan extends { changes: readonly Identity
   }
 }
 
-/** The changes of each command. */
+/** Splits changes into batches that each fit in one CommitIdentities command. */
 export function* commitsOf(changes: readonly IdentityChange[]): Generator<IdentityChange[]> {
   let [commit, length] = [[] as IdentityChange[], 0];
   for (const change of changes) {

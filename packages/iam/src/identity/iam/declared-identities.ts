@@ -160,15 +160,15 @@ function namesOf(
 }
 
 /**
- * @throws StoreError INVALID_ARGUMENT that says what is wrong and where. It never contains a value,
- *   because that may be a secret.
+ * Parses and validates an identities file.
+ * @throws StoreError INVALID_ARGUMENT with the location, but never the value, which may be secret
  */
 export function parseDeclaredIdentities(text: string): DeclaredIdentities {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
-    // The message of the parser would quote the text.
+    // Drop the parser's message, because it could quote a secret.
     throw invalid('not valid JSON');
   }
   const parsed = documentSchema.safeParse(value);

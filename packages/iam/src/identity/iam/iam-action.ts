@@ -25,26 +25,26 @@ export interface IamCall {
 }
 
 export interface IamOutcome {
-  /** All are committed or none, and only if nothing has changed since the snapshot of the call. */
+  /** Identity changes, committed atomically and only if the call's snapshot is still current. */
   readonly changes: readonly IdentityChange[];
-  /** Null for actions that return no result. */
+  /** The children of the XML result element. Null for actions without a result. */
   readonly result: Children | null;
 }
 
-/** One action of the IAM API: a pure function from the call to its changes and its answer. */
+/** One action of the IAM API: a pure function from the call to its changes and its response. */
 export interface IamAction {
   /** ARN of the entity that the action applies to, whether it exists or not. */
   resource(call: IamCall): string;
   /** Condition keys for this action only. */
   readonly conditions?: (call: IamCall) => Conditions;
-  /** @throws QueryError */
+  /** Computes the action's changes and result. @throws QueryError */
   run(call: IamCall): IamOutcome;
 }
 
-/** By their exact API names. The permission for an action is `iam:` followed by its name. */
+/** IAM actions by exact API name. Each needs the permission `iam:` plus its name. */
 export type IamActions = Readonly<Record<string, IamAction>>;
 
-export function answer(result: Children, ...changes: readonly IdentityChange[]): IamOutcome {
+export function response(result: Children, ...changes: readonly IdentityChange[]): IamOutcome {
   return { changes, result };
 }
 
@@ -74,7 +74,7 @@ const ID_RANDOM_LENGTH = 17;
 const KEY_ID_RANDOM_LENGTH = 16;
 const SECRET_BYTES = 30;
 
-/** `AIDA` and 17 random letters and digits. These are 85 bits, so no id occurs twice. */
+/** A unique id: the prefix and 17 random characters (85 bits), so ids do not collide. */
 export function newId(prefix: 'AIDA' | 'AGPA' | 'AROA' | 'ANPA', random: Random): string {
   return `${prefix}${randomLetters(random, ID_RANDOM_LENGTH)}`;
 }

@@ -7,8 +7,8 @@ import { iamArn, policyArn } from '../../access/principals/arn';
 import { dateElement, memberList } from '../query/query-document';
 import type { Children } from '../query/query-document';
 import type { AccountIdentities } from './account-identities';
-import { describeHolder } from './identity-place';
-import type { HolderRecord } from './identity-place';
+import { describeHolder } from './identity-address';
+import type { HolderRecord } from './identity-address';
 
 /** The elements of a user, group or role. Lists leave out tags and boundaries, as on AWS. */
 export function holderElements(holder: HolderRecord): Children {

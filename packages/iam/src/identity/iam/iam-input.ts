@@ -52,7 +52,7 @@ export function requireDocumentLength(documents: string, lengthMax: number): voi
   throw new QueryError('LimitExceeded', `Cannot exceed quota for PolicySize: ${lengthMax}`);
 }
 
-/** @throws QueryError ValidationError, InvalidInput, LimitExceeded */
+/** Parses the `Tags` parameter. @throws QueryError ValidationError, InvalidInput, LimitExceeded */
 export function tagsOf(parameters: QueryParameters): Readonly<Record<string, string>> {
   const tags = new Map<string, readonly [string, string]>();
   for (const each of parameters.structures('Tags')) {
@@ -81,8 +81,8 @@ export function requireTagCount(count: number): void {
   );
 }
 
-/** @throws QueryError LimitExceeded */
-export function requireRoom(count: number, max: number, quota: string): void {
+/** Requires that the quota allows one more item. @throws QueryError LimitExceeded */
+export function requireQuota(count: number, max: number, quota: string): void {
   if (count < max) return;
   throw new QueryError('LimitExceeded', `Cannot exceed quota for ${quota}: ${max}`);
 }

@@ -11,7 +11,7 @@ export const TAGS_MAX = 50;
 export const CLIENT_IDS_MAX = 100;
 export const THUMBPRINTS_MAX = 5;
 
-/** Characters that are not blank. */
+/** Maximum length of a managed policy, not counting whitespace. */
 export const MANAGED_POLICY_LENGTH_MAX = 6_144;
 export const TRUST_POLICY_LENGTH_MAX = 2_048;
 
@@ -26,7 +26,7 @@ export const POLICY_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 /** A request may name an existing entity with a longer name than a new entity can have. */
 export const EXISTING_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 
-/** `policyLengthMax` counts the characters that are not blank, over all inline policies. */
+/** Quotas by entity kind. `policyLengthMax` is for all inline policies, without whitespace. */
 export const HOLDER_LIMITS = {
   user: {
     countMax: 5_000,
@@ -45,7 +45,7 @@ export const DOCUMENT: TextRule = {
   pattern: /^[\u0009\u000a\u000d\u0020-\u00ff]+$/,
 };
 export const ARN: TextRule = { lengthMin: 20, lengthMax: 2_048 };
-/** Names a key that exists. One that was imported may have any id. */
+/** Validation rule for an existing access key id. Imported ids may have any format. */
 export const ACCESS_KEY_ID: TextRule = { lengthMax: 512 };
 export const VERSION_ID: TextRule = {
   lengthMax: 32,

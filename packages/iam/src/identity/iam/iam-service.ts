@@ -35,7 +35,7 @@ export function iamService(options: IamServiceOptions): QueryService {
   };
 }
 
-/** @throws QueryError AccessDenied with the caller, the action and the resource, as on AWS. */
+/** Authorizes, runs and commits an IAM action. @throws QueryError AccessDenied, worded as on AWS */
 async function serve(
   permission: string,
   action: IamAction,

@@ -11,7 +11,7 @@ const FILE_BYTES_MAX = 16 * 1024 * 1024;
 const POLL_MS = 2_000;
 const BACKOFF = { baseMs: 200, maxMs: 5_000 };
 const VIEW_POLL_MS = 100;
-/** A file that the cluster cannot take must not keep a gateway from serving the other keys. */
+/** Failed attempts to apply the file after which the gateway starts serving without it. */
 const START_ATTEMPTS_MAX = 3;
 
 export interface IdentitiesFileOptions {
@@ -28,8 +28,8 @@ export interface IdentitiesFileOptions {
 }
 
 /**
- * The file that declares accounts and users. It is applied at the start, when it changes, and on
- * reload. When something in it is wrong, nothing of it is applied.
+ * The file that declares accounts and users. It is applied at startup, when it changes, and on
+ * reload. An invalid file is not applied at all.
  */
 export class IdentitiesFile {
   readonly #options: IdentitiesFileOptions;
@@ -42,10 +42,7 @@ export class IdentitiesFile {
   #cancelTimer: () => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
 
-  /**
-   * @throws StoreError INVALID_ARGUMENT when the file cannot be read, or with the reason for its
-   *   refusal.
-   */
+  /** @throws StoreError INVALID_ARGUMENT if the file is unreadable or invalid */
   constructor(options: IdentitiesFileOptions) {
     this.#options = options;
     this.#seen = fileStamp(this.#options.files, this.#options.path);
@@ -75,7 +72,7 @@ export class IdentitiesFile {
     }
   }
 
-  /** Resolves when the current work has ended. */
+  /** Stops watching the file, and waits for the work in progress. */
   async close(): Promise<void> {
     this.#abort.abort(new StoreError('CANCELLED'));
     this.#cancelTimer();
@@ -86,11 +83,11 @@ export class IdentitiesFile {
     this.#cancelTimer();
     if (this.#abort.signal.aborted) return;
     this.#cancelTimer = this.#options.clock.schedule(delayMs, () => {
-      this.#running = this.#running.then(() => this.#turn());
+      this.#running = this.#running.then(() => this.#poll());
     });
   }
 
-  async #turn(): Promise<void> {
+  async #poll(): Promise<void> {
     if (this.#abort.signal.aborted) return;
     if (
       this.#pending === null &&
@@ -99,7 +96,7 @@ export class IdentitiesFile {
       this.reload();
       return;
     }
-    // Before the first answer of the watch, all identities would seem to be missing.
+    // Before the first response of the watch, all identities would seem to be missing.
     if (this.#options.view.ageMs() === Number.POSITIVE_INFINITY) {
       this.#schedule(VIEW_POLL_MS);
       return;
@@ -116,7 +113,7 @@ export class IdentitiesFile {
     this.#schedule(this.#pending === null ? POLL_MS : 0);
   }
 
-  /** Returns false when the cluster could not be asked. The caller must then try again. */
+  /** Commits the declared identities. Returns false after a failure that should be retried. */
   async #apply(declared: DeclaredIdentities): Promise<boolean> {
     const { logger, clock, random, committer, rootKey } = this.#options;
     let count = 0;
@@ -128,7 +125,7 @@ export class IdentitiesFile {
               snapshot,
               nowMs: clock.wallMs(),
               random,
-              rootKey: rootKey.sealing(),
+              rootKey: rootKey.encryptionKeys(),
             }).slice(0, CHANGES_PER_COMMIT_MAX),
           }),
           this.#abort.signal,

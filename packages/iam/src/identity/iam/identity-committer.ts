@@ -3,9 +3,9 @@ import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
-/** How many changes of one sender may wait for their turn. */
+/** Maximum queued identity changes per sender. */
 const WAITING_MAX = 256;
-/** How often we compute the changes when other changes are committed first. */
+/** Maximum attempts to plan and commit a change that conflicts with concurrent ones. */
 const ATTEMPTS_MAX = 8;
 /** How long we wait until the view of this gateway contains a committed revision. */
 const SEEN_TIMEOUT_MS = 5_000;
@@ -16,14 +16,11 @@ interface CommitterOptions {
   readonly clock: Clock;
 }
 
-/**
- * Commits changes one after the other. So the changes of one gateway never conflict with each
- * other, however many arrive at once. Senders take turns.
- */
+/** Serializes a gateway's identity commits, so they never conflict. Senders go round-robin. */
 export class IdentityCommitter {
   readonly view: CommitterOptions['view'];
   readonly #options: CommitterOptions;
-  readonly #turns = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
+  readonly #mutex = new FairSemaphore({ permits: 1, waitingMax: WAITING_MAX });
 
   constructor(options: CommitterOptions) {
     this.view = options.view;
@@ -48,7 +45,7 @@ export class IdentityCommitter {
     // A plan without changes does not have to wait.
     const early = plan(this.view.identities());
     if (early.changes.length === 0) return early;
-    return this.#turns.run(async () => {
+    return this.#mutex.run(async () => {
       signal.throwIfAborted();
       for (let attempt = 1; ; attempt += 1) {
         const snapshot = this.view.identities();
@@ -69,7 +66,7 @@ export class IdentityCommitter {
     }, sender);
   }
 
-  /** @throws StoreError UNAVAILABLE when the watch does not deliver the revision in time. */
+  /** Waits until the view has `revision`. @throws StoreError UNAVAILABLE on timeout */
   async #waitForRevision(revision: number, signal: AbortSignal): Promise<void> {
     const { view, clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + SEEN_TIMEOUT_MS;

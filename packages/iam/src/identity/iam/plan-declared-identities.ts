@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { IdentitySnapshot } from '@azimuth/cluster-client';
-import { sealText, tryOpenText } from '@azimuth/common';
+import { encryptText, tryDecryptText } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import { accessKeyPurpose, identityName } from '@azimuth/records';
 import type { IdentityChange, IdentityKind, IdentityRecords } from '@azimuth/records';
@@ -13,10 +13,10 @@ import {
 } from '../../access/policy/bound-principals';
 import type { DeclaredAccount, DeclaredIdentities } from './declared-identities';
 import { newId } from './iam-action';
-import { placeOf } from './identity-place';
-import type { OwnedRecord } from './identity-place';
+import { addressOf } from './identity-address';
+import type { OwnedRecord } from './identity-address';
 
-/** Most changes in one command. */
+/** Maximum identity changes in one CommitIdentities command. */
 export const CHANGES_PER_COMMIT_MAX = 1_000;
 
 export interface Sources {
@@ -29,7 +29,7 @@ export interface Sources {
 /** The records that the file declares, by kind and name. */
 type Declared = Map<string, IdentityChange>;
 
-const idOfPlace = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
+const idOfAddress = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
 
 /**
  * Returns the changes that make the identities match a declared file. It writes records that are
@@ -44,20 +44,20 @@ export function planDeclaredIdentities(
   const { snapshot } = sources;
   const puts = accounts
     .flatMap((account) => recordsOf(account, sources))
-    .map((record) => ({ ...placeOf(record), record }));
-  const desired: Declared = new Map(puts.map((put) => [idOfPlace(put), put]));
+    .map((record) => ({ ...addressOf(record), record }));
+  const desired: Declared = new Map(puts.map((put) => [idOfAddress(put), put]));
   bindTrustPolicies(desired, snapshot);
   const changes = [...desired.values()].filter(
     ({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record),
   );
-  // Removals come first. If the rest is cut off, a new user must not get the old keys of that name.
+  // Removals come first, so that after an interruption a new user cannot inherit old keys.
   return [...removals(snapshot, desired), ...changes];
 }
 
 /** Puts ids into the trust policies, when every declared identity has an id. */
 function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void {
   const get: IdentitySnapshot['get'] = <Kind extends IdentityKind>(kind: Kind, name: string) =>
-    (desired.get(idOfPlace({ kind, name }))?.record ?? null) as IdentityRecords[Kind] | null;
+    (desired.get(idOfAddress({ kind, name }))?.record ?? null) as IdentityRecords[Kind] | null;
   for (const [name, { record, ...change }] of desired) {
     if (record === null || !('roleId' in record)) continue;
     const { assumeRolePolicy: declared } = record;
@@ -88,32 +88,34 @@ function boundNames(declared: string, bound: string): ReadonlyMap<string, string
 const DECLARED_KINDS = ['account', 'user', 'group', 'role', 'policy', 'access-key'] as const;
 
 function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange[] {
-  const isInFile = (record: OwnedRecord): boolean => desired.has(idOfPlace(placeOf(record)));
-  const isGone = (kind: 'user' | 'group', accountId: string, name: string): boolean => {
+  const isInFile = (record: OwnedRecord): boolean => desired.has(idOfAddress(addressOf(record)));
+  const isGone = (kind: 'user' | 'group' | 'role', accountId: string, name: string): boolean => {
     const record = snapshot.get(kind, identityName(accountId, name));
     return record === null || (record.isDeclared && !isInFile(record));
   };
   const changes: IdentityChange[] = [];
-  // First remove what the API created for a declared user or group that is gone. Otherwise a
+  // First remove what the API created for a declared user, group or role that is gone. Otherwise a
   // successor with the same name would get it.
   for (const key of snapshot.list('access-key', '')) {
     if (key.userName === null || key.isDeclared) continue;
-    if (isGone('user', key.accountId, key.userName))
-      changes.push({ ...placeOf(key), record: null });
+    const { accountId, userName, webIdentity } = key;
+    if (isGone(webIdentity ? 'role' : 'user', accountId, webIdentity?.roleName ?? userName))
+      changes.push({ ...addressOf(key), record: null });
   }
   for (const user of snapshot.list('user', '')) {
     if (user.isDeclared || isInFile(user)) continue;
     const groups = user.groups.filter((name) => !isGone('group', user.accountId, name));
     if (groups.length < user.groups.length)
-      changes.push({ ...placeOf(user), record: { ...user, groups } });
+      changes.push({ ...addressOf(user), record: { ...user, groups } });
   }
   for (const record of DECLARED_KINDS.flatMap((kind) => snapshot.list(kind, ''))) {
-    if (record.isDeclared && !isInFile(record)) changes.push({ ...placeOf(record), record: null });
+    if (record.isDeclared && !isInFile(record))
+      changes.push({ ...addressOf(record), record: null });
   }
   return changes;
 }
 
-/** The sources, for the records of one account. */
+/** The planning inputs, narrowed to one account. */
 type Scope = Sources & { readonly accountId: string };
 
 function recordsOf(account: DeclaredAccount, sources: Sources): OwnedRecord[] {
@@ -151,22 +153,22 @@ function keyRecord(
   return {
     ...commonFields(snapshot.get('access-key', accessKeyId), scope),
     accessKeyId,
-    sealedSecretKey: sealedSecret({ accessKeyId, accountId, userName }, secretKey, scope),
+    sealedSecretKey: encryptedSecret({ accessKeyId, accountId, userName }, secretKey, scope),
     userName,
     isActive: true,
   };
 }
 
-/** Seals a secret key, unless it is stored already. A new sealing would look like a change. */
-export function sealedSecret(
+/** Encrypts a secret key, or reuses its stored ciphertext: a new one would look like a change. */
+export function encryptedSecret(
   holder: Parameters<typeof accessKeyPurpose>[0],
   secretKey: string,
   { snapshot, rootKey }: Sources,
 ): string {
   const stored = snapshot.get('access-key', holder.accessKeyId)?.sealedSecretKey;
   const purpose = accessKeyPurpose(holder);
-  const isSame = stored !== undefined && tryOpenText(rootKey, purpose, stored) === secretKey;
-  return isSame ? stored : sealText(rootKey, purpose, secretKey);
+  const isSame = stored !== undefined && tryDecryptText(rootKey, purpose, stored) === secretKey;
+  return isSame ? stored : encryptText(rootKey, purpose, secretKey);
 }
 
 function userRecord(user: DeclaredAccount['users'][number], scope: Scope): OwnedRecord {

@@ -6,12 +6,12 @@ import { QueryError } from '../query/query-error';
 import { asMembers, pageOf } from '../query/query-page';
 import { requireModifiable } from './account-identities';
 import type { AccountIdentities } from './account-identities';
-import { answer, done } from './iam-action';
+import { done, response } from './iam-action';
 import type { IamAction, IamCall, IamOutcome } from './iam-action';
-import { pathOf, pathPrefixOf, requireRoom } from './iam-input';
+import { pathOf, pathPrefixOf, requireQuota } from './iam-input';
 import { HOLDER_LIMITS } from './iam-limits';
-import { describeHolder } from './identity-place';
-import type { HolderName, HolderRecord } from './identity-place';
+import { describeHolder } from './identity-address';
+import type { HolderName, HolderRecord } from './identity-address';
 
 /**
  * Users, groups or roles as holders of policies. IAM has separate actions for each of them
@@ -20,7 +20,7 @@ import type { HolderName, HolderRecord } from './identity-place';
  */
 export class HolderKind<Kind extends HolderName> {
   readonly kind: Kind;
-  /** `User`, for example. It is part of the names of actions, and of the parameter `UserName`. */
+  /** The entity's name in actions and parameters, such as `User` in `UserName`. */
   readonly entity: string;
   readonly limits: (typeof HOLDER_LIMITS)[HolderName];
 
@@ -37,18 +37,18 @@ export class HolderKind<Kind extends HolderName> {
     return iamArn(account.accountId, this.kind, holder?.path ?? '/', storedName);
   }
 
-  /** The ARN of the holder that a call names. */
+  /** The ARN of the user, IAM group or role that a call names. */
   readonly resource = (call: IamCall): string => this.arnOf(call.account, this.#name(call));
 
-  /** The ARN of the holder that a call creates. */
+  /** The ARN of the user, IAM group or role that a call creates. */
   readonly newResource = (call: IamCall): string =>
     iamArn(call.account.accountId, this.kind, pathOf(call.parameters), this.#newName(call));
 
-  /** Returns the holder that a call names. */
+  /** Returns the user, IAM group or role that a call names. */
   readonly find = (call: IamCall): IdentityRecords[Kind] =>
     call.account.require(this.kind, this.#name(call));
 
-  /** Like `find`, for a change of the holder. */
+  /** Returns the entity that a call names. Throws if the identities file declares it. */
   findModifiable(call: IamCall): IdentityRecords[Kind] {
     const holder = this.find(call);
     requireModifiable(holder, `${this.entity} ${describeHolder(holder).name}`);
@@ -65,7 +65,7 @@ export class HolderKind<Kind extends HolderName> {
     const { account, parameters, nowMs } = call;
     const name = this.#newName(call);
     this.requireFreeName(account, name);
-    requireRoom(account.list(this.kind).length, this.limits.countMax, `${this.entity}sPerAccount`);
+    requireQuota(account.list(this.kind).length, this.limits.countMax, `${this.entity}sPerAccount`);
     const fields = {
       accountId: account.accountId,
       path: pathOf(parameters),
@@ -77,7 +77,7 @@ export class HolderKind<Kind extends HolderName> {
     return [name, fields] as const;
   }
 
-  /** ListUsers, ListGroups or ListRoles. */
+  /** Builds the ListUsers, ListGroups or ListRoles action. */
   listAction(
     render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
   ): IamAction {
@@ -86,12 +86,12 @@ export class HolderKind<Kind extends HolderName> {
       run: (call) => {
         const prefix = pathPrefixOf(call.parameters);
         const holders = call.account.list(this.kind).filter(({ path }) => path.startsWith(prefix));
-        return answer(this.page(call, holders, render));
+        return response(this.page(call, holders, render));
       },
     };
   }
 
-  /** `<Users>` with one page of the holders. */
+  /** Renders one page of entities as `<Users>`, `<Groups>` or `<Roles>`. */
   page(
     { parameters, account }: IamCall,
     holders: readonly IdentityRecords[Kind][],

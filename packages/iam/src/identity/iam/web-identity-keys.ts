@@ -12,14 +12,14 @@ import { entityIdOf } from '../../access/principals/principal';
 import { QueryError } from '../query/query-error';
 import type { IamCall } from './iam-action';
 
-/** We never hear that the provider has removed a person, so their keys must end by themselves. */
+/** Lifetime of a web identity's access key. Providers never report that a person was removed. */
 const KEY_MS = 30 * DAY_MS;
 
-/** The holder of the caller's own keys; null unless a web identity asks for those. */
+/** The key holder name of a web identity that manages its own keys; null for other calls. */
 export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   const subject = subjectOf(caller.session?.claims);
   if (subject === undefined || parameters.optional('UserName') !== null) return null;
-  // The name of the session is not a part of it, because the caller chooses that.
+  // The session name is not part of the holder name, because the caller chooses it.
   return `${entityIdOf(caller)}:${hash('sha256', JSON.stringify(subject)).slice(0, 32)}`;
 }
 
@@ -28,7 +28,7 @@ export function namedRole({ parameters }: IamCall): string | null {
   return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
 }
 
-/** @throws QueryError AccessDenied when the key would outlast a limit of the caller */
+/** The web identity to store with a key. @throws QueryError AccessDenied for a limited session */
 export function keptIdentity({ caller, nowMs }: IamCall): AccessKeyRecord['webIdentity'] {
   const { session, roleName, userId } = caller;
   if (

@@ -10,7 +10,7 @@ import {
   page,
   PAGING,
   requireAction,
-  requireRoom,
+  requireQuota,
 } from './kms-action';
 import type { KmsActions, KmsCall } from './kms-action';
 
@@ -21,7 +21,7 @@ const AliasName = z
 
 export const ALIAS_ACTIONS: KmsActions = {
   CreateAlias: kmsAction({ AliasName, TargetKeyId: KeyId }, (input, call) => {
-    requireRoom(aliasesOf(call).length, ALIASES_PER_ACCOUNT_MAX, 'aliases');
+    requireQuota(aliasesOf(call).length, ALIASES_PER_ACCOUNT_MAX, 'aliases');
     return setAlias(call, input.AliasName, null, input.TargetKeyId);
   }),
   UpdateAlias: kmsAction({ AliasName, TargetKeyId: KeyId }, async (input, call) =>
@@ -59,7 +59,7 @@ function aliasesOf({
     }));
 }
 
-/** The caller needs the permission on the alias and on both keys. */
+/** Creates, moves or deletes an alias. Needs permission on the alias and on both keys. */
 async function setAlias(
   call: KmsCall,
   alias: string,

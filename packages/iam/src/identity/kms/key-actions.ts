@@ -14,7 +14,7 @@ import {
   page,
   PAGING,
   requireAction,
-  requireRoom,
+  requireQuota,
 } from './kms-action';
 import type { KmsActions, KmsCall } from './kms-action';
 import { checkedKeyPolicy, defaultKeyPolicy, POLICY_INPUT } from './policy-actions';
@@ -57,9 +57,9 @@ const createKey = kmsAction(
     await requireAction(call);
     if ((input.Origin === 'AWS_KMS') !== (externalKey === undefined))
       throw new KmsError('Validation', 'XksKeyId goes with the origin EXTERNAL_KEY_STORE.');
-    requireRoom(keysOf(call).length, KEYS_PER_ACCOUNT_MAX, 'keys');
+    requireQuota(keysOf(call).length, KEYS_PER_ACCOUNT_MAX, 'keys');
     if (externalKey !== undefined) {
-      // The key server knows no accounts, so the operator hands its keys out with key policies.
+      // The key server has no accounts, so only the operator may register its keys and share them.
       if (!call.isOperator) throw new S3Error('AccessDenied');
       await call.kms.driver.generate(externalKey);
     }
@@ -85,7 +85,7 @@ const createKey = kmsAction(
   },
 );
 
-/** The life of a key. Only symmetric keys for encryption exist. */
+/** KMS actions for the key lifecycle. Only symmetric encryption keys exist. */
 export const KEY_ACTIONS: KmsActions = {
   CreateKey: createKey,
   DescribeKey: kmsAction({ KeyId }, async (input, call) =>
@@ -160,7 +160,7 @@ export const KEY_ACTIONS: KmsActions = {
   }),
   RotateKeyOnDemand: kmsAction({ KeyId }, async (input, call) => {
     await changeKey(call, input.KeyId, (key) => {
-      requireRoom(key.materials.length, ON_DEMAND_MATERIALS_MAX, 'versions of a key');
+      requireQuota(key.materials.length, ON_DEMAND_MATERIALS_MAX, 'versions of a key');
       return call.kms.keyring.rotated(rotatable(key), 'ON_DEMAND');
     });
     return { KeyId: input.KeyId };
@@ -177,7 +177,7 @@ export const KEY_ACTIONS: KmsActions = {
   TagResource: kmsAction({ KeyId, Tags }, (input, call) =>
     changeKey(call, input.KeyId, (key) => {
       const tags = { ...key.tags, ...input.Tags };
-      requireRoom(Object.keys(tags).length - 1, TAGS_MAX, 'tags');
+      requireQuota(Object.keys(tags).length - 1, TAGS_MAX, 'tags');
       return { tags };
     }),
   ),
@@ -205,7 +205,7 @@ function keysOf({ kms, principal }: KmsCall): readonly KeyRecord[] {
   );
 }
 
-/** E-12. The message names no version, because the bucket may belong to another account. */
+/** Throws if the key encrypts a locked version (E-12). Names none: it may be another account's. */
 async function requireUnlocked(arn: string, { lockEndOf, nowMs }: KmsCall): Promise<void> {
   const endMs = await lockEndOf(arn);
   if (endMs <= nowMs) return;

@@ -10,7 +10,7 @@ import type { KeyUse } from '../../access/key-access';
 import type { PrincipalIds } from '../../access/policy/bound-principals';
 import type { Principal } from '../../access/principals/principal';
 
-/** A refusal of the KMS API. `type` is its name in the API reference, without `Exception`. */
+/** A KMS API error. `type` is its name in the API reference, without `Exception`. */
 export class KmsError extends Error {
   readonly type: string;
 
@@ -26,7 +26,7 @@ export interface KmsCall {
   readonly principal: Principal;
   readonly access: RequestAccess;
   readonly kms: Kms;
-  /** See `lockEndOfKey`. */
+  /** Returns when the last lock ends among the versions that the key encrypts. */
   readonly lockEndOf: (keyArn: string) => Promise<number>;
   /** The time of the cluster to within seconds; 0 when it is unknown. */
   readonly clusterTimeMs: () => Promise<number>;
@@ -34,7 +34,7 @@ export interface KmsCall {
   /** True for the account of the cluster's root credentials. */
   readonly isOperator: boolean;
   readonly nowMs: number;
-  /** Called for each key that the call asks for. */
+  /** Reports each key that the call accesses, for the request's log and audit records. */
   readonly onKey: (arn: string) => void;
 }
 
@@ -47,7 +47,7 @@ export function kmsAction<Shape extends z.ZodRawShape>(
   shape: Shape,
   run: (input: z.infer<z.ZodObject<Shape>>, call: KmsCall) => Promise<object>,
 ): KmsActions[string] {
-  // A dry run that we ignored would have its effect.
+  // Reject DryRun, which is unsupported: ignoring it would perform the action.
   const schema = z.object({
     ...shape,
     DryRun: z.literal(false).optional(),
@@ -112,7 +112,7 @@ export async function ownKey(call: KmsCall, name: string): Promise<KeyRecord> {
   return key;
 }
 
-/** Changes a key that is not pending deletion. Returns the empty answer. */
+/** Changes a key that is not pending deletion. Returns the empty response. */
 export async function changeKey(
   call: KmsCall,
   name: string,
@@ -131,6 +131,6 @@ export function requireAction({ access, action }: KmsCall, arn = '*'): Promise<v
   return access.require(`kms:${action}`, { ...NO_BUCKET, arn });
 }
 
-export function requireRoom(count: number, max: number, noun: string): void {
+export function requireQuota(count: number, max: number, noun: string): void {
   if (count >= max) throw new KmsError('LimitExceeded', `The limit of ${max} ${noun} is reached.`);
 }

@@ -55,25 +55,25 @@ export function isKmsRequest({ head }: QueryRequest): boolean {
 }
 
 /**
- * Serves the JSON protocol of AWS KMS for the keyring. Answers errors too.
+ * Serves the AWS KMS JSON protocol for the keyring. Errors become HTTP responses.
  *
  * @see https://docs.aws.amazon.com/kms/latest/APIReference/API_Operations.html
  */
 export async function serveKms(request: QueryRequest, options: KmsApiOptions): Promise<S3Response> {
   const { requestId } = request;
-  const answer = (status: number, output: object): S3Response => ({
+  const response = (status: number, output: object): S3Response => ({
     status,
     headers: { 'x-amzn-requestid': requestId },
     body: { kind: 'text', contentType: 'application/x-amz-json-1.1', text: JSON.stringify(output) },
   });
   try {
-    return answer(200, await run(request, options));
+    return response(200, await run(request, options));
   } catch (error) {
     const { status, type, message } = refusalOf(error);
     if (isBug(error)) request.notes.internalError = error;
     else if (status >= 500) options.logger.warn({ requestId, error }, 'request failed');
     request.notes.errorCode = `${type}Exception`;
-    return answer(status, { __type: request.notes.errorCode, message });
+    return response(status, { __type: request.notes.errorCode, message });
   }
 }
 
@@ -92,7 +92,7 @@ async function run(
   const principal = authenticator.authenticateQuery(head, sha256Hex, 'kms', facts.nowMs);
   if (principal === null) throw new QueryError('MissingAuthenticationToken');
   await request.onCaller(principal);
-  // A gateway that is cut off would not know that a key was disabled.
+  // A partitioned gateway would not know that a key was disabled.
   requireRecentView(view);
   return handler(parseStrictJson(bytes), {
     action,
@@ -100,7 +100,7 @@ async function run(
     access: accessOf(authorizer, principal, facts, clock),
     kms,
     lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
-    // The curator renews its lease every two seconds.
+    // The curator renews its lease every two seconds, so its expiry tracks cluster time.
     clusterTimeMs: async () =>
       (await metadata.queryRoot('GetLease', { name: 'curator' }))?.expiresMs ?? 0,
     ids: principalIds(view.identities()),

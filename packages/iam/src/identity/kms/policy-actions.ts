@@ -28,7 +28,7 @@ import {
   ownKey,
   page,
   PAGING,
-  requireRoom,
+  requireQuota,
 } from './kms-action';
 import type { KmsActions, KmsCall } from './kms-action';
 
@@ -50,7 +50,7 @@ export const POLICY_INPUT = {
   BypassPolicyLockoutSafetyCheck: z.boolean().default(false),
 };
 
-/** Lets the account decide with its identity policies. */
+/** The default key policy, which delegates access to the account's identity policies. */
 export function defaultKeyPolicy(accountId: string): string {
   const statement = {
     Sid: 'Enable IAM User Permissions',
@@ -120,7 +120,7 @@ const createGrant = kmsAction(
     await changeKey(call, arn, (key) => {
       requireEnabled(key);
       const others = key.grants.filter((grant) => grant.grantId !== grantId);
-      requireRoom(others.length, GRANTS_MAX, 'grants');
+      requireQuota(others.length, GRANTS_MAX, 'grants');
       return { grants: [...others, { ...terms, grantId, createdMs: call.nowMs }] };
     });
     return { GrantId: grantId, GrantToken: `${arn}#${grantId}` };

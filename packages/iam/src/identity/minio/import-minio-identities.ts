@@ -11,11 +11,11 @@ import { planImportedIdentities } from './plan-imported-identities';
 import type { IdentityImport } from './plan-imported-identities';
 import { translateIdentities } from './translate-identities';
 
-/** For an admin operation: `{ ...call, rootKey: await requireRootKey(call) }`. */
+/** The dependencies of an identity import: an admin call plus the verified root key. */
 export interface IdentityImportContext {
   readonly metadata: Pick<MetadataAdministration, 'root' | 'watch'>;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** The verified root keys of the cluster; the one that seals comes first. */
+  /** The cluster's verified root keys, with the current encryption key first. */
   readonly rootKey: Buffer;
   /** The access key of the configuration. It would hide an imported key with the same id. */
   readonly rootAccessKeyId?: string | undefined;
@@ -34,9 +34,9 @@ export interface IdentityImportOptions {
   /** The key that has read the export. Without it, the root's service accounts are left out. */
   readonly sourceAccessKey?: string;
   /**
-   * A write-ahead record, which tells half a run from a change by somebody else. Before a change it
-   * gets the digest of the imported identities, followed by that after each command. At the end it
-   * gets the last one alone. It may throw to stop the run. A dry run calls it only the first time.
+   * Persists write-ahead digests, which distinguish an interrupted run from someone else's change.
+   * Called first with the current digest and the one after each command, and at the end (not in a
+   * dry run) with only the last. It may throw to stop the run.
    */
   readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }
@@ -47,7 +47,7 @@ export interface IdentityImportOptions {
  * Identities that no run for this source has created stay as they are.
  *
  * @throws StoreError NOT_FOUND for an unknown account; INVALID_ARGUMENT with `detail.limit` when
- *   the cluster has no room for them; the errors of the command `CommitIdentities`
+ *   the cluster has no capacity left; the errors of the command `CommitIdentities`
  */
 export async function importMinioIdentities(
   { metadata, clock, rootKey, rootAccessKeyId, random }: IdentityImportContext,

@@ -4,8 +4,8 @@ import { isDictionary } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
 /**
- * Digests of the identities from `source`: of `present`, and then after each of `commits`. They leave
- * out the secrets, which a new root key seals anew.
+ * Digests of the identities imported from `source`: now, and after each of `commits`. They omit the
+ * secrets, which root key rotation re-encrypts.
  */
 export function importedDigests(
   source: string,
@@ -30,7 +30,7 @@ function hashOf(source: string, record: IdentityChange['record']): bigint {
   return BigInt(`0x${hash('sha256', text)}`);
 }
 
-/** A stored record may have its fields in another order than the planned one. */
+/** A JSON replacer that sorts fields, because stored and planned records may order them apart. */
 function withSortedFields(_name: string, value: unknown): unknown {
   if (!isDictionary(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));

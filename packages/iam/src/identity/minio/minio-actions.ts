@@ -1,19 +1,18 @@
 /**
- * Which of MinIO's actions decide what our actions decide. MinIO has no separate rights for most
- * operations on versions. An action of ours that is not here has no counterpart, and no translated
- * policy allows it.
+ * Maps each Azimuth S3 action to the MinIO actions that control it. MinIO has no separate rights
+ * for most version operations. No translated policy allows an action that is not listed.
  */
 
-/** `contents`: our action is on an object, but MinIO looks only at its bucket. */
+/** An action's resource kind. `contents`: an object action that MinIO checks on the bucket. */
 export type Scope = 'service' | 'bucket' | 'object' | 'contents';
 
-/** All names are without `s3:`. */
+/** An Azimuth action and the MinIO actions that control it, all without the `s3:` prefix. */
 export interface Counterpart {
   readonly action: string;
   readonly scope: Scope;
-  /** Each of these actions of MinIO allows ours. */
+  /** MinIO actions whose Allow grants `action`. */
   readonly allowedBy: readonly string[];
-  /** Each of these actions of MinIO denies ours. */
+  /** MinIO actions whose Deny blocks `action`. */
   readonly deniedBy: readonly string[];
 }
 
@@ -86,8 +85,8 @@ export const IDLE_ACTIONS: readonly string[] = [
 ];
 
 /**
- * We ask for these as a part of requests for which MinIO does not ask: an upload with tags, a copy
- * of an object with tags, and the list of the buckets that the caller may use.
+ * Permissions that Azimuth checks, but MinIO does not, for a tagged upload, a copy of a tagged
+ * object, and listing the buckets that the caller may use.
  */
 export const IMPLIED_ACTIONS: readonly string[] = [
   'GetObjectTagging',
@@ -95,5 +94,5 @@ export const IMPLIED_ACTIONS: readonly string[] = [
   'ListAllMyBuckets',
   'PutObjectTagging',
 ];
-/** The same, for an ACL in the headers of a new bucket or object. MinIO ignores it. */
+/** Permissions checked for the ACL headers of a new bucket or object, which MinIO ignores. */
 export const IMPLIED_ACL_ACTIONS: readonly string[] = ['PutBucketAcl', 'PutObjectAcl'];

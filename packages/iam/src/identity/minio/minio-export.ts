@@ -3,9 +3,9 @@ import { isDictionary, StoreError } from '@azimuth/common';
 import { unzipSync } from 'fflate';
 import * as z from 'zod';
 
-/** Something that did not come along as it was. It never contains a secret. */
+/** A note on something that an import skipped or changed. It never contains a secret. */
 export interface ImportNote {
-  /** Such as `user alice`. */
+  /** What the note is about, such as `user alice`. */
   readonly subject: string;
   readonly problem: string;
 }
@@ -13,7 +13,7 @@ export interface ImportNote {
 /** Entries by their names in MinIO. Null is an entry that we do not understand completely. */
 type Entries<Entry> = ReadonlyMap<string, Entry | null>;
 
-/** The content of an export. It holds secrets in clear, so never log or store it. */
+/** The content of a MinIO IAM export. It has plaintext secrets, so never log or store it. */
 export interface MinioIdentities {
   /** Policy documents, not yet checked. */
   readonly policies: Entries<unknown>;
@@ -23,14 +23,14 @@ export interface MinioIdentities {
   /** The names of the attached policies. */
   readonly userPolicies: Entries<readonly string[]>;
   readonly groupPolicies: Entries<readonly string[]>;
-  /** What the export has besides. */
+  /** Notes on the parts of the export that cannot be imported. */
   readonly notes: readonly ImportNote[];
 }
 
-/** For the archive, and for all files in it together. The cluster holds 16 MiB of identities. */
+/** Maximum export size, compressed and uncompressed. The cluster holds 16 MiB of identities. */
 const EXPORT_BYTES_MAX = 32 * 1024 * 1024;
 const FILES_MAX = 100;
-/** For each file. The cluster holds this many identities. */
+/** Maximum entries in each export file: the number of identities that the cluster can hold. */
 const ENTRIES_MAX = 50_000;
 const NAME_LENGTH_MAX = 512;
 const SECRET_LENGTH_MAX = 512;
@@ -92,7 +92,7 @@ const serviceAccount = z
  * Reads the zip archive of an export. An entry with a field that we do not know becomes null, and
  * then grants nothing.
  *
- * @throws StoreError INVALID_ARGUMENT when the archive is damaged, incomplete or too large
+ * @throws StoreError INVALID_ARGUMENT when the archive is corrupt, incomplete or too large
  */
 export function readMinioIdentities(zip: Uint8Array): MinioIdentities {
   const files = unzip(zip);
@@ -125,7 +125,7 @@ function orNull<Entry>(schema: z.ZodType<Entry>): (value: unknown) => Entry | nu
 
 function readGroup(value: unknown): MinioGroup {
   const known = z.object({ members }).safeParse(value).data;
-  // Without its members we would not know whom its policies restrict.
+  // Without the IAM group's members, we would not know whom its policies restrict.
   if (known === undefined) throw invalid('a group has no list of members');
   return { members: known.members ?? [], status: group.safeParse(value).data?.status ?? 'unknown' };
 }
@@ -149,7 +149,7 @@ function unzip(zip: Uint8Array): Map<string, Uint8Array> {
   }
 }
 
-/** Sorted by name, so that each run makes the same choices. */
+/** Parses an export file into entries, sorted by name so that runs are deterministic. */
 function entriesOf(path: string, bytes: Uint8Array | undefined): [string, unknown][] {
   // A missing file must not look as if all its identities had been removed.
   if (bytes === undefined) throw invalid(`${path} is missing`);
@@ -157,7 +157,7 @@ function entriesOf(path: string, bytes: Uint8Array | undefined): [string, unknow
   try {
     value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
-    // The message of the parser would quote the text.
+    // Drop the parser's message, because it could quote a secret.
   }
   if (!isDictionary(value)) throw invalid(`${path} is not a JSON object`);
   const entries = Object.entries(value);

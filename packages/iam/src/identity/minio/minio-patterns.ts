@@ -4,7 +4,7 @@ import { matchesPattern, parsePattern } from '../../access/policy/policy-pattern
 /** Each imported user has this tag. Its value is the name in MinIO, which we may have changed. */
 export const NAME_TAG = 'minio-user';
 export const NAME_KEY = `aws:PrincipalTag/${NAME_TAG}`;
-/** MinIO gives each of them the name of the user, or of the parent of a service account. */
+/** Condition keys that MinIO sets to the user's name, or to a service account's parent. */
 export const NAME_KEYS: readonly string[] = ['aws:username', 'aws:userid', 'ldap:username'];
 
 const NAME_VARIABLE = new RegExp(`\\$\\{(?:${NAME_KEYS.join('|')})\\}`, 'g');

@@ -19,8 +19,8 @@ import type {
 import { policyArn } from '../../access/principals/arn';
 import { newId } from '../iam/iam-action';
 import { GROUP_NAME, POLICY_NAME, USER_NAME } from '../iam/iam-limits';
-import { placeOf } from '../iam/identity-place';
-import { sealedSecret } from '../iam/plan-declared-identities';
+import { addressOf } from '../iam/identity-address';
+import { encryptedSecret } from '../iam/plan-declared-identities';
 import type { Sources } from '../iam/plan-declared-identities';
 import type { ImportNote } from './minio-export';
 import { NAME_TAG } from './minio-patterns';
@@ -39,7 +39,7 @@ export interface IdentityImport {
   groups: number;
   serviceAccounts: number;
   policies: number;
-  /** The keys of earlier runs that the source no longer has. */
+  /** Number of previously imported keys removed because the source no longer has them. */
   removedKeys: number;
   notes: ImportNote[];
 }
@@ -59,7 +59,7 @@ export function planImportedIdentities(
   const plan = new Plan(scope);
   const arns = new Map<string, readonly string[]>();
   for (const [name, documents] of wanted.policies) {
-    // MinIO allows no comma in the name of a policy.
+    // Extra documents get a `,N` suffix. It cannot collide: MinIO policy names have no comma.
     const parts = documents.map((text, at) => plan.policy(at ? `${name},${at + 1}` : name, text));
     arns.set(name, parts.map(policyArn));
   }
@@ -138,7 +138,7 @@ class Plan {
     return this.#put({ ...group, attachedPolicyArns: this.#attached(group, arns) });
   }
 
-  /** @param wanted has the ARNs of our policies, and our names of the groups */
+  /** Plans a user. `wanted` must already have local policy ARNs and IAM group names. */
   user(name: string, wanted: WantedUser): UserRecord {
     const { snapshot, accountId, random } = this.#scope;
     const user: UserRecord = this.#earlier.user.get(name) ?? {
@@ -165,7 +165,7 @@ class Plan {
     });
   }
 
-  /** Returns false when the key belongs to somebody else (I1). */
+  /** Plans an access key. Returns false if its id belongs to another identity here (I1). */
   key({ kind, accessKeyId, secretKey, isActive, limits }: WantedKey, userName: string): boolean {
     const { snapshot, accountId, rootAccessKeyId } = this.#scope;
     const earlier = snapshot.get('access-key', accessKeyId);
@@ -179,23 +179,23 @@ class Plan {
       ...this.#common(accessKeyId),
       ...holder,
       ...(earlier && { createdMs: earlier.createdMs }),
-      sealedSecretKey: sealedSecret(holder, secretKey, this.#scope),
+      sealedSecretKey: encryptedSecret(holder, secretKey, this.#scope),
       isActive,
       ...(limits && { limits }),
     });
     return true;
   }
 
-  /** Ends the plan. */
+  /** Finishes the plan, and returns its changes in commit order. */
   changes(): IdentityChange[] {
     const { snapshot, accountId } = this.#scope;
     const keys = snapshot.list('access-key', '').filter((key) => key.accountId === accountId);
     const goneKeys = keys.filter((key) => this.#isGone(key));
     const gone = this.#goneHolders(keys.filter((key) => !this.#isOurs(key)));
     const puts = [...this.#records.values()]
-      .map((record) => ({ ...placeOf(record), record }))
+      .map((record) => ({ ...addressOf(record), record }))
       .filter(({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record));
-    const removal = (record: Imported): IdentityChange => ({ ...placeOf(record), record: null });
+    const removal = (record: Imported): IdentityChange => ({ ...addressOf(record), record: null });
     return [...goneKeys.map(removal), ...puts, ...gone.map(removal)];
   }
 
@@ -270,8 +270,8 @@ class Plan {
     const { lengthMax, pattern } = NAME_RULES[kind];
     const stem = name.replaceAll(/[^\w+=,.@-]/g, '_').slice(0, lengthMax - 9);
     for (let attempt = 0, free = name; ; attempt += 1) {
-      const place = identityName(accountId, free);
-      const isTaken = snapshot.get(kind, place) !== null || this.#records.has(`${kind} ${place}`);
+      const stored = identityName(accountId, free);
+      const isTaken = snapshot.get(kind, stored) !== null || this.#records.has(`${kind} ${stored}`);
       if (!isTaken && free.length <= lengthMax && pattern?.test(free) === true) return free;
       free = `${stem}-${hash('sha256', `${attempt} ${name}`).slice(0, 8)}`;
     }
@@ -285,7 +285,7 @@ class Plan {
 }
 
 function idOf(record: Imported): string {
-  const { kind, name } = placeOf(record);
+  const { kind, name } = addressOf(record);
   return `${kind} ${name}`;
 }
 

@@ -7,7 +7,7 @@ export interface Condition {
   readonly values: readonly string[];
 }
 
-/** Keys that have the same values in both stores, for each action. */
+/** Condition keys that have the same value in MinIO and Azimuth for every action. */
 const SAME_KEYS: ReadonlySet<string> = new Set([
   'aws:CurrentTime',
   'aws:EpochTime',
@@ -28,9 +28,9 @@ const SAME_KEYS: ReadonlySet<string> = new Set([
   's3:x-amz-server-side-encryption-customer-algorithm',
   's3:x-amz-storage-class',
 ]);
-/** Where we have no value for one of these keys, MinIO has the empty text. */
+/** Condition keys that MinIO sets to the empty string where Azimuth leaves them absent. */
 const NEVER_ABSENT: ReadonlySet<string> = new Set(['aws:Referer', 'aws:UserAgent', 's3:versionid']);
-/** Keys that have the same values only for some actions. */
+/** Condition keys that have the same value in MinIO and Azimuth only for these actions. */
 const ACTIONS_OF_KEY: ReadonlyMap<string, RegExp> = new Map([
   ['s3:ExistingObjectTag', /^(?:GetObject(?:Version)?|(?:Get|Delete)Object(?:Version)?Tagging)$/],
   ['s3:RequestObjectTag', /^PutObject(?:(?:Version)?Tagging)?$/],
@@ -42,10 +42,7 @@ const STRING = /^(ForA(?:llValues|nyValue):)?String(Not)?(Equals|EqualsIgnoreCas
 const OTHER =
   /^(?:Bool|Null|(?:Not)?IpAddress|(?:Numeric|Date)(?:(?:Not)?Equals|(?:Less|Greater)Than(?:Equals)?)|NumericGreaterThanIfExists)$/;
 
-/**
- * Returns conditions that together hold when MinIO's condition holds for one of our actions. Null
- * when there are none.
- */
+/** Translates a MinIO condition for one action into a conjunction; null if that is impossible. */
 export function translateCondition(condition: Condition, action: string): Condition[] | null {
   const { operator } = condition;
   const key = translateKey(condition.key, action);

@@ -5,11 +5,11 @@ import type { AccessKeyRecord } from '@azimuth/records';
 import type { ImportNote, MinioIdentities, MinioServiceAccount } from './minio-export';
 import { translatePolicy } from './translate-policy';
 
-/** All names are those in MinIO. */
+/** The identities that an import should produce, under their MinIO names. */
 export interface WantedIdentities {
   /** The documents of each policy. */
   readonly policies: ReadonlyMap<string, readonly string[]>;
-  /** The policies of each group. */
+  /** The policy names of each IAM group. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
   readonly users: ReadonlyMap<string, WantedUser>;
   readonly keys: readonly WantedKey[];
@@ -29,13 +29,13 @@ export interface WantedKey extends Pick<AccessKeyRecord, 'accessKeyId' | 'isActi
   readonly user: string;
 }
 
-/** For the groups of a user, and for the documents of a user or group. A record holds 1,000. */
+/** Maximum IAM groups per user, and policies per user or group. A record holds 1,000. */
 const ATTACHED_MAX = 500;
 const UNREADABLE = 'has fields that are unknown or malformed';
 
 type Report = (subject: string, problem: string) => void;
 
-/** @param sourceAccessKey the key that has read the export, which may tell the name of the root */
+/** Translates a MinIO export. `sourceAccessKey` fetched it, and may identify MinIO's root. */
 export function translateIdentities(
   identities: MinioIdentities,
   sourceAccessKey: string | undefined,
@@ -94,7 +94,7 @@ type Attached = (subject: string, names?: readonly string[] | null) => readonly 
 function readGroups(identities: MinioIdentities, attached: Attached) {
   const groups = new Map<string, readonly string[]>();
   const groupsOf = new Map<string, string[]>();
-  /** Why the members of a group may do nothing. */
+  /** By IAM group: the reason why its members are denied everything. */
   const blocks = new Map<string, string>();
   for (const [name, { members, status }] of identities.groups) {
     const policies = attached(`group ${name}`, identities.groupPolicies.get(name));
@@ -127,8 +127,8 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
 }
 
 /**
- * The export does not name the root. A parent that is no user is not enough: it may be a former
- * root, whose service accounts have lost their rights. But a key that has read the export works.
+ * Infers the name of MinIO's root from the key that read the export, which does not name it. A
+ * service account's non-user parent is no proof: it may be a former root without rights.
  */
 function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
   const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;

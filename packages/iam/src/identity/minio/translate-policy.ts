@@ -1,4 +1,4 @@
-/** Whole policies of MinIO as ours. `translate-statement.ts` has the invariants T1 and T2. */
+/** Translates MinIO policy documents. `translate-statement.ts` has the invariants T1 and T2. */
 import { getOrAdd } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
@@ -11,7 +11,7 @@ import type { Condition } from './translate-conditions';
 import { ARN_PREFIX, implied, translateStatement } from './translate-statement';
 import type { Rule, Use } from './translate-statement';
 
-/** MinIO takes 20 KiB, and adds brackets in its export. */
+/** Maximum length of a MinIO policy. MinIO accepts 20 KiB, and its export adds brackets. */
 const SOURCE_LENGTH_MAX = 64 * 1024;
 const VERSION = '2012-10-17';
 
@@ -32,13 +32,13 @@ const DENY_ALL: Statement = {
   resources: ['*'],
   conditions: [],
 };
-/** MinIO's list of statements may be empty, but ours may not. This one has no effect. */
+/** A statement without effect, for an empty MinIO policy: Azimuth needs at least one. */
 const NOTHING: Statement = { ...DENY_ALL, isNegated: true };
 
 export const DENY_ALL_POLICY = render([DENY_ALL]);
 
 export interface Translation {
-  /** At least one. There are several when one would be too large; they count together. */
+  /** The translated policy, split into several documents if one would be too large. */
   readonly documents: readonly string[];
   readonly problems: readonly string[];
 }
@@ -110,7 +110,7 @@ function refusalOf(documents: readonly string[] | null, parse: (text: string) =>
   }
 }
 
-/** Null when we cannot tell what the policy denies. */
+/** Translates a MinIO policy's statements. Null if we cannot tell what it denies. */
 function statementsOf(input: unknown, use: Use): Statement[] | null {
   const document = documentSchema.safeParse(input).data;
   if (document === undefined || JSON.stringify(input).length > SOURCE_LENGTH_MAX) return null;
@@ -128,7 +128,7 @@ function statementsOf(input: unknown, use: Use): Statement[] | null {
 function merge(rules: readonly Rule[]): Statement[] {
   const byAction = new Map<string, { readonly rule: Rule; readonly all: Set<string> }>();
   for (const rule of rules) {
-    // Two lists of exceptions are not one list.
+    // Do not merge `NotResource` lists: their union would mean something else.
     const id = JSON.stringify({ ...rule, resources: rule.isNegated ? rule.resources : null });
     const { all } = getOrAdd(byAction, id, () => ({ rule, all: new Set<string>() }));
     for (const resource of rule.resources) all.add(resource);
@@ -147,8 +147,8 @@ function merge(rules: readonly Rule[]): Statement[] {
 }
 
 /**
- * Allows what we ask for in addition to MinIO. It needs no limits, because each such request also
- * needs the permission that MinIO asks for.
+ * Statements that allow the permissions which only Azimuth checks. They need no restriction,
+ * because each such request also needs the permission that MinIO checks.
  */
 function impliedStatements(use: Use): Statement[] {
   const resources = [use.kind === 'bucket' ? `${ARN_PREFIX}${use.bucket}/*` : '*'];

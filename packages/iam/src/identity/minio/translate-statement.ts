@@ -22,15 +22,15 @@ import type { Condition } from './translate-conditions';
 
 export const ARN_PREFIX = 'arn:aws:s3:::';
 
-/** What a policy is for, and where its problems go. */
+/** The kind of policy being translated, and the callback that receives its problems. */
 export type Use = { readonly report: (problem: string) => void } & (
   { readonly kind: 'user' | 'session' } | { readonly kind: 'bucket'; readonly bucket: string }
 );
 
-/** A statement of ours for one action. */
+/** A translated statement for a single action. */
 export interface Rule {
   readonly effect: 'Allow' | 'Deny';
-  /** With its service: `s3:GetObject`. */
+  /** The action with its service prefix, such as `s3:GetObject`. */
   readonly action: string;
   readonly scope: Scope;
   /** True for `NotResource`. */
@@ -41,7 +41,7 @@ export interface Rule {
 }
 
 const value = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-/** T2 */
+/** Parses one value or a list, deduplicated and sorted for a stable translation (T2). */
 const list = z
   .union([value, z.array(value)])
   .transform((values) => [...new Set([values].flat())].sort());
@@ -84,7 +84,7 @@ export function translateStatement(input: unknown, use: Use): Rule[] | null {
   });
 }
 
-/** MinIO compares the principals with the empty name, and `?` there matches the end of a name. */
+/** True if a principal matches the empty name in MinIO, where `?` also matches the end. */
 function isForAnonymous({ Principal }: Statement): boolean {
   return Principal === '*' || Principal?.AWS.some((name) => /^\**(?:\?|$)/.test(name)) === true;
 }
@@ -95,7 +95,7 @@ function counterpartsOf(statement: Statement, use: Use): readonly Counterpart[] 
     Action.length > 0 ? isListed(Action, name) : !isListed(NotAction, name);
   const found = COUNTERPARTS.filter(({ action, allowedBy, deniedBy }) => {
     if (use.kind === 'bucket') {
-      // Anonymous callers are not asked for `DeleteObjectVersion`.
+      // MinIO does not check `DeleteObjectVersion` for anonymous callers.
       const names = action === 'DeleteObjectVersion' ? allowedBy : deniedBy;
       return S3_ACTIONS.has(`s3:${action}`) && names.some(covers);
     }
@@ -123,7 +123,7 @@ function counterpartsOf(statement: Statement, use: Use): readonly Counterpart[] 
 
 const KNOWN_ACTIONS = [...COUNTERPARTS.flatMap(({ allowedBy }) => allowedBy), ...IDLE_ACTIONS];
 
-/** In MinIO, the exact name `s3:GetObjectVersion` also stands for `s3:GetObject`. */
+/** True if a pattern covers the action. In MinIO, `s3:GetObjectVersion` implies `s3:GetObject`. */
 function isListed(patterns: readonly string[], name: string): boolean {
   if (name === 'GetObject' && patterns.includes('s3:GetObjectVersion')) return true;
   return patterns.some((pattern) => matches(pattern, `s3:${name}`));
@@ -131,11 +131,11 @@ function isListed(patterns: readonly string[], name: string): boolean {
 
 type Target = Pick<Rule, 'isNegated' | 'resources'>;
 
-/** Null when the statement covers nothing of this scope. */
+/** Translates a statement's resources for one scope. Null if it covers none in that scope. */
 function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
   const { Effect, Resource, NotResource } = statement;
   const isNegated = NotResource.length > 0;
-  // T1: a longer list restricts in a Deny, and in the `NotResource` of an Allow.
+  // T1: widening the list is safe only in a Deny's `Resource` or an Allow's `NotResource`.
   const mayGrow = (Effect === 'Deny') !== isNegated;
   const listed = isNegated ? NotResource : Resource.length > 0 ? Resource : ['*'];
   const patterns = listed.flatMap((resource) => {
@@ -157,7 +157,7 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
 
 /** Returns the pattern after the ARN's prefix. One that is not exact covers more than MinIO's. */
 function readResource(resource: string, use: Use): { pattern: string; isExact: boolean } {
-  // Late releases take `*`, and export it as `**`.
+  // Recent MinIO releases accept `*`, and export it as `**`.
   const full = /^\*+$/.test(resource) ? `${ARN_PREFIX}*` : resource;
   if (!full.startsWith(ARN_PREFIX)) return { pattern: '*', isExact: false };
   const pattern = full.slice(ARN_PREFIX.length);
@@ -176,7 +176,7 @@ function patternsOf(pattern: string, scope: Scope, use: Use): readonly string[] 
   return patterns.some((each) => matches(each, '')) ? ['*'] : [];
 }
 
-/** Null when the statement must not allow this action. */
+/** Translates a statement's conditions for one action. Null if the Allow must be dropped. */
 function conditionsOf(statement: Statement, action: string, use: Use): Condition[] | null {
   const { Effect } = statement;
   const conditions = new Map<string, Condition>();
@@ -188,7 +188,7 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
         use.report(
           'a condition on s3:versionid also applies to the versions in DeleteObjects, which MinIO does not look at',
         );
-      // A block has room for one condition with each operator and key.
+      // A condition block holds only one condition per operator and key.
       if (translated?.every((each) => !conditions.has(idOf(each))) === true) {
         for (const each of translated) conditions.set(idOf(each), each);
         continue;

@@ -17,8 +17,8 @@ import { QueryParameters } from './query-parameters';
 import type { QueryService } from './query-service';
 
 /**
- * The largest useful requests are the policies of a role with every character escaped, and web
- * identity tokens. Bodies are read before their sender is known.
+ * Maximum request body, which is read before authentication. It fits a role's policies with every
+ * character escaped, and web identity tokens.
  */
 const BODY_BYTES_MAX = 128 * 1024;
 
@@ -33,7 +33,7 @@ export interface QueryRequest {
   readonly onAction: (name: string) => void;
   /**
    * Called when the caller is known, with null for a caller without credentials. If it throws, the
-   * error is the answer. The request waits for the promise.
+   * error is the response. The request waits for the promise.
    */
   readonly onCaller: (caller: Principal | null) => Promise<void> | undefined;
 }
@@ -58,7 +58,7 @@ export function isQueryRequest({ method, bucket, rawPath, query, headers }: Requ
 
 /**
  * Serves the query protocol. It reads the body, verifies the signature over it, and renders the
- * answer or the error as clients of IAM and STS expect it.
+ * result or the error as clients of IAM and STS expect it.
  */
 export class QueryApi {
   readonly #options: QueryApiOptions;
@@ -67,7 +67,7 @@ export class QueryApi {
     this.#options = options;
   }
 
-  /** Answers errors too. */
+  /** Serves one IAM or STS request. Errors become HTTP responses. */
   async serve(request: QueryRequest): Promise<S3Response> {
     let service: QueryService | null = null;
     try {
@@ -96,7 +96,7 @@ export class QueryApi {
         throw new QueryError('MissingAuthenticationToken');
       }
       await request.onCaller(caller);
-      // An old view would deny that a user exists, or give a session to one who is gone.
+      // A stale view could miss a new user, or issue a session to a deleted one.
       requireRecentView(view);
       const result = await handler({ parameters, caller: caller ?? ANONYMOUS, facts, signal });
       const document = queryDocument(action, service.namespace, result, request.requestId);
@@ -149,7 +149,7 @@ const TARGETS = [
 ];
 const TARGET_LENGTH_MAX = 256;
 
-/** CloudTrail begins these names with a small letter. */
+/** The entity names in a request, for the audit trail, with CloudTrail's camelCase keys. */
 function targetsOf(parameters: QueryParameters): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(
     TARGETS.map((name) => [

@@ -42,7 +42,7 @@ function document(name: string, namespace: string, children: Children): string {
   return `${DECLARATION}<${opening}${content.slice(name.length + 1)}`;
 }
 
-/** `<Users><member>…</member></Users>` */
+/** Renders a list of structures, such as `<Users><member>…</member></Users>`. */
 export function memberList(name: string, members: readonly Children[]): XmlFragment {
   return element(
     name,
@@ -50,7 +50,7 @@ export function memberList(name: string, members: readonly Children[]): XmlFragm
   );
 }
 
-/** `<PolicyNames><member>text</member></PolicyNames>` */
+/** Renders a list of strings, such as `<PolicyNames><member>text</member></PolicyNames>`. */
 export function textList(name: string, texts: readonly string[]): XmlFragment {
   return element(
     name,
@@ -58,7 +58,7 @@ export function textList(name: string, texts: readonly string[]): XmlFragment {
   );
 }
 
-/** `2026-01-02T03:04:05Z` */
+/** Renders a time in whole seconds, such as `2026-01-02T03:04:05Z`. */
 export function dateElement(name: string, milliseconds: number): XmlFragment {
   return textElement(name, `${new Date(milliseconds).toISOString().slice(0, 19)}Z`);
 }

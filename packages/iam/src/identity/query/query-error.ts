@@ -104,7 +104,7 @@ const CODE_OF_S3_ERROR: ReadonlyMap<S3ErrorCode, QueryErrorCode> = new Map([
   ['XAmzContentSHA256Mismatch', 'SignatureDoesNotMatch'],
 ]);
 
-/** The client needs the messages of these S3 errors. */
+/** S3 errors whose message is kept when they are converted, because the client needs it. */
 const KEEPS_MESSAGE: ReadonlySet<S3ErrorCode> = new Set([
   'AccessDenied',
   'AuthorizationHeaderMalformed',

@@ -6,7 +6,7 @@ const MEMBERS_MAX = 1_000;
 export interface TextRule {
   readonly lengthMin?: number;
   readonly lengthMax: number;
-  /** Applies to the whole text. */
+  /** An anchored pattern that the entire value must match. */
   readonly pattern?: RegExp;
 }
 
@@ -19,18 +19,16 @@ export interface TextRule {
 export class QueryParameters {
   readonly #values: ReadonlyMap<string, string>;
   readonly #prefix: string;
-  /** The names that somebody has asked for. The structures of a form share them. */
-  readonly #asked: Set<string>;
+  /** The parameter names that were read so far. Nested structures share this set. */
+  readonly #consumed: Set<string>;
 
-  private constructor(values: ReadonlyMap<string, string>, prefix: string, asked: Set<string>) {
+  private constructor(values: ReadonlyMap<string, string>, prefix: string, consumed: Set<string>) {
     this.#values = values;
-    this.#asked = asked;
+    this.#consumed = consumed;
     this.#prefix = prefix;
   }
 
-  /**
-   * @throws QueryError MalformedInput when it is not a form, repeats a name or has too many names.
-   */
+  /** Parses a form. @throws QueryError MalformedInput, also for repeated or too many names */
   static parse(form: string): QueryParameters {
     const values = new Map<string, string>();
     for (const part of form.split('&')) {
@@ -48,43 +46,43 @@ export class QueryParameters {
   }
 
   /**
-   * Call it when an action has read its parameters. A user that is created without its misspelt
-   * boundary would have more rights than its creator thinks.
+   * Rejects parameters that the action has not read. A user created with a misspelt boundary
+   * parameter would have more rights than intended.
    *
-   * @throws QueryError ValidationError for a parameter that nobody has asked for
+   * @throws QueryError ValidationError
    */
   refuseUnknown(): void {
     for (const [name, value] of this.#values) {
       // SDKs send an empty list as its name without a value.
-      if (value === '' || this.#asked.has(name)) continue;
+      if (value === '' || this.#consumed.has(name)) continue;
       throw new QueryError('ValidationError', `The parameter ${name.slice(0, 128)} is not known.`);
     }
   }
 
   optional(name: string): string | null {
-    this.#asked.add(`${this.#prefix}${name}`);
+    this.#consumed.add(`${this.#prefix}${name}`);
     return this.#values.get(`${this.#prefix}${name}`) ?? null;
   }
 
-  /** @throws QueryError ValidationError */
+  /** Returns a parameter's value. @throws QueryError ValidationError if it is absent */
   required(name: string): string {
     const value = this.optional(name);
     if (value === null) throw validationError(name, null, 'not be null');
     return value;
   }
 
-  /** @throws QueryError ValidationError */
+  /** Returns a required parameter that satisfies `rule`. @throws QueryError ValidationError */
   requiredText(name: string, rule: TextRule): string {
     return requireText(name, this.required(name), rule);
   }
 
-  /** @throws QueryError ValidationError */
+  /** Returns a parameter that satisfies `rule`, or null. @throws QueryError ValidationError */
   optionalText(name: string, rule: TextRule): string | null {
     const value = this.optional(name);
     return value === null ? null : requireText(name, value, rule);
   }
 
-  /** @throws QueryError ValidationError */
+  /** Returns an integer in `min..max`, or null if absent. @throws QueryError ValidationError */
   optionalInteger(name: string, min: number, max: number): number | null {
     const text = this.optional(name);
     if (text === null) return null;
@@ -97,7 +95,7 @@ export class QueryParameters {
     return value;
   }
 
-  /** @throws QueryError ValidationError */
+  /** Parses `true` or `false`; null if absent. @throws QueryError ValidationError */
   optionalBoolean(name: string): boolean | null {
     const text = this.optional(name);
     if (text === null) return null;
@@ -105,7 +103,7 @@ export class QueryParameters {
     throw validationError(name, text, 'be true or false');
   }
 
-  /** @throws QueryError ValidationError */
+  /** Returns one of `choices`, or null if absent. @throws QueryError ValidationError */
   optionalChoice<Choice extends string>(name: string, choices: readonly Choice[]): Choice | null {
     const text = this.optional(name);
     if (text === null) return null;
@@ -132,7 +130,7 @@ export class QueryParameters {
     for (let number = 1; number <= MEMBERS_MAX; number += 1) {
       const prefix = `${this.#prefix}${name}.member.${number}.`;
       if (!all.some((key) => key.startsWith(prefix))) break;
-      found.push(new QueryParameters(this.#values, prefix, this.#asked));
+      found.push(new QueryParameters(this.#values, prefix, this.#consumed));
     }
     return found;
   }
@@ -153,7 +151,7 @@ function requireText(name: string, value: string, rule: TextRule): string {
   return value;
 }
 
-/** In forms, `+` is a blank. Nowhere else in this gateway is it one. */
+/** Decodes a form field, in which `+` is a space. */
 function decode(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll('+', '%20'));

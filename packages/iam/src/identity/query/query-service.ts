@@ -6,7 +6,7 @@ import type { QueryParameters } from './query-parameters';
 /** An authenticated call of IAM or STS. */
 export interface QueryCall {
   readonly parameters: QueryParameters;
-  /** Anonymous only in the `unsignedActions` of the service. */
+  /** The caller. It is anonymous only for the service's `unsignedActions`. */
   readonly caller: Principal;
   readonly facts: RequestFacts;
   readonly signal: AbortSignal;
@@ -16,14 +16,14 @@ export interface QueryCall {
 export interface QueryService {
   /** The name in the credential scope of a signature, such as `iam`. */
   readonly name: string;
-  /** `2010-05-08` */
+  /** The API version, such as `2010-05-08`. */
   readonly version: string;
   readonly namespace: string;
   /** Actions that are not signed, because a token in them identifies the caller. */
   readonly unsignedActions: readonly string[];
   /**
-   * Undefined for an unknown action. A handler returns the children of the result element, or null
-   * when there is no result. It throws QueryError, S3Error or StoreError.
+   * Returns an action's handler, or undefined. A handler returns the result element's children, or
+   * null without a result. It throws QueryError, S3Error or StoreError.
    */
   handlerOf(action: string): ((call: QueryCall) => Promise<Children | null>) | undefined;
 }

@@ -109,7 +109,7 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
   ];
 };
 
-/** A source identity persists along a chain of roles, or a session could shed a Deny on it. */
+/** The new session's source identity. It is inherited, so role chaining cannot shed a Deny. */
 function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
   const inherited = caller.session?.claims['sts:SourceIdentity'] ?? null;
   const asked = parameters.optionalText('SourceIdentity', SESSION_NAME) ?? inherited;
@@ -117,7 +117,7 @@ function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
   throw new QueryError('AccessDenied', 'The source identity of a session cannot be changed.');
 }
 
-/** Refuses unsupported parameters that would change what a session may do. */
+/** Parses the role ARN and session name. Rejects unsupported parameters that affect access. */
 function commonInputOf(parameters: QueryParameters) {
   const arn = parameters.requiredText('RoleArn', ARN);
   const sessionName = parameters.requiredText('RoleSessionName', SESSION_NAME);
@@ -128,7 +128,7 @@ function commonInputOf(parameters: QueryParameters) {
   return { arn, sessionName };
 }
 
-/** Tags need a separate permission, also the inherited ones. */
+/** The actions to authorize: `action`, plus `sts:TagSession` with own or inherited tags. */
 function actionsFor(action: string, { tags }: SessionTags): readonly string[] {
   return Object.keys(tags).length === 0 ? [action] : [action, 'sts:TagSession'];
 }
@@ -141,8 +141,8 @@ interface TrustSources {
 }
 
 /**
- * The trust policy must name the caller or the caller's account, and no policy of the caller may
- * deny the action.
+ * True if the trust policy names the caller or its account, and the caller's own policies permit
+ * the action.
  */
 function trustsCaller(sources: TrustSources): boolean {
   const { call, role, action } = sources;
@@ -155,7 +155,7 @@ function trustsCaller(sources: TrustSources): boolean {
   if (trust === 'deny' || trust === 'none') return false;
   const isOwn = role.accountId === caller.accountId;
   return decideAccess({
-    question: { action: action.toLowerCase(), resource: roleArn(role), context, names },
+    query: { action: action.toLowerCase(), resource: roleArn(role), context, names },
     identity: identity.policies,
     boundary: identity.boundary,
     session: (caller.session?.policies ?? []).map((text) => cache.compile(text, 'identity')),
@@ -170,7 +170,7 @@ function trustsCaller(sources: TrustSources): boolean {
   });
 }
 
-/** The trust policy sees each claim of the token, which must be verified, as `URL:CLAIM`. */
+/** True if the trust policy allows an already verified token. It sees claims as `URL:CLAIM`. */
 function trustsProvider(url: string, token: UnverifiedToken, sources: TrustSources): boolean {
   const { role, action } = sources;
   const names = webIdentityNames(oidcProviderArn({ accountId: role.accountId, url }));
@@ -204,7 +204,7 @@ function findRole({ snapshot }: StsCall, arn: string): RoleRecord | null {
   return role !== null && roleArn(role) === arn ? role : null;
 }
 
-/** @throws QueryError ValidationError, MalformedPolicyDocument, PackedPolicyTooLarge */
+/** Issues a role session. @throws QueryError for an invalid duration or session policy */
 async function startSession(
   call: StsCall,
   role: RoleRecord,
@@ -245,7 +245,7 @@ async function startSession(
   ];
 }
 
-/** A session derives from its caller, its role, and the author of the role's trust policy. */
+/** A new session's lineage: its caller, its role, and the author of the trust policy. */
 function originOf(call: StsCall, role: RoleRecord, claims: SessionRequest['claims']) {
   const [{ caller }, revocations] = [call, call.revocations()];
   const own = withAliases(ownLineage(role.roleId, claims, revocations), [roleArn(role)]);
@@ -272,9 +272,7 @@ function sessionPoliciesOf({ parameters, snapshot }: StsCall, role: RoleRecord) 
   return { policies: policy === null ? [] : [policy], policyArns };
 }
 
-/**
- * @throws QueryError AccessDenied for a request with a second factor, because this server has none.
- */
+/** Rejects MFA parameters, which this server does not support. @throws QueryError AccessDenied */
 export function refuseSecondFactor(parameters: QueryParameters): void {
   if (parameters.optional('SerialNumber') === null && parameters.optional('TokenCode') === null) {
     return;

@@ -142,7 +142,7 @@ function load(
       if (document === undefined && !isReachable) {
         throw new StoreError('INVALID_ARGUMENT', { oidc: 'http: needs oidcLoopbackHttp' });
       }
-      // Null when the keys are fetched.
+      // `keys` stays null for an issuer whose keys are fetched by discovery.
       const keys = document === undefined ? null : parseJsonWebKeys(document);
       return { issuer, clientIds, keys };
     }),
@@ -154,7 +154,7 @@ function load(
   return { issuers, authorities };
 }
 
-/** @throws StoreError INVALID_ARGUMENT with `what`, which names the source that `read` reads. */
+/** Runs `read`, and rethrows any error as StoreError INVALID_ARGUMENT with `what` as detail. */
 function naming<T>(what: Readonly<Record<string, string>>, read: () => T): T {
   try {
     return read();

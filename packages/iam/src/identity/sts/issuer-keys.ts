@@ -9,9 +9,9 @@ import { parseJsonWebKeys } from './json-web-keys';
 
 /** Keys are fetched again after this time, so that a withdrawn key stops working. */
 const FRESH_MS = 3_600_000;
-/** When a provider does not answer, its keys stay valid for this long after they were fetched. */
+/** Maximum age of cached signing keys while their provider is unreachable. */
 const KEPT_MS = 24 * 3_600_000;
-/** A provider is asked this often at once, then once per interval, however many tokens arrive. */
+/** Burst of key fetches allowed per provider. After it, one per `ATTEMPT_INTERVAL_MS`. */
 const ATTEMPTS_AT_ONCE = 3;
 const ATTEMPT_INTERVAL_MS = 30_000;
 const ISSUERS_MAX = 1_024;
@@ -24,7 +24,7 @@ const FETCHES_WAITING_MAX = 64;
 
 /** An identity provider whose keys are fetched. */
 export interface FetchedIssuer {
-  /** Exactly the value of `iss`. */
+  /** The issuer URL, exactly as in the `iss` claim. */
   readonly issuer: string;
   /** The account that has registered the provider. '' for a provider from the settings. */
   readonly accountId: string;
@@ -35,7 +35,7 @@ interface Entry {
   keys: readonly TokenKey[];
   /** When the keys were fetched. `-Infinity` before the first time. */
   fetchedMs: number;
-  /** When the attempts so far stop counting. Each attempt counts for one interval. */
+  /** Rate limiter state: when past fetch attempts are paid off, at one interval each. */
   attemptsCountUntilMs: number;
   renewal: Promise<void> | null;
 }
@@ -54,16 +54,16 @@ export interface IssuerKeysOptions {
  */
 export class IssuerKeys {
   readonly #options: IssuerKeysOptions;
-  /** By account and issuer. The least recently used entry is first. */
+  /** LRU cache of signing keys by account and issuer, least recently used first. */
   readonly #entries = new Map<string, Entry>();
-  readonly #turns = new Map<string, FairSemaphore>();
+  readonly #semaphores = new Map<string, FairSemaphore>();
 
   constructor(options: IssuerKeysOptions) {
     this.#options = options;
   }
 
   /**
-   * @param keyId the key of the token to verify. A key that is not known yet is fetched.
+   * Returns an issuer's signing keys. Fetches them if they are stale or `keyId` is unknown.
    * @throws QueryError IDPCommunicationError while there are no keys.
    */
   async keysOf(issuer: FetchedIssuer, keyId: string | null): Promise<readonly TokenKey[]> {
@@ -93,7 +93,7 @@ export class IssuerKeys {
     return entry;
   }
 
-  /** Never rejects. Does nothing after too many attempts. */
+  /** Refetches an issuer's keys, unless rate limited. Never rejects. */
   async #renew(entry: Entry, issuer: FetchedIssuer): Promise<void> {
     if (entry.renewal === null) {
       const nowMs = this.#options.clock.monotonicMs();
@@ -110,7 +110,7 @@ export class IssuerKeys {
   async #fetch(entry: Entry, { issuer, accountId, rules }: FetchedIssuer): Promise<void> {
     const { fetch, clock, logger } = this.#options;
     try {
-      await this.#turnsOf(accountId).run(async () => {
+      await this.#semaphoreOf(accountId).run(async () => {
         const discovery = await fetch(discoveryUrl(issuer), rules);
         entry.keys = parseJsonWebKeys(await fetch(keysUrl(discovery, issuer), rules));
         entry.fetchedMs = clock.monotonicMs();
@@ -124,9 +124,9 @@ export class IssuerKeys {
     }
   }
 
-  #turnsOf(accountId: string): FairSemaphore {
+  #semaphoreOf(accountId: string): FairSemaphore {
     const limits = { permits: FETCHES_MAX, waitingMax: FETCHES_WAITING_MAX };
-    return getOrAdd(this.#turns, accountId, () => new FairSemaphore(limits));
+    return getOrAdd(this.#semaphores, accountId, () => new FairSemaphore(limits));
   }
 }
 

@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 const KEYS_MAX = 64;
 const RSA_BITS_MIN = 2_048;
-/** Signatures of a larger key are slow to verify. */
+/** Maximum RSA key size, because larger keys are slow to verify with. */
 const RSA_BITS_MAX = 8_192;
 
 /** The accepted signature algorithms. `none` and HMAC cannot prove who issued a token. */
@@ -14,7 +14,7 @@ export type TokenAlgorithm = 'RS256' | 'ES256';
 
 /** A public key of an issuer, for one algorithm. */
 export interface TokenKey {
-  /** Null for a key without an id. */
+  /** The key's `kid`, or null if it has none. */
   readonly keyId: string | null;
   readonly algorithm: TokenAlgorithm;
   readonly key: KeyObject;

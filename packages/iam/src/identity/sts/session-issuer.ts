@@ -9,9 +9,9 @@ import type { XmlFragment } from '@azimuth/s3-protocol';
 
 import {
   makeTokenKey,
-  openTokenKey,
-  sealSessionToken,
-  sealTokenKey,
+  unwrapTokenKey,
+  encryptSessionToken,
+  wrapTokenKey,
 } from '../../access/principals/session-token';
 import type { SessionContent, SessionKey } from '../../access/principals/session-token';
 import { newCredentials } from '../iam/iam-action';
@@ -20,11 +20,11 @@ import { QueryError } from '../query/query-error';
 import type { StsCall } from './sts-action';
 
 export const DURATION_SECONDS_MIN = 900;
-/** A key seals tokens for this time. After that, the next session creates a new key. */
+/** How long a token key encrypts new tokens. The next session after that creates a new key. */
 const KEY_AGE_MS_MAX = 30 * DAY_MS;
-/** After this time, every token of a key has expired, because a session lasts 36 hours at most. */
+/** Age at which a token key is deleted. Its tokens have expired: sessions last at most 36 hours. */
 const KEY_KEPT_MS = KEY_AGE_MS_MAX + 2 * DAY_MS;
-/** Limit for the compressed session policies and tags. A token has room for this many bytes. */
+/** Maximum compressed size of the session policies and tags, so that they fit in a token. */
 const PACKED_BYTES_MAX = 4_096;
 
 /** The identity that the session belongs to, and its permissions. */
@@ -41,7 +41,7 @@ export function packedPercent(request: SessionRequest): number {
 }
 
 /**
- * Creates temporary credentials, and returns them as XML. Only the key that seals them is stored.
+ * Creates temporary credentials as XML. Only the token key that encrypts them is stored.
  *
  * @throws QueryError PackedPolicyTooLarge; StoreError when a first key cannot be committed.
  */
@@ -59,14 +59,14 @@ export async function issueSession(
   const { nowMs } = facts;
   const { durationSeconds, ...content } = request;
   const { key } = await committer.commit(
-    (snapshot) => planTokenKey(snapshot, nowMs, random, rootKey.sealing()),
+    (snapshot) => planTokenKey(snapshot, nowMs, random, rootKey.encryptionKeys()),
     signal,
   );
   const { accessKeyId, secretKey } = newCredentials('ASIA', random);
   // Clients see only whole seconds.
   const expiresMs = wholeSeconds(nowMs) + durationSeconds * 1000;
   const session = { ...content, secretKey, issuedMs: nowMs, expiresMs };
-  const sessionToken = sealSessionToken(key, accessKeyId, session);
+  const sessionToken = encryptSessionToken(key, accessKeyId, session);
   if (sessionToken === null) throw new QueryError('PackedPolicyTooLarge');
   return element('Credentials', [
     textElement('AccessKeyId', accessKeyId),
@@ -87,13 +87,13 @@ export function planTokenKey(
   rootKey: Buffer,
 ): { readonly key: SessionKey; readonly changes: readonly IdentityChange[] } {
   const keys = [...snapshot.list('token-key', '')].sort((a, b) => b.createdMs - a.createdMs);
-  const newest = keys[0] && openTokenKey(keys[0], rootKey.subarray(0, ROOT_KEY_BYTES));
+  const newest = keys[0] && unwrapTokenKey(keys[0], rootKey.subarray(0, ROOT_KEY_BYTES));
   if (newest != null && nowMs - newest.createdMs < KEY_AGE_MS_MAX) {
     return { key: newest, changes: [] };
   }
   const key = makeTokenKey(random, Math.max(nowMs, (keys[0]?.createdMs ?? 0) + 1));
   const changes: IdentityChange[] = [
-    { kind: 'token-key', name: key.keyId, record: sealTokenKey(key, rootKey) },
+    { kind: 'token-key', name: key.keyId, record: wrapTokenKey(key, rootKey) },
   ];
   for (const { keyId, createdMs } of keys) {
     if (nowMs - createdMs > KEY_KEPT_MS) {

@@ -16,7 +16,7 @@ export interface StsServiceOptions {
   readonly revocations: () => Revocations;
   readonly region: string;
   readonly providers: Pick<IdentityProviders, 'issuerOf'>;
-  /** The key from the configuration. No snapshot contains it. */
+  /** The configured root access key. It is not among the stored identities. */
   readonly root: { readonly accessKeyId: string; readonly accountId: string };
 }
 
@@ -25,5 +25,5 @@ export interface StsCall extends QueryCall, StsServiceOptions {
   readonly snapshot: IdentitySnapshot;
 }
 
-/** @throws QueryError, S3Error */
+/** Handles one STS action, and returns its result elements. @throws QueryError, S3Error */
 export type StsAction = (call: StsCall) => Promise<Children>;

@@ -11,7 +11,7 @@ import type { StsAction, StsServiceOptions } from './sts-action';
 
 const USER_SECONDS_DEFAULT = 43_200;
 const USER_SECONDS_MAX = 129_600;
-/** Sessions of the root are short, as on AWS. */
+/** Maximum duration of a root session, as on AWS. */
 const ROOT_SECONDS_MAX = 3_600;
 
 /** The STS query API. */
@@ -40,7 +40,7 @@ const getCallerIdentity: StsAction = ({ caller }) =>
 const getSessionToken: StsAction = async (call) => {
   const { caller, parameters, snapshot } = call;
   refuseSecondFactor(parameters);
-  // Otherwise a session could extend itself, and lose its session policies.
+  // A session must not issue another: it could extend itself and shed its session policies.
   if (caller.session !== null || caller.kind === 'assumed-role') {
     throw new QueryError('AccessDenied', 'Cannot call GetSessionToken with session credentials');
   }

@@ -24,7 +24,7 @@ export interface TokenIssuer {
 }
 
 const TOKEN_LENGTH_MAX = 20_000;
-/** Accepts providers whose clocks are ahead. It does not extend the expiry. */
+/** How far a provider's clock may be ahead. The tolerance does not extend a token's expiry. */
 const CLOCK_SKEW_SECONDS_MAX = 60;
 const NOT_A_JWT = 'The ID Token provided is not a valid JWT.';
 
@@ -43,10 +43,10 @@ const payloadSchema = z.looseObject({
   iat: z.number().optional(),
 });
 
-/** @throws QueryError InvalidIdentityToken */
+/** Decodes a JWT without verifying it. @throws QueryError InvalidIdentityToken */
 export function parseWebIdentityToken(text: string): UnverifiedToken {
   if (text.length > TOKEN_LENGTH_MAX) throw refused('The token is too long.');
-  // Decoders also take text that is not valid base64url, but a token must have only one text.
+  // Decoders also accept invalid base64url, so require the canonical encoding.
   const isCanonical = (part: string): boolean =>
     Buffer.from(part, 'base64url').toString('base64url') === part;
   if (!text.split('.').every(isCanonical)) throw refused(NOT_A_JWT);
@@ -75,7 +75,7 @@ export async function verifyWebIdentityToken(
     throw refused('No OpenIDConnect provider found in your account for the issuer of the token.');
   }
   await requireSignature(token, issuer);
-  // `jwtVerify` knows no `azp`, and its tolerance for clocks would extend the expiry.
+  // Check the claims here: `jwtVerify` ignores `azp`, and its clock tolerance extends the expiry.
   const audience = audienceOf(payload, issuer);
   requireTime(payload, nowMs);
   const tags = tagsOfToken(payload);
@@ -103,7 +103,7 @@ export function claimValues(claims: unknown, name: string): readonly string[] | 
     : claimValues(lookUp(claims, parent), name.slice(parent.length + 1));
 }
 
-/** If the token names a key, only that key may have signed it. Otherwise any key may have. */
+/** Verifies the signature with the key that the token names or, without a `kid`, with any key. */
 async function requireSignature(
   { text, header }: UnverifiedToken,
   { keys }: TokenIssuer,

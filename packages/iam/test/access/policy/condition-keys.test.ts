@@ -175,7 +175,7 @@ describe('condition keys', () => {
 
   const ABSENT: readonly (readonly [string, Change?])[] = [
     ['aws:username', { principal: ROOT }],
-    // Row 31, also for identity providers: they cannot set the keys of AWS and S3.
+    // Identity providers cannot set the `aws:` and `s3:` condition keys.
     ['aws:username', { principal: SESSION }],
     ['aws:PrincipalTag/team', { principal: SESSION }],
     ['s3:prefix', { principal: SESSION }],

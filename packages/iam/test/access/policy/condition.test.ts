@@ -103,7 +103,7 @@ describe('operators of conditions', () => {
   });
 });
 
-/** Row 30. Condition · whether it holds for [], [a], [a, c], [c, d] where the policy says [a, b]. */
+/** Operator · whether it holds for [], [a], [a, c], [c, d] where the policy says [a, b]. */
 const QUANTIFIED: readonly (readonly [string, readonly boolean[]])[] = [
   ['StringEquals', [false, true, true, false]],
   ['StringNotEquals', [true, false, false, true]],
@@ -122,7 +122,7 @@ const QUANTIFIED: readonly (readonly [string, readonly boolean[]])[] = [
 ];
 const REQUESTED: readonly (readonly string[])[] = [[], ['a'], ['a', 'c'], ['c', 'd']];
 
-describe('advisory row 30: quantifiers, negations and partial overlaps', () => {
+describe('quantifiers, negations and partial overlaps', () => {
   it.each(QUANTIFIED)('%s', (operator, expected) => {
     const condition = { [operator]: { [KEY]: ['a', 'b'] } };
     expect(REQUESTED.map((values) => holds(condition, { [KEY]: values }))).toEqual(expected);

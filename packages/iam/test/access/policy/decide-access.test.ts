@@ -51,7 +51,7 @@ const resourceRules = fc.array(
   fc.tuple(rule, principal).map(([each, Principal]) => ({ ...each, Principal })),
   { minLength: 1, maxLength: 4 },
 );
-const question = fc
+const query = fc
   .record({
     action: fc.constantFrom(...ACTIONS),
     resource: fc.constantFrom(...RESOURCES),
@@ -69,7 +69,7 @@ function bucketPolicy(statements: readonly object[]): PolicyDocument {
 }
 
 const accessCase: fc.Arbitrary<AccessCase> = fc.record({
-  question,
+  query,
   identity: rules.map((each) => [identityPolicy(...each)]),
   boundary: fc.option(
     rules.map((each) => identityPolicy(...each)),
@@ -106,21 +106,21 @@ describe('P-1: the evaluator', () => {
       fc.property(accessCase, rules, (parent, narrowing) => {
         const policy = identityPolicy(...narrowing);
         const child = { ...parent, session: [...parent.session, policy] };
-        const isWithin = evaluatePolicy(policy, parent.question) === 'allow';
+        const isWithin = evaluatePolicy(policy, parent.query) === 'allow';
         expect(decideAccess(child)).toBe(decideAccess(parent) && isWithin);
       }),
       RUNS,
     );
   });
 
-  it('row 25: a boundary never adds to what is allowed without it', () => {
+  it('a boundary never adds to what is allowed without it', () => {
     fc.assert(
       fc.property(accessCase, (access) => {
         const isAllowed = decideAccess({ ...access, boundary: null });
         if (decideAccess(access)) expect(isAllowed).toBe(true);
         const { boundary } = access;
         if (boundary !== null && isAllowed) {
-          const within = evaluatePolicy(boundary, access.question) === 'allow';
+          const within = evaluatePolicy(boundary, access.query) === 'allow';
           expect(decideAccess(access)).toBe(within);
         }
       }),
@@ -128,11 +128,11 @@ describe('P-1: the evaluator', () => {
     );
   });
 
-  it('row 33, P-2: an explicit deny wins, wherever it stands', () => {
+  it('P-2: an explicit deny wins, wherever it stands', () => {
     fc.assert(
       fc.property(accessCase, (access) => {
         const isDenied = policiesOf(access).some(
-          (policy) => evaluatePolicy(policy, access.question) === 'deny',
+          (policy) => evaluatePolicy(policy, access.query) === 'deny',
         );
         if (isDenied) expect(decideAccess(access)).toBe(false);
       }),
@@ -143,7 +143,7 @@ describe('P-1: the evaluator', () => {
   it('a deny of any statement cannot be outvoted by statements before or behind it', () => {
     const denial = { Effect: 'Deny', Action: '*', Resource: '*' };
     fc.assert(
-      fc.property(rules, fc.nat(4), question, (statements, position, asked) => {
+      fc.property(rules, fc.nat(4), query, (statements, position, asked) => {
         const at = Math.min(position, statements.length);
         const mixed = [...statements.slice(0, at), denial, ...statements.slice(at)];
         expect(evaluatePolicy(identityPolicy(...mixed), asked)).toBe('deny');
@@ -154,7 +154,7 @@ describe('P-1: the evaluator', () => {
 
   it('the order of statements and of policies does not matter', () => {
     fc.assert(
-      fc.property(resourceRules, rules, question, (statements, more, asked) => {
+      fc.property(resourceRules, rules, query, (statements, more, asked) => {
         const backwards = bucketPolicy([...statements].reverse());
         const forwards = bucketPolicy(statements);
         expect(evaluatePolicy(backwards, asked)).toBe(evaluatePolicy(forwards, asked));
@@ -191,7 +191,7 @@ function allowTo(Principal: unknown): PolicyDocument {
 }
 
 const PLAIN: AccessCase = {
-  question: {
+  query: {
     action: 's3:getobject',
     resource: 'arn:aws:s3:::bucket/a',
     context: contextOf({}),
@@ -214,7 +214,7 @@ const ROOT_NAMES = { ...NAMES, isRoot: true, arns: [`arn:aws:iam::${ACCOUNT}:roo
 const NOBODY = { isRoot: false, accountId: '', canonicalId: '', arns: [], ids: [], provider: null };
 
 function as(names: PrincipalNames, access: AccessCase): AccessCase {
-  return { ...access, identity: null, question: { ...access.question, names } };
+  return { ...access, identity: null, query: { ...access.query, names } };
 }
 
 describe('P-1: accounts', () => {
@@ -291,7 +291,7 @@ describe('P-1: accounts', () => {
     expect(decideAccess(access)).toBe(expected);
   });
 
-  it('P-4: the root of the owner can always mend the policy, nobody else, nothing else', () => {
+  it('P-4: the root of the owner can always fix the policy, nobody else, nothing else', () => {
     const denial = bucketPolicy([{ Effect: 'Deny', Principal: '*', Action: '*', Resource: '*' }]);
     const asked = (action: string, names: PrincipalNames, isBucketOwner = true): boolean =>
       decideAccess({
@@ -300,7 +300,7 @@ describe('P-1: accounts', () => {
         isOwner: isBucketOwner,
         bucketPolicy: denial,
         identity: [ALLOW_ALL],
-        question: { ...PLAIN.question, action, names },
+        query: { ...PLAIN.query, action, names },
       });
     for (const action of ['s3:getbucketpolicy', 's3:putbucketpolicy', 's3:deletebucketpolicy']) {
       expect(asked(action, ROOT_NAMES)).toBe(true);
@@ -314,7 +314,7 @@ describe('P-1: accounts', () => {
     const verdictOf = (Effect: string): string =>
       evaluatePolicy(
         identityPolicy({ Effect, Action: '*', NotResource: 'arn:aws:s3:::bucket/${aws:username}' }),
-        PLAIN.question,
+        PLAIN.query,
       );
     expect([verdictOf('Allow'), verdictOf('Deny')]).toEqual(['none', 'deny']);
   });
@@ -325,7 +325,7 @@ describe('P-1: accounts', () => {
     ]);
     const bob = { ...NAMES, arns: [`arn:aws:iam::${ACCOUNT}:user/bob`] };
     const verdict = (names: PrincipalNames): string =>
-      evaluatePolicy(policy, { ...PLAIN.question, names });
+      evaluatePolicy(policy, { ...PLAIN.query, names });
     expect([verdict(NAMES), verdict(ROOT_NAMES), verdict(bob)]).toEqual(['none', 'none', 'deny']);
   });
 });

@@ -24,7 +24,7 @@ describe('a text in which patterns are looked for', () => {
   it('matches what the definition of * and ? matches', () => {
     const pattern = fc.array(fc.constantFrom('a', 'b', '\u{1F600}', '*', '?'), { maxLength: 9 });
     const text = fc.array(fc.constantFrom('a', 'b', '\u{1F600}'), { maxLength: 9 });
-    // A word has 32 places. The text before moves the match across the borders of words.
+    // A bitmap word has 32 positions. The padding moves the match across word boundaries.
     const before = fc.integer({ min: 0, max: 70 }).map((count) => 'c'.repeat(count));
     fc.assert(
       fc.property(pattern, text, before, (wanted, characters, start) => {

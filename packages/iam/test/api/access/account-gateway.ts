@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 
-import { required, sealText } from '@azimuth/common';
+import { required, encryptText } from '@azimuth/common';
 import { clusterRootPrincipal } from '@azimuth/iam';
 import { accessKeyPurpose, identityName } from '@azimuth/records';
 import type { IdentityChange, UserRecord } from '@azimuth/records';
@@ -20,7 +20,7 @@ import {
 } from '../../../../gateway/test/support/cluster-gateway';
 import { sha256, signHeaders } from '../../../../gateway/test/support/sigv4-signer';
 import { send } from '../../../../gateway/test/support/test-gateway';
-import type { Answer } from '../../../../gateway/test/support/test-gateway';
+import type { TestResponse } from '../../../../gateway/test/support/test-gateway';
 
 export const OWNER = clusterRootPrincipal(CLUSTER_ID);
 export const OTHER_ACCOUNT = {
@@ -76,7 +76,7 @@ export class AccountGateway {
     return this.#service.close();
   }
 
-  call(caller: Caller, call: Call): Promise<Answer> {
+  call(caller: Caller, call: Call): Promise<TestResponse> {
     const { method, target, body = '' } = call;
     const headers = this.#headersOf(caller, call);
     return send(
@@ -85,7 +85,7 @@ export class AccountGateway {
     );
   }
 
-  /** A GET that resolves with the head of its answer. */
+  /** Sends a GET, and resolves when the response headers arrive. */
   async open(caller: Caller, target: string): Promise<IncomingMessage> {
     const headers = this.#headersOf(caller, { method: 'GET', target });
     const request = get(`http://127.0.0.1:${this.#service.httpPort}${target}`, { headers });
@@ -113,10 +113,10 @@ export class AccountGateway {
   }
 
   /** Calls as the owner, and fails when the call is refused. */
-  async arrange(method: string, target: string, body = '', headers = {}): Promise<Answer> {
-    const answer = await this.call('owner', { method, target, body, headers });
-    if (answer.status >= 300) throw new Error(`${method} ${target}: ${answer.body.toString()}`);
-    return answer;
+  async arrange(method: string, target: string, body = '', headers = {}): Promise<TestResponse> {
+    const response = await this.call('owner', { method, target, body, headers });
+    if (response.status >= 300) throw new Error(`${method} ${target}: ${response.body.toString()}`);
+    return response;
   }
 
   /** Replaces all policies of a user by this one. */
@@ -152,7 +152,7 @@ export class AccountGateway {
       record: {
         ...common,
         accessKeyId,
-        sealedSecretKey: sealText(
+        sealedSecretKey: encryptText(
           TEST_ROOT_KEY,
           accessKeyPurpose({ accessKeyId, accountId, userName }),
           SECRET,

@@ -32,7 +32,7 @@ describe('P-1: identities and the policy of a bucket', () => {
     expect(await bucket.statusOf('alice')).toBe(403);
   });
 
-  it('G-10: who is not signed for cannot change the headers of an answer', async () => {
+  it('G-10: who is not signed for cannot change the headers of a response', async () => {
     await bucket.setPolicy({ ...READ, Principal: '*' });
     const target = `/${BUCKET}/key?response-content-type=text/html`;
     const refused = await bucket.get('nobody', target);
@@ -63,7 +63,7 @@ describe('P-1: identities and the policy of a bucket', () => {
     expect(await bucket.statusOf('alice')).toBe(403);
   });
 
-  it('row 34: a stored policy that cannot be read denies, and the root can replace it', async () => {
+  it('a stored policy that cannot be read denies, and the root can replace it', async () => {
     await gateway.allow('alice', EVERYTHING);
     for (const broken of ['{"Statement":[]}', '', { not: 'a text' }]) {
       await gateway.configure(BUCKET, 'policy', broken);
@@ -75,12 +75,12 @@ describe('P-1: identities and the policy of a bucket', () => {
 
   it('a missing bucket is no secret, whoever asks', async () => {
     for (const caller of ['owner', 'bob', 'nobody'] as const) {
-      const answer = await bucket.get(caller, '/no-such-bucket/key');
-      expect([answer.status, answer.code]).toEqual([404, 'NoSuchBucket']);
+      const response = await bucket.get(caller, '/no-such-bucket/key');
+      expect([response.status, response.code]).toEqual([404, 'NoSuchBucket']);
     }
   });
 
-  it('P-4: nobody but the root mends a policy that denies everything', async () => {
+  it('P-4: nobody but the root fixes a policy that denies everything', async () => {
     await bucket.setPolicy({
       Effect: 'Deny',
       Principal: '*',
@@ -161,7 +161,7 @@ describe('conditions see the request as it is', () => {
   const under = (Condition: object): Promise<void> =>
     bucket.setPolicy({ ...READ, Principal: '*', Condition });
 
-  it('row 32: aws:SourceIp is the peer, whatever the client says', async () => {
+  it('aws:SourceIp is the peer, whatever the client says', async () => {
     await under({ IpAddress: { 'aws:SourceIp': '203.0.113.0/24' } });
     const forwarded = { 'x-forwarded-for': '203.0.113.1', 'x-real-ip': '203.0.113.1' };
     expect(await bucket.statusOf('nobody', undefined, forwarded)).toBe(403);
@@ -171,7 +171,7 @@ describe('conditions see the request as it is', () => {
     expect(await bucket.statusOf('nobody', undefined, { 'x-forwarded-proto': 'https' })).toBe(403);
   });
 
-  it('row 31: headers never become keys of identities', async () => {
+  it('headers never become keys of identities', async () => {
     const spoofed = {
       userid: 'AIDAALICE',
       'aws:userid': 'AIDAALICE',
@@ -387,7 +387,7 @@ describe('conditions see the request as it is', () => {
     expect(await statuses('max-keys=10', 'max-keys=11', 'list-type=2')).toEqual([200, 403, 403]);
   });
 
-  it('s3:x-amz-copy-source is the source as it is decoded (row 12)', async () => {
+  it('s3:x-amz-copy-source is the source as it is decoded', async () => {
     await gateway.arrange('PUT', `/${BUCKET}/a%20b`, 'secret');
     await gateway.allow(
       'alice',
@@ -410,12 +410,12 @@ describe('conditions see the request as it is', () => {
       'guarded/a+b',
     ]) {
       const headers = { 'x-amz-copy-source': source };
-      const answer = await gateway.call('alice', {
+      const response = await gateway.call('alice', {
         method: 'PUT',
         target: `/${BUCKET}/c`,
         headers,
       });
-      expect([source, answer.status]).toEqual([source, 403]);
+      expect([source, response.status]).toEqual([source, 403]);
     }
   });
 });
@@ -464,7 +464,7 @@ describe('P-3: what is not there', () => {
     expect((await bucket.get('nobody', target)).code).toBe('NoSuchVersion');
   });
 
-  it('row 36: no condition of a request tells it either', async () => {
+  it('no condition of a request tells it either', async () => {
     const conditions = [
       {},
       { 'if-match': '"x"' },
@@ -492,7 +492,7 @@ describe('P-3: what is not there', () => {
         expect(there[0]).toBe(403);
       }
     }
-    // A caller who may read but not list gets the same answer for every missing object.
+    // A caller who may read but not list gets the same response for every missing object.
     await bucket.setPolicy({ ...READ, Principal: '*' });
     for (const headers of conditions) {
       const [status, code] = await shape('GET', missing, headers);

@@ -23,8 +23,8 @@ describe('work that nobody may cause in vain', () => {
   afterAll(() => gateway.close());
 
   const codeOf = async (method: string, target: string): Promise<string | undefined> => {
-    const answer = await gateway.call('nobody', { method, target, body: 'no document' });
-    return /<Code>(\w+)/.exec(answer.body.toString())?.[1];
+    const response = await gateway.call('nobody', { method, target, body: 'no document' });
+    return /<Code>(\w+)/.exec(response.body.toString())?.[1];
   };
 
   it.each([
@@ -47,12 +47,12 @@ describe('work that nobody may cause in vain', () => {
 
   it('a user with a key is told about each object', async () => {
     const body = '<Delete><Object><Key>key</Key></Object></Delete>';
-    const answer = await gateway.call('alice', {
+    const response = await gateway.call('alice', {
       method: 'POST',
       target: `/${BUCKET}?delete`,
       body,
     });
-    expect(texts(parseXml(answer.body), 'Error', 'Code')).toEqual(['AccessDenied']);
+    expect(texts(parseXml(response.body), 'Error', 'Code')).toEqual(['AccessDenied']);
   });
 
   it('the worst policy and 1,000 keys that nearly match', async () => {
@@ -68,12 +68,12 @@ describe('work that nobody may cause in vain', () => {
       (_, index) => `<Object><Key>${long}${index}</Key></Object>`,
     );
     const body = `<Delete>${keys.join('')}</Delete>`;
-    const answer = await gateway.call('alice', {
+    const response = await gateway.call('alice', {
       method: 'POST',
       target: `/${BUCKET}?delete`,
       body,
     });
-    expect(texts(parseXml(answer.body), 'Deleted', 'Key')).toHaveLength(1000);
+    expect(texts(parseXml(response.body), 'Deleted', 'Key')).toHaveLength(1000);
   });
 });
 

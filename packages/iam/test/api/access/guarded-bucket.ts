@@ -1,4 +1,4 @@
-import type { Answer } from '../../../../gateway/test/support/test-gateway';
+import type { TestResponse } from '../../../../gateway/test/support/test-gateway';
 import { policyText } from '../../access/policy/policy-fixture';
 import { AccountGateway } from './account-gateway';
 import type { Caller } from './account-gateway';
@@ -45,7 +45,7 @@ export class GuardedBucket {
     await this.gateway.configure(BUCKET, 'ownership', 'BucketOwnerEnforced');
   }
 
-  get(caller: Caller, target = `/${BUCKET}/key`, headers = {}): Promise<Answer> {
+  get(caller: Caller, target = `/${BUCKET}/key`, headers = {}): Promise<TestResponse> {
     return this.gateway.call(caller, { method: 'GET', target, headers });
   }
 

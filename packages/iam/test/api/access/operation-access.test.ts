@@ -21,7 +21,7 @@ interface Prepared {
 
 interface Sample {
   readonly operation: string;
-  /** The operation needs all of them. */
+  /** The permissions that the operation needs, all together. */
   readonly needs: readonly string[];
   readonly call: (prepared: Prepared) => Call;
 }
@@ -371,16 +371,16 @@ const OBJECT_SAMPLES: readonly Sample[] = [
 const SUPPORTED = [...OPERATIONS.values()]
   .filter((operation) => !isRefused(operation))
   .map(({ name }) => name);
-/** It comes before the bucket gets versioning, with which it needs GetObjectVersion. */
+/** The GetPart sample. It runs before versioning is enabled, which needs GetObjectVersion. */
 const GET_PART = sample('GetPart', ['GetObject', 'GetIncompleteUpload'], ({ upload }) =>
   at('GET', `/parts?part&partNumber=1&uploadId=${upload}`),
 );
-/** With a wrong parameter, because its answer would not end. */
+/** The listener sample. Its parameter is invalid, because a valid response would never end. */
 const LISTEN = sample('ListenBucketNotification', 'ListenBucketNotification', at('GET', '?events'));
 const SAMPLES = [GET_PART, LISTEN, ...BUCKET_SAMPLES, ...OBJECT_SAMPLES].filter(({ operation }) =>
   SUPPORTED.includes(operation),
 );
-/** The sender of this operation is in the form, so it has its own tests. */
+/** Operations with their own tests, because their credentials are in the form. */
 const ELSEWHERE = ['PostObject'];
 const ROWS = SAMPLES.map(
   (each) => [`${each.operation} needs ${each.needs.join(' + ')}`, each] as const,
@@ -418,14 +418,14 @@ afterAll(() => gateway.close());
 
 async function isRefusedTo(policy: string, each: Sample): Promise<boolean> {
   await gateway.allow('alice', policy);
-  const answer = await gateway.call('alice', each.call(prepared));
+  const response = await gateway.call('alice', each.call(prepared));
   // An operation that is not implemented says so to callers who may use it.
-  expect([500, 503]).not.toContain(answer.status);
-  // The answer to HEAD has only a status.
-  return answer.code === 'AccessDenied' || (answer.status === 403 && answer.code === null);
+  expect([500, 503]).not.toContain(response.status);
+  // The response to HEAD has only a status.
+  return response.code === 'AccessDenied' || (response.status === 403 && response.code === null);
 }
 
-describe('advisory row 24: every operation against all permissions but the needed one', () => {
+describe('every operation against all permissions but the needed one', () => {
   it('has a sample of every supported operation', () => {
     const sampled = new Set([...SAMPLES.map(({ operation }) => operation), ...ELSEWHERE]);
     expect(SUPPORTED.filter((name) => !sampled.has(name))).toEqual([]);
@@ -449,8 +449,8 @@ describe('advisory row 24: every operation against all permissions but the neede
   });
 
   it.each(ROWS)('%s: nobody is refused', async (_name, each) => {
-    const answer = await gateway.call('nobody', each.call(prepared));
-    expect(answer.status === 403 || answer.code === 'AccessDenied').toBe(true);
+    const response = await gateway.call('nobody', each.call(prepared));
+    expect(response.status === 403 || response.code === 'AccessDenied').toBe(true);
   });
 
   it.each(ROWS)('%s: with nothing else it is let in', async (_name, each) => {
@@ -525,7 +525,7 @@ describe('the table of permissions', () => {
     ]);
   });
 
-  it('row 27, V-13: versionId changes the action where it names a version, nothing else does', () => {
+  it('V-13: versionId changes the action where it names a version, nothing else does', () => {
     const actions = (
       operation: string,
       ...query: readonly (readonly [string, string])[]

@@ -1,7 +1,7 @@
 import { ALL_USERS_URI, AUTHENTICATED_USERS_URI } from '@azimuth/s3-protocol';
 import type { AccessControlList } from '@azimuth/s3-protocol';
 
-import type { Answer } from '../../../../gateway/test/support/test-gateway';
+import type { TestResponse } from '../../../../gateway/test/support/test-gateway';
 import { policyText } from '../../access/policy/policy-fixture';
 import { BOB_ARN, OTHER_ACCOUNT, OWNER } from './account-gateway';
 import type { AccountGateway, Caller } from './account-gateway';
@@ -46,7 +46,7 @@ describe('P-5: Block Public Access', () => {
     expect(await statuses()).toEqual([200, 200, 403, 200, 403]);
   });
 
-  it('row 29: no way to list leads around it', async () => {
+  it('no way to list leads around it', async () => {
     await bucket.setPolicy({ ...LIST, Principal: '*' });
     const targets = ['', '?list-type=2', '?versions', '?uploads'].map(
       (query) => `/${BUCKET}${query}`,
@@ -153,7 +153,7 @@ describe('P-7, P-8: access control lists', () => {
   });
 
   it('P-7: who may write without credentials says who else gets the object', async () => {
-    const put = (target: string): Promise<Answer> =>
+    const put = (target: string): Promise<TestResponse> =>
       gateway.call('nobody', {
         method: 'PUT',
         target: `/${BUCKET}/${target}`,
@@ -228,7 +228,7 @@ describe('P-7, P-8: access control lists', () => {
   });
 });
 
-describe('row 28: both sides of a copy', () => {
+describe('both sides of a copy', () => {
   const copy = async (caller: Caller, path: string): Promise<number> => {
     const headers = { 'x-amz-copy-source': `/${BUCKET}/key` };
     return (await gateway.call(caller, { method: 'PUT', target: path, headers })).status;
@@ -276,7 +276,7 @@ describe('POST object', () => {
     name: string,
     fields: Readonly<Record<string, string>>,
     headers: Readonly<Record<string, string>> = {},
-  ): Promise<Answer> => {
+  ): Promise<TestResponse> => {
     const boundary = 'a-boundary';
     const parts = [...Object.entries(fields), ['file', 'bytes'] as const].map(
       ([name, value]) =>
@@ -297,7 +297,7 @@ describe('POST object', () => {
       Resource: `arn:aws:s3:::${BUCKET}/form/*`,
     });
 
-  it('row 15: who may only read may not post', async () => {
+  it('who may only read may not post', async () => {
     expect((await post(BUCKET, { key: 'form/a' })).status).toBe(403);
     await allow('s3:Get*', 's3:PutObjectAcl', 's3:PutObjectTagging', 's3:DeleteObject');
     expect((await post(BUCKET, { key: 'form/a' })).status).toBe(403);
@@ -326,8 +326,8 @@ describe('POST object', () => {
     expect((await post(BUCKET, { key: 'form/../elsewhere' })).status).toBe(204);
     expect((await bucket.get('owner', `/${BUCKET}/elsewhere`)).status).toBe(404);
     await gateway.arrange('PUT', '/private-bucket');
-    const answer = await post('private-bucket', { bucket: BUCKET, key: 'form/a' });
-    expect(answer.status).toBeGreaterThanOrEqual(400);
+    const response = await post('private-bucket', { bucket: BUCKET, key: 'form/a' });
+    expect(response.status).toBeGreaterThanOrEqual(400);
     expect((await bucket.get('owner', '/private-bucket/form/a')).status).toBe(404);
   });
 

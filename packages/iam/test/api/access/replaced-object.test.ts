@@ -4,7 +4,7 @@ import type { CallOptions } from '@azimuth/cluster-client';
 import type { IndexQueries, IndexQueryName } from '@azimuth/records';
 
 import { send } from '../../../../gateway/test/support/test-gateway';
-import type { Answer } from '../../../../gateway/test/support/test-gateway';
+import type { TestResponse } from '../../../../gateway/test/support/test-gateway';
 import { OTHER_ACCOUNT, OWNER } from './account-gateway';
 import type { Call, Caller } from './account-gateway';
 import { BUCKET, GuardedBucket } from './guarded-bucket';
@@ -144,10 +144,10 @@ async function arrange({ body, headers }: State, uploadAt: string): Promise<void
 
 /** Runs a request. The owner replaces the object directly after the request's n-th lookup of it. */
 async function callWhile(
-  run: () => Promise<Answer>,
+  run: () => Promise<TestResponse>,
   lookUps: number,
   replace: () => Promise<unknown>,
-): Promise<{ readonly answer: Answer; readonly isReplaced: boolean }> {
+): Promise<{ readonly response: TestResponse; readonly isReplaced: boolean }> {
   const { metadata } = bucket.gateway;
   const queryIndex = metadata.queryIndex.bind(metadata);
   let left = lookUps;
@@ -164,13 +164,13 @@ async function callWhile(
     return found;
   };
   try {
-    return { answer: await run(), isReplaced: left <= 0 };
+    return { response: await run(), isReplaced: left <= 0 };
   } finally {
     metadata.queryIndex = queryIndex;
   }
 }
 
-function request([, call, caller = 'alice']: Row): Promise<Answer> {
+function request([, call, caller = 'alice']: Row): Promise<TestResponse> {
   if (caller !== 'visitor') return bucket.gateway.call(caller, call());
   const port = bucket.gateway.websitePort;
   const { method, target } = call();
@@ -178,7 +178,7 @@ function request([, call, caller = 'alice']: Row): Promise<Answer> {
 }
 
 /** True when the request fully succeeded. DeleteObjects reports errors in its body. */
-function isServed({ status, body }: Answer): boolean {
+function isServed({ status, body }: TestResponse): boolean {
   return status < 300 && !body.toString().includes('<Error>');
 }
 
@@ -193,12 +193,16 @@ async function serveWhileClosing(row: Row, open: State, closed: ClosedState): Pr
     await gateway.arrange('PUT', FREE, 'free');
     const close = (): Promise<unknown> =>
       gateway.arrange('PUT', OBJECT, closed.body, closed.headers);
-    const { answer, isReplaced } = await callWhile(() => request(row), lookUps, close);
+    const { response, isReplaced } = await callWhile(() => request(row), lookUps, close);
     if (!isReplaced) {
-      expect([row[0], answer.status, isServed(answer)]).toEqual([row[0], answer.status, true]);
+      expect([row[0], response.status, isServed(response)]).toEqual([
+        row[0],
+        response.status,
+        true,
+      ]);
       return lookUps - 1;
     }
-    const shown = `${JSON.stringify(answer.headers)} ${answer.body.toString()}`;
+    const shown = `${JSON.stringify(response.headers)} ${response.body.toString()}`;
     for (const secret of [SECRET, SECRET_ETAG, closed.text]) expect(shown).not.toContain(secret);
     expect((await gateway.arrange('GET', OBJECT)).body.toString()).toBe(SECRET);
     const kept = await gateway.arrange('GET', `${OBJECT}?${closed.subresource}`);
@@ -253,7 +257,7 @@ describe('P-13: an object that is replaced while somebody is let in', () => {
     await arrange(open, row[0] === COMPLETION[0] ? OBJECT : FREE);
     const headers = { 'x-amz-tagging': 'state=open&colour=red' };
     const replace = (): Promise<unknown> => bucket.gateway.arrange('PUT', OBJECT, 'open', headers);
-    const { answer, isReplaced } = await callWhile(() => request(row), 1, replace);
-    expect([isReplaced, isServed(answer)]).toEqual([true, true]);
+    const { response, isReplaced } = await callWhile(() => request(row), 1, replace);
+    expect([isReplaced, isServed(response)]).toEqual([true, true]);
   });
 });

@@ -75,7 +75,7 @@ describe('a gateway with a file of identities', () => {
     expect(await refusalOf(foreign)).toBe('AccessDenied');
   });
 
-  it('keeps accounts apart in IAM (table row 26)', async () => {
+  it('keeps accounts apart in IAM', async () => {
     const own = await gateway.iam(root).send(new ListUsersCommand({}));
     const others = await gateway.iam().send(new ListUsersCommand({}));
 

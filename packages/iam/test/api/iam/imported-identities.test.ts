@@ -237,7 +237,7 @@ describe('an imported key', () => {
     ['expired', 401, 401],
     ['off', 401, 401],
   ])(
-    '%s: the console answers a sign-in with %d, and a listing with %d',
+    '%s: the console responds to a sign-in with %d, and to a listing with %d',
     async (key, ...statuses) => {
       const url = `http://127.0.0.1:${gateway.service.consolePort}/_console`;
       const headers = { 'x-azimuth-browser': 'b'.repeat(32) };

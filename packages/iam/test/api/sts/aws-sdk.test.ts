@@ -77,10 +77,10 @@ async function assume(
   RoleArn: string,
   more: Partial<AssumeRoleCommandInput> = {},
 ): Promise<Keys> {
-  const answer = await gateway
+  const response = await gateway
     .sts(keys)
     .send(new AssumeRoleCommand({ RoleArn, RoleSessionName: 'session', ...more }));
-  return keysOf(answer.Credentials);
+  return keysOf(response.Credentials);
 }
 
 describe('GetCallerIdentity', () => {
@@ -98,8 +98,8 @@ describe('GetCallerIdentity', () => {
 describe('GetSessionToken', () => {
   it('gives a user what the user has, until the user is gone', async () => {
     const keys = await user('alice', allow('s3:*'));
-    const answer = await gateway.sts(keys).send(new GetSessionTokenCommand({}));
-    const session = keysOf(answer.Credentials);
+    const response = await gateway.sts(keys).send(new GetSessionTokenCommand({}));
+    const session = keysOf(response.Credentials);
 
     await gateway.s3(session).send(new ListBucketsCommand({}));
     const identity = await gateway.sts(session).send(new GetCallerIdentityCommand({}));
@@ -108,28 +108,28 @@ describe('GetSessionToken', () => {
 
     expect(session.accessKeyId).toMatch(/^ASIA/);
     expect(identity.Arn).toBe(`arn:aws:iam::${account}:user/alice`);
-    const lifetimeMs = (answer.Credentials?.Expiration?.getTime() ?? 0) - Date.now();
+    const lifetimeMs = (response.Credentials?.Expiration?.getTime() ?? 0) - Date.now();
     expect(Math.round(lifetimeMs / 3_600_000)).toBe(12);
     expect(await refusalOf(narrowed)).toBe('AccessDenied');
   });
 
   it('gives the root an hour at most', async () => {
-    const answer = await gateway
+    const response = await gateway
       .sts()
       .send(new GetSessionTokenCommand({ DurationSeconds: 43_200 }));
-    const lifetimeMs = (answer.Credentials?.Expiration?.getTime() ?? 0) - Date.now();
+    const lifetimeMs = (response.Credentials?.Expiration?.getTime() ?? 0) - Date.now();
 
-    await gateway.s3(keysOf(answer.Credentials)).send(new ListBucketsCommand({}));
+    await gateway.s3(keysOf(response.Credentials)).send(new ListBucketsCommand({}));
     expect(Math.round(lifetimeMs / 60_000)).toBe(60);
   });
 
-  it('is no way to make a session longer, or to lose its policies (table row 25)', async () => {
+  it('is no way to make a session longer, or to lose its policies', async () => {
     const keys = await user('alice', allow('sts:AssumeRole'));
     const arn = await role('r', trust({ AWS: account }), allow('*'));
-    const answer = await gateway.sts(keys).send(new GetSessionTokenCommand({}));
+    const response = await gateway.sts(keys).send(new GetSessionTokenCommand({}));
     const assumed = await assume(keys, arn);
 
-    for (const session of [keysOf(answer.Credentials), assumed]) {
+    for (const session of [keysOf(response.Credentials), assumed]) {
       const again = gateway.sts(session).send(new GetSessionTokenCommand({}));
       expect(await refusalOf(again)).toBe('AccessDenied');
     }

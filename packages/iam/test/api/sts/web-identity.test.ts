@@ -77,18 +77,18 @@ function assume(
 
 describe('AssumeRoleWithWebIdentity', () => {
   it('gives whom the provider vouches for the role that trusts it', async () => {
-    const answer = await assume(token());
+    const response = await assume(token());
     const session = {
-      accessKeyId: answer.Credentials?.AccessKeyId ?? '',
-      secretAccessKey: answer.Credentials?.SecretAccessKey ?? '',
-      sessionToken: answer.Credentials?.SessionToken ?? '',
+      accessKeyId: response.Credentials?.AccessKeyId ?? '',
+      secretAccessKey: response.Credentials?.SecretAccessKey ?? '',
+      sessionToken: response.Credentials?.SessionToken ?? '',
     };
 
     await gateway.s3(session).send(new ListBucketsCommand({}));
     const identity = await gateway.sts(session).send(new GetCallerIdentityCommand({}));
     const write = gateway.s3(session).send(new CreateBucketCommand({ Bucket: 'bucket' }));
 
-    expect(answer).toMatchObject({
+    expect(response).toMatchObject({
       SubjectFromWebIdentityToken: 'alice',
       Audience: 'app',
       Provider: ISSUER,
@@ -138,11 +138,11 @@ describe('AssumeRoleWithWebIdentity', () => {
 
   it('is the only action that needs no signature', async () => {
     for (const action of ['AssumeRole', 'GetCallerIdentity', 'GetSessionToken']) {
-      const answer = await fetch(gateway.url, {
+      const response = await fetch(gateway.url, {
         method: 'POST',
         body: `Action=${action}&Version=2011-06-15&RoleArn=${roleArn}&RoleSessionName=session`,
       });
-      expect([action, answer.status]).toEqual([action, 403]);
+      expect([action, response.status]).toEqual([action, 403]);
     }
   });
 });

@@ -31,14 +31,14 @@ import type { SourceEntry, SourceKey } from '../source/source-listing';
 import { isBelowMinioObject } from '../source/source-version';
 import { ListingAudit } from './listing-audit';
 
-/** Then other buckets get the slot. */
-const TURN_MS = 5 * 60_000;
+/** Time slice of a pass over one bucket, after which it yields to other buckets. */
+const TIME_SLICE_MS = 5 * 60_000;
 export const CHECKPOINT_MS = 5_000;
 const KEYS_IN_FLIGHT_MAX = 128;
-/** So many keys can pass one that takes long. */
+/** Maximum number of keys that may be processed ahead of a slow one. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
-/** Listings go wrong between pages, so each walk by folder ends its pages at other entries. */
+/** Page sizes for walks by folder. They vary by pass, since listings fail at page boundaries. */
 const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
 const UNTRACKED =
   'too many keys are listed out of order to tell whether the listing of all versions omits one';
@@ -47,7 +47,7 @@ const SHRINK_SHARE_MAX = 0.1;
 
 type Position = Partial<Pick<Pass, 'afterKey' | 'crossCheck'>>;
 
-/** The work for one key. It is absent when the key is as it should be. */
+/** The work for one key in a pass. `run` is absent if the key is already in sync. */
 interface KeyTask {
   /** Where the pass can resume once this task and all earlier ones are done. */
   readonly position: Position;
@@ -60,26 +60,26 @@ export function isRequested({ request, last }: BucketImport): boolean {
   return request.id > (last?.id ?? 0);
 }
 
-/** P2. */
+/** True if the source has lost so many versions that its deletions are not mirrored (P2). */
 export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pass): boolean {
   const lost = acceptsDeletions ? 0 : peakVersions - counts.versions;
   const isEmptied = counts.versions === 0 && lost > SHRINK_VERSIONS_MAX * SHRINK_SHARE_MAX;
   return isEmptied || lost > Math.max(SHRINK_VERSIONS_MAX, SHRINK_SHARE_MAX * peakVersions);
 }
 
-/** Begins a pass or goes on with one, for some minutes. Returns the pass if it has ended. */
-export async function takeTurn(
+/** Starts or resumes a pass for one time slice. Returns the pass if it has finished. */
+export async function runTimeSlice(
   work: BucketWork,
   documents: ImportDocuments,
   record: BucketImport,
 ): Promise<Pass | null> {
   const { bucket, context, remarks } = work;
   const { clock } = context;
-  const untilMs = clock.monotonicMs() + TURN_MS;
+  const untilMs = clock.monotonicMs() + TIME_SLICE_MS;
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Only progress ends a failure. A turn may take long to fail again, for example on a full disk.
+  // Only progress clears a failure, which may take long to recur, such as on a full disk.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -122,7 +122,7 @@ function isSamePosition(a: Pass, b: Pass): boolean {
   return a.phase === b.phase && a.afterKey === b.afterKey && a.crossCheck === b.crossCheck;
 }
 
-/** Only a requested pass gives a verdict, and a flat listing does not overrule a walk by folder. */
+/** The disagreements to store after a requested pass. A walk by folder outranks a flat one. */
 function verdictOf(
   bucket: BucketRecord,
   record: BucketImport,
@@ -141,7 +141,7 @@ function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass
   return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
-/** A request replaces the running pass, except for the first, which does most of the copying. */
+/** Picks the pass to run. A request preempts any pass but the first, which does most copying. */
 function passOf(record: BucketImport, startedMs: number): Pass {
   const { running, request, last } = record;
   if (running !== null && (last === null || running.id === request.id)) return running;
@@ -153,7 +153,7 @@ function passOf(record: BucketImport, startedMs: number): Pass {
   };
 }
 
-/** Runs the tasks side by side, and tells of them in their order (P1). True when all are done. */
+/** Runs the tasks concurrently, and reports completions in order (P1). True if all are done. */
 async function runTasks(
   tasks: AsyncIterable<KeyTask>,
   clock: ImportContext['clock'],
@@ -193,11 +193,11 @@ async function runTasks(
     inFlight -= 1;
     wake();
   };
-  const hasRoom = (): boolean => inFlight < KEYS_IN_FLIGHT_MAX && queue.size < KEYS_AHEAD_MAX;
+  const hasCapacity = (): boolean => inFlight < KEYS_IN_FLIGHT_MAX && queue.size < KEYS_AHEAD_MAX;
   const feed = async (): Promise<void> => {
     for await (const task of tasks) {
       void begin(task);
-      await waitUntil(() => hasRoom() || failures.length > 0);
+      await waitUntil(() => hasCapacity() || failures.length > 0);
       if (failures.length > 0 || progress.isOver()) return;
     }
     isAtEnd = true;
@@ -209,7 +209,7 @@ async function runTasks(
   return isAtEnd;
 }
 
-/** P3. Point lookups make it independent of the order of the listing. */
+/** Yields a check for each ListObjectsV2 key (P3), by point lookup, so order does not matter. */
 async function* crossCheckTasks(
   work: BucketWork,
   pass: Pass,
@@ -260,10 +260,10 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // The first pass saves a query for each key. A refusal makes it look.
+    // The first pass skips reading a new key's record. If the write is rejected, the retry does.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
-    // The last phase takes it up when its time has come.
+    // The key is unchanged since its report, so the reports phase retries it when it is due.
     if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
     // A listing alone must not clear what a HEAD has reported.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
@@ -352,7 +352,7 @@ export async function* keysHere(
   }
 }
 
-/** Yields the keys after `afterKey` that are sealed or have a report, in their order. */
+/** Yields the keys after `afterKey` that are sealed (closed to the import) or have a report. */
 export async function* importedKeys(
   { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
   { bucketId }: Pick<BucketRecord, 'bucketId'>,

@@ -18,8 +18,8 @@ export type Configure = (
 ) => Promise<unknown>;
 
 /**
- * Puts each setting that the source has changed since the last time. So a change that an operator
- * makes here stays until then.
+ * Applies each bucket setting that changed at the source since the last call. An operator's local
+ * change stays until the source changes that setting.
  */
 export async function followSettings(
   work: BucketWork,
@@ -47,7 +47,7 @@ export async function followSettings(
   await documents.change(bucket, () => ({ settings, notes, quotaBytes }));
 }
 
-/** Returns why the document was refused. What the source had before is then gone here, too. */
+/** Puts or deletes a bucket setting. If it is rejected, deletes the old one and returns why. */
 async function put(
   work: BucketWork,
   name: SettingName,

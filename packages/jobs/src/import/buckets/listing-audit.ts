@@ -1,12 +1,12 @@
 import type { Disagreements } from '../import-documents';
 import type { KeyView } from '../keys/sync-key';
 
-/** One omitted key fails a verification, so a sample of this size is enough. */
+/** Maximum skipped keys to track. One omitted key fails verification, so a sample is enough. */
 const TRACKED_KEYS_MAX = 20_000;
-/** The examples are stored in the root group. */
+/** Maximum example keys per kind of disagreement, because the root group stores them. */
 const EXAMPLES_MAX = 5;
 
-/** Collects the keys on which the listings of the source disagree during one turn of a pass. */
+/** Collects the keys on which the source's listings disagree during one time slice of a pass. */
 export class ListingAudit {
   /** Keys that the listing has skipped so far; true once a lookup has found one at the source. */
   readonly #skipped: Map<string, boolean>;
@@ -23,7 +23,7 @@ export class ListingAudit {
     return !this.#isUnordered && this.#skipped.size === 0;
   }
 
-  /** Records a key that is here, and that the listing has passed over. False when too many are. */
+  /** Records a local key that the source's listing skipped. False if too many are tracked. */
   skipped(key: string): boolean {
     if (this.#skipped.size >= TRACKED_KEYS_MAX) return false;
     this.#skipped.set(key, false);

@@ -62,7 +62,7 @@ export async function openBucket(opening: Opening, name: string): Promise<string
     return `an import has at most ${IMPORTED_BUCKETS_MAX} buckets at a time`;
   const fresh = newImport(secureBytes(16).toString('hex'));
   const { bucketId } = known ?? (await documents.buckets.update(name, (each) => each ?? fresh));
-  // Its import may be closed already, and must not open again.
+  // The bucket exists already. Its import may have been closed, and must not reopen.
   if ((await metadata.queryRoot('GetBucket', { name }))?.bucketId === bucketId) return null;
   await overIndexGroups(view, (groups) =>
     Promise.all(groups.map((group) => metadata.index(group, 'OpenImport', { bucketId }))),
@@ -142,7 +142,7 @@ export async function closeBucket(
   if (bucket?.bucketId === bucketId) {
     const set = (configuration: string, document: string | null) =>
       metadata.root('SetBucketConfiguration', { name, bucketId, configuration, document });
-    // The source may be above its quota, so an earlier one could have stopped the import.
+    // Set the quota only now: the source may exceed it, which would have stopped the import.
     if (quotaBytes !== null && !('quota' in bucket.configurations))
       await set('quota', JSON.stringify({ bytes: quotaBytes }));
     await set('import', null);

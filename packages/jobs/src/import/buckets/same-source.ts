@@ -8,8 +8,8 @@ const SAMPLES_PER_BUCKET = 10;
 const SAMPLES_MAX = 100;
 
 /**
- * False when the source has none of some versions that have arrived. It is then another store, and
- * to follow it would delete what the first one has.
+ * Checks that the source has at least one of a sample of imported versions. If not, it is another
+ * store, and mirroring it would delete the imported data.
  */
 export async function isSameSource(opening: Opening): Promise<boolean> {
   const { documents, source, signal } = opening;
@@ -30,7 +30,7 @@ export async function isSameSource(opening: Opening): Promise<boolean> {
   return samples === 0;
 }
 
-/** Stores answer a HEAD in a bucket that they lack in different ways. */
+/** Maps 400 and 404 to null: stores return either for a HEAD in a missing bucket. */
 function unlessRefused(error: unknown): null {
   if (error instanceof SourceError && [400, 404].includes(error.status)) return null;
   throw error;

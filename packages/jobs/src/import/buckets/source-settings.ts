@@ -8,7 +8,7 @@ import type { SourceStore } from '../source/source-store';
 const FOREIGN_ORIGIN = 'https://import.invalid';
 const NEWER_VERSIONS_MAX = 100;
 
-/** What MinIO does by default. */
+/** A CORS configuration that allows every origin, as MinIO does by default. */
 const OPEN_CORS = xml('CORSConfiguration', 'CORSRule', [
   '<AllowedOrigin>*</AllowedOrigin><AllowedHeader>*</AllowedHeader>',
   ...['GET', 'PUT', 'POST', 'DELETE', 'HEAD'].map((each) => xml('AllowedMethod', '', [each])),
@@ -22,11 +22,11 @@ const ONLY_ACLS_BLOCKED = xml('PublicAccessBlockConfiguration', '', [
 const SSE_S3 = xml('ServerSideEncryptionConfiguration', 'Rule', [
   xml('ApplyServerSideEncryptionByDefault', 'SSEAlgorithm', ['AES256']),
 ]);
-/** Their targets and accounts exist only at the source. */
+/** Settings that are not imported, because their targets and accounts exist only at the source. */
 const LEFT_OUT = [
   ['replication', /<Rule>/, 'replication rules are left out'],
   ['notification', /<Event>|<EventBridge/, 'event notifications are left out'],
-  // MinIO has an example in a comment.
+  // Ignore logging documents with an XML comment: MinIO returns a commented-out example.
   ['logging', /^(?!.*<!--).*<TargetBucket>[^<]/s, 'access logging is left out'],
   ['acl', /<Grant>.*<Grant>/s, 'the grants of the ACL are left out'],
 ] as const;
@@ -44,16 +44,16 @@ export type SettingName =
   | 'BucketPolicy';
 
 export interface SourceSettings {
-  /** In the order in which they must be put. Null when the source has none. */
+  /** Setting documents in the order in which to apply them. Null if unset at the source. */
   readonly documents: ReadonlyMap<SettingName, string | null>;
   readonly quotaBytes: number | null;
   readonly notes: readonly string[];
 }
 
 /**
- * A setting that the source does not show is absent, and has a note.
+ * Reads a source bucket's settings. An unreadable one counts as absent, and gets a note.
  *
- * @throws SourceError also when it hides the versioning or the Object Lock
+ * @throws SourceError also if the versioning or Object Lock setting is unreadable
  */
 export async function readSettings(
   source: SourceStore,
@@ -61,15 +61,15 @@ export async function readSettings(
   signal: AbortSignal,
 ): Promise<SourceSettings> {
   const notes: string[] = [];
-  const ask = (name: string) => source.find({ bucket, query: { [name]: '' } }, signal);
-  const orNote = (name: string, asked = ask(name)) =>
+  const request = (name: string) => source.find({ bucket, query: { [name]: '' } }, signal);
+  const orNote = (name: string, asked = request(name)) =>
     asked.catch((error: unknown) => {
       if (!(error instanceof SourceError) || ![400, 403].includes(error.status)) throw error;
       notes.push(`the setting ${name} cannot be read: ${error.message}`);
       return null;
     });
-  const status = textOf((await ask('versioning').then(noteExclusions(notes))) ?? '', 'Status');
-  const lock = await ask('object-lock');
+  const status = textOf((await request('versioning').then(noteExclusions(notes))) ?? '', 'Status');
+  const lock = await request('object-lock');
   const policy = policyOf(await orNote('policy'), { bucket, source, notes });
   const documents = new Map<SettingName, string | null>([
     ['BucketVersioning', status === '' ? null : xml('VersioningConfiguration', 'Status', [status])],
@@ -115,7 +115,7 @@ function policyOf(
   return translated.policy ?? null;
 }
 
-/** MinIO has one setting for all buckets, which S3 does not show. */
+/** Infers a CORS configuration by probing, since S3 does not expose MinIO's global setting. */
 async function minioCors(
   source: SourceStore,
   bucket: string,
@@ -135,7 +135,7 @@ function encryptionOf(document: string | null, notes: string[]): string | null {
   return algorithm === '' ? null : SSE_S3;
 }
 
-/** A rule that we cannot follow completely is left out completely, so that it deletes nothing. */
+/** Filters the lifecycle rules. A partly supported rule is dropped, so that it deletes nothing. */
 function lifecycleOf(document: string | null, notes: string[]): string | null {
   const rules = elementsOf(document ?? '', 'Rule').flatMap(({ content: rule }) => {
     const reason = whyNotFollowed(rule);
@@ -160,7 +160,7 @@ function whyNotFollowed(rule: string): string | null {
   return isByTag ? 'it expires delete markers by a tag' : null;
 }
 
-/** `content` is XML already. `inner` may be empty. */
+/** Wraps XML `content` in the element `name` and, unless it is empty, a nested `inner`. */
 function xml(name: string, inner: string, content: readonly string[]): string {
   return `<${name}>${inner === '' ? content.join('') : xml(inner, '', content)}</${name}>`;
 }

@@ -36,7 +36,7 @@ import {
 } from '../source/source-version';
 import type { Addition } from './plan-key';
 
-/** No client can name an upload with such an id. */
+/** Prefix of the import's own multipart upload ids. No client can name such an upload. */
 export const UPLOAD_PREFIX = 'import-';
 const PART_BYTES_MAX = 5 * 1024 ** 3;
 const OWN_PART_BYTES_MIN = 64 * 1024 ** 2;
@@ -44,7 +44,7 @@ const PARTS_MAX = 10_000;
 const PARTS_IN_PARALLEL = 4;
 const PAGE_LENGTH = 1_000;
 
-/** @throws SourceError; StoreError PRECONDITION_FAILED when the key has changed here */
+/** Copies one version. @throws SourceError; StoreError PRECONDITION_FAILED on a local change */
 export async function copyVersion(
   work: BucketWork,
   location: ObjectLocation,
@@ -99,7 +99,7 @@ function copyWhole(work: BucketWork, location: ObjectLocation, addition: Additio
   });
 }
 
-/** Keeps the parts of the source. A later attempt goes on with the upload of an earlier one. */
+/** Copies a version with the source's part boundaries. A retry resumes the earlier upload. */
 async function copyInParts(
   work: BucketWork,
   location: ObjectLocation,
@@ -195,8 +195,8 @@ async function storeParts(
 }
 
 /**
- * Null when the source does not tell them, as MinIO when the part numbers have gaps. Its
- * GetObjectAttributes is no help: it has the sizes after encryption and compression.
+ * The source's part sizes; null if unknown, as in MinIO when part numbers have gaps. MinIO's
+ * GetObjectAttributes is no help: it reports sizes after encryption and compression.
  */
 async function partSizesOf({ there }: BucketWork, entry: SourceEntry, partsCount: number) {
   if (partsCount === 0 || partsCount > PARTS_MAX) return null;
@@ -252,7 +252,7 @@ async function newVersionOf(
   };
 }
 
-/** A version must not become unreadable, or lose its protection against the loss of a zone. */
+/** True for a storage class that an import preserves: neither an archive nor single-zone. */
 function isPlainClass(name: string): boolean {
   const isArchive = ['GLACIER', 'DEEP_ARCHIVE', INTELLIGENT_TIERING].includes(name);
   return STORAGE_CLASSES.has(name) && !isArchive && spreadOf(name) !== 'one-zone';
@@ -262,7 +262,7 @@ function usesKms(headers: SourceHeaders): boolean {
   return headerOf(headers, 'x-amz-server-side-encryption')?.startsWith('aws:kms') === true;
 }
 
-/** With SSE-KMS, an ETag looks like an MD5, but is not made from the bytes. */
+/** Verifies the computed ETag, except under SSE-KMS, where it is not the content's MD5. */
 function requireEtag(
   { link }: BucketWork,
   entry: SourceEntry,

@@ -1,18 +1,18 @@
 /** Compares the versions of one key on both sides. Pure. */
-import { isVersionId, SEQUENCES_PER_MS, SEQUENCES_PER_PLACE } from '@azimuth/records';
+import { isVersionId, SEQUENCES_PER_MS, SEQUENCES_PER_POSITION } from '@azimuth/records';
 import type { ImportedOrigin, VersionHead } from '@azimuth/records';
 import { wholeSeconds } from '@azimuth/s3-protocol';
 
 import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
 import type { SourceEntry } from '../source/source-listing';
 
-/** November 2004. The index has no places for the times before 2001. */
-const PLACE_MS_MIN = 1.1e12;
+/** The earliest time used for ordering (November 2004). The index has no positions before 2001. */
+const POSITION_MS_MIN = 1.1e12;
 const LATE = 'the source got it after a client had changed the key here';
-const PLACES_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_PLACE;
+const POSITIONS_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 
 export interface KeySides {
-  /** Both are newest first. */
+  /** The key's versions at the source, newest first. */
   readonly there: readonly SourceEntry[];
   readonly here: readonly VersionHead[];
   readonly sealedMs?: number | undefined;
@@ -33,31 +33,32 @@ export interface Pair {
 }
 
 export interface KeyPlan {
-  /** Newest first, so that the current version is right at every moment. */
+  /** Versions to copy, newest first, so that the current version is always right. */
   readonly additions: readonly Addition[];
   readonly pairs: readonly Pair[];
   /** The ids of versions that belong here, but cannot be added. Each has a problem. */
   readonly rejectedIds: readonly string[];
   /** Imported versions that the listing lacks, oldest first. */
   readonly removals: readonly VersionHead[];
-  /** True when such versions stay, because a client has the key. */
+  /** True if versions deleted at the source stay, because a client changed the key here. */
   readonly keepsDeleted: boolean;
   readonly problems: readonly string[];
 }
 
 type Findings = Record<'problems' | 'rejectedIds', string[]>;
 
-/** A version of the source in the order of the key. Without `head`, it needs a place. */
-interface Slot {
+/** A source version and its position in the key's order. Without `head`, it needs a position. */
+interface VersionSlot {
   readonly entry: SourceEntry;
   readonly head?: VersionHead;
   readonly replaces?: number;
-  place: number;
+  position: number;
 }
 
 /**
- * K1 Once a client has written or deleted the key here, nothing is removed for the source, and
- *    nothing that the source got later is added. Each such version is a problem.
+ * Plans which versions of a key to copy, compare and remove.
+ * K1 After a client writes or deletes the key here, source deletions and later source versions are
+ *    not mirrored. Each such version is a problem.
  * K2 Imported versions have the order of the listing, whatever their times say.
  */
 export function planKey(sides: KeySides): KeyPlan {
@@ -75,7 +76,7 @@ export function planKey(sides: KeySides): KeyPlan {
   const pairs = slots.flatMap(({ entry, head }) => (head === undefined ? [] : { entry, head }));
   if (pairs.some(({ head }, at) => head.sequence >= (pairs[at - 1]?.head.sequence ?? Infinity)))
     problems.push('the source has changed the order of its versions');
-  const additions = pairs.length === slots.length ? [] : placeSlots(slots, sides, findings);
+  const additions = pairs.length === slots.length ? [] : assignPositions(slots, sides, findings);
   return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
@@ -87,14 +88,14 @@ function slotsOf(
   findings: Findings,
 ) {
   const byId = new Map(sides.here.map((head) => [head.versionId, head]));
-  const slots: Slot[] = [];
+  const slots: VersionSlot[] = [];
   const isSealed = sides.sealedMs !== undefined;
   let isBelowEcho = false;
   for (const entry of sides.there) {
     const head = byId.get(entry.versionId);
     const isOwn = head !== undefined && head.isImported !== true;
     if (head !== undefined && !isOwn && isSameVersion(entry, head)) {
-      slots.push({ entry, head, place: placeOf(head) });
+      slots.push({ entry, head, position: positionOf(head) });
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
       // Below a replica of ours, it may be the replica of a version that a client has deleted.
@@ -111,7 +112,7 @@ function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry)
   return echoes.has(versionId) || echoes.has(etag);
 }
 
-/** A sealed key gets no version. But no client can have deleted one that could never come. */
+/** Plans a missing version. A sealed key gets none, but one that cannot be imported is reported. */
 function newSlot(
   entry: SourceEntry,
   head: VersionHead | undefined,
@@ -120,7 +121,7 @@ function newSlot(
 ) {
   const isSealed = sides.sealedMs !== undefined;
   const reason = isSealed && entry.versionId === 'null' ? null : whyNotAdded(entry, head, sides);
-  const slot: Slot = { entry, place: 0, ...(head && { replaces: head.sequence }) };
+  const slot: VersionSlot = { entry, position: 0, ...(head && { replaces: head.sequence }) };
   if (reason !== null) reject(entry, reason, findings);
   return reason === null && !isSealed ? [slot] : [];
 }
@@ -130,7 +131,7 @@ function reject(entry: SourceEntry, reason: string, { problems, rejectedIds }: F
   rejectedIds.push(entry.versionId);
 }
 
-/** A HEAD tells only whole seconds. Another `null` version with the same bytes has another time. */
+/** Compares content and, for the `null` version, the time in whole seconds, as HEAD reports it. */
 export function isSameVersion(entry: SourceEntry, head: VersionHead): boolean {
   const hasSameTime = wholeSeconds(entry.lastModifiedMs) === wholeSeconds(head.lastModifiedMs);
   return (
@@ -169,41 +170,45 @@ function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: K
   return isStepBack ? 'the source has gone back to an older object; we keep the newer one' : null;
 }
 
-/** Gives each new version the free place that is nearest to its time and keeps the order (K2). */
-function placeSlots(slots: readonly Slot[], { here, nowMs }: KeySides, findings: Findings) {
-  const taken = new Set(here.map(placeOf));
+/** Gives each new version the free position nearest to its time that keeps the order (K2). */
+function assignPositions(
+  slots: readonly VersionSlot[],
+  { here, nowMs }: KeySides,
+  findings: Findings,
+) {
+  const taken = new Set(here.map(positionOf));
   const top = here.find(({ isImported }) => isImported === true);
   const bottom = here.findLast(({ isImported }) => isImported !== true);
-  const floors = new Map<Slot, number>();
+  const floors = new Map<VersionSlot, number>();
   let [below, floor] = [0, 0];
   for (const slot of slots.toReversed()) {
     if (slot.head === undefined) {
-      // The latest one also covers versions that the source has deleted.
-      if (slot === slots[0] && top !== undefined) below = Math.max(below, placeOf(top));
-      const timeMs = Math.max(PLACE_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
-      slot.place = Math.max(Math.floor(timeMs) * PLACES_PER_MS, below + 1);
-      while (taken.has(slot.place)) slot.place += 1;
+      // The latest version must also sort above imported ones that the source has deleted.
+      if (slot === slots[0] && top !== undefined) below = Math.max(below, positionOf(top));
+      const timeMs = Math.max(POSITION_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
+      slot.position = Math.max(Math.floor(timeMs) * POSITIONS_PER_MS, below + 1);
+      while (taken.has(slot.position)) slot.position += 1;
       floors.set(slot, floor);
-    } else floor = slot.place;
-    below = slot.place;
+    } else floor = slot.position;
+    below = slot.position;
   }
   const additions: Addition[] = [];
-  let above = bottom === undefined ? Infinity : placeOf(bottom);
+  let above = bottom === undefined ? Infinity : positionOf(bottom);
   for (const slot of slots) {
     const { entry, head, replaces } = slot;
-    let place = head === undefined ? Math.min(slot.place, above - 1) : slot.place;
-    while (head === undefined && taken.has(place)) place -= 1;
-    above = place;
+    let position = head === undefined ? Math.min(slot.position, above - 1) : slot.position;
+    while (head === undefined && taken.has(position)) position -= 1;
+    above = position;
     if (head !== undefined) continue;
     const { versionId, lastModifiedMs } = entry;
-    const sequence = (place + 1 / 2) * SEQUENCES_PER_PLACE;
+    const sequence = (position + 1 / 2) * SEQUENCES_PER_POSITION;
     const origin = { versionId, lastModifiedMs, sequence, ...(replaces && { replaces }) };
-    if (place > (floors.get(slot) ?? 0)) additions.push({ entry, origin });
-    else reject(entry, 'no place is left between its neighbours', findings);
+    if (position > (floors.get(slot) ?? 0)) additions.push({ entry, origin });
+    else reject(entry, 'no position is left between its neighbours', findings);
   }
   return additions;
 }
 
-function placeOf({ sequence }: VersionHead): number {
-  return Math.floor(sequence / SEQUENCES_PER_PLACE);
+function positionOf({ sequence }: VersionHead): number {
+  return Math.floor(sequence / SEQUENCES_PER_POSITION);
 }

@@ -1,4 +1,4 @@
-/** Makes one key here what it is at the source, and reports what stays different. */
+/** Synchronizes one key from the source, and reports the differences that remain. */
 import { createHash, hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 
@@ -45,7 +45,7 @@ const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
 const EXISTS_SINCE_APPLY_VERSION = 28;
 const PAGE_VERSIONS = 100;
-/** A client waits for these requests. */
+/** Maximum versions whose lock is checked at the source while a client waits. */
 const LOCK_CHECKS_MAX = 20;
 const KEPT =
   'a key that a client has changed here keeps the versions that the source deletes later';
@@ -68,7 +68,7 @@ export interface SyncOptions {
   /** True removes the versions that the source has been seen to lack twice. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** A client can name any key, so it must not add to the report. */
+  /** True if a client request caused the sync. It stores no report: clients can name any key. */
   readonly isForClient?: boolean;
 }
 
@@ -81,8 +81,8 @@ export interface KeyOutcome extends Pick<KeyPlan, 'rejectedIds'> {
 }
 
 /**
- * The first attempt uses `view` when it is given. After a failure, a second one looks at both sides
- * again, because the key may have changed meanwhile.
+ * Synchronizes one key from the source, starting from `view` if given. After a failure, it reads
+ * both sides again and retries once, because the key may have changed.
  *
  * @throws SourceError when the source is down; the errors of this cluster
  */
@@ -120,7 +120,7 @@ export function needsWork({
   return pairs.some(({ entry, head }) => hasOtherMarks(entry, head));
 }
 
-/** Changes when the key does. It begins with the stamp of the versions alone. */
+/** A digest of a key's source versions, followed by a digest of their tags and locks. */
 export function stampOf(there: readonly SourceEntry[]): string {
   return stampOfVersions(there) + shortDigest(there.map(({ marks }) => marks));
 }
@@ -202,7 +202,8 @@ class Attempt {
 
   async #look(): Promise<KeyView> {
     const work = this.#work;
-    // Our side comes first. A version that another gateway adds meanwhile is then not in it.
+    // Read our side first, so that a version imported meanwhile does not look deleted at the
+    // source.
     const [here, record] = await Promise.all([
       versionsHere(work, this.#location),
       recordOf(work, this.#location),
@@ -232,7 +233,7 @@ class Attempt {
     return confirmed;
   }
 
-  /** Returns false when the step has failed for a reason that concerns only its version. */
+  /** Runs a step. Records a failure that concerns only this version, and returns false for it. */
   async #step(version: { versionId: string }, step: () => Promise<void>): Promise<boolean> {
     try {
       await step();
@@ -254,8 +255,8 @@ class Attempt {
   }
 
   /**
-   * A time in the future does not tell when the source got a key. Its first version then counts as
-   * old as the bucket, or a rewind would take the key for a new one and delete it.
+   * Backdates a key's future-dated first version to the bucket's creation. Otherwise a rewind would
+   * take the key for a new one, and delete it.
    */
   #dated({ entry, origin }: Addition): Addition {
     const { bucket, context } = this.#work;
@@ -278,7 +279,7 @@ class Attempt {
   }
 
   #depthOf({ entry }: Pair, newerCount: number): Depth {
-    // Only a look at the bytes can take back what an earlier one has found.
+    // Only a byte comparison can clear a problem that an earlier attempt reported.
     if ((this.view.record?.report?.attempts ?? 0) > 0) return 'bytes';
     const { depth, isForClient = false } = this.#options;
     // A client may be about to delete a version that the source has locked since it was copied.
@@ -304,7 +305,7 @@ class Attempt {
   async #remove(head: VersionHead, mayRemove: boolean): Promise<void> {
     const { there, bucket } = this.#work;
     const versionId = bucket.versioning === 'unversioned' ? null : head.versionId;
-    // A listing may leave out what exists.
+    // Confirm with a HEAD, because a listing may omit versions that exist.
     if ((await headVersion(there, head.key, versionId)) !== null) return;
     if (mayRemove) await this.#follow(head, null);
     else this.#problems.push(about(head, GONE));
@@ -330,7 +331,7 @@ function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here
   return [{ ...served, lastModifiedMs: (copy ?? served).lastModifiedMs }, ...older];
 }
 
-/** @throws the error itself when it is not about one version */
+/** Describes an error that concerns one version. Rethrows any other error. */
 function problemOf(error: unknown): string {
   if (error instanceof SourceError) return error.message;
   if (hasCode(error, 'OBJECT_LOCKED')) return 'its lock here forbids what the source has done';
@@ -342,7 +343,7 @@ function problemOf(error: unknown): string {
   throw error;
 }
 
-/** Once a client has changed the version itself, only a lock that it lacks is worth a report. */
+/** True if our copy's attributes lag the source. After a client's change, only locks count. */
 function isBehind(head: VersionHead, wanted: SourceAttributes): boolean {
   if (head.changed === undefined) return !hasAttributes(head, wanted);
   return (isHeld(wanted) && !isHeld(head)) || !coversRetention(head.retention, wanted.retention);

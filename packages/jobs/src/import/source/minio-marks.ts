@@ -10,16 +10,16 @@ import type { ListedVersion } from '@azimuth/s3-protocol';
 import { SourceError } from './source-store';
 import type { SourceCall, SourceStore } from './source-store';
 
-/** Tenants decide how long an entry is. A page with longer ones is asked for in parts. */
+/** Response bytes allowed per listing entry. A larger page is requested again in parts. */
 export const ENTRY_BYTES = 8 * 1024;
 const TAGS_MAX = 10;
 
 export interface MarkedVersion extends ListedVersion {
-  /** Only MinIO lists them. Null when it has not done so for this version. */
+  /** The version's tags and lock, which only MinIO lists. Null if that listing lacked them. */
   readonly marks?: Marks | null;
 }
 
-/** The lock fields are as in the headers. */
+/** A version's tags and lock from MinIO's listing. The lock fields have the header format. */
 interface Marks {
   readonly tags: string;
   readonly mode: string;
@@ -29,8 +29,8 @@ interface Marks {
 }
 
 /**
- * Adds the marks from MinIO's listing with metadata. Tenants have written most of that answer, so
- * it never says what exists, and a version gets marks only when it is there exactly once.
+ * Adds tags and locks from MinIO's metadata listing. Tenants control most of that response, so it
+ * never decides what exists, and counts for a version only if it has that exactly once.
  */
 export async function withMarks(
   entries: readonly ListedVersion[],
@@ -43,7 +43,7 @@ export async function withMarks(
   try {
     const query = { ...call.query, metadata: 'true' };
     const { body } = await source.send({ ...call, query }, signal);
-    // Each start counts, so that no element can hide another.
+    // Split at every start tag, so that an injected element cannot hide a real one.
     const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES_MAX + 2);
     for (const fields of versions.length > PAGE_ENTRIES_MAX ? [] : versions) {
       const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));

@@ -23,7 +23,7 @@ import type { SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_PARTS = 8;
-/** MinIO takes a listing of one entry for the lookup of a key. */
+/** The smallest listing page. MinIO treats a listing of one entry as a key lookup. */
 const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
 const RELISTED_PAGE_ENTRIES = 769;
 /** How many subfolders of one folder a walk remembers. Beyond that, it may visit one twice. */
@@ -32,7 +32,7 @@ const FOLDERS_MAX = 20_000;
 /** A version or a delete marker of the source. */
 export type SourceEntry = MarkedVersion;
 
-/** A key with its versions, newest first. Beyond `VERSIONS_PER_KEY_MAX`, only one more is there. */
+/** A source key and its versions, newest first, truncated to `VERSIONS_PER_KEY_MAX` + 1. */
 export interface SourceKey {
   readonly key: string;
   readonly versions: readonly SourceEntry[];
@@ -86,12 +86,12 @@ async function* sourcePages(...args: Parameters<typeof paginate<SourcePage>>) {
   }
 }
 
-/** A malformed listing is a fault of the source, and not of this cluster. */
+/** Converts a parse error to a SourceError: a malformed listing is the source's fault. */
 function asSourceError(error: unknown): unknown {
   return hasCode(error, 'INVALID_ARGUMENT') ? new SourceError(error.reason) : error;
 }
 
-/** MinIO takes no marker from outside the prefix. Null when all its keys come before the marker. */
+/** The start marker, inside the prefix as MinIO requires. Null if it is past the whole prefix. */
 function startOf({ prefix = '', afterKey }: Listing): string | null {
   if (afterKey == null || compareKeys(afterKey, prefix) < 0) return '';
   return afterKey.startsWith(prefix) ? afterKey : null;
@@ -123,7 +123,7 @@ export async function* listKeys(
       versions.clear();
     }
     key = entry.key;
-    // A key begins again when the version that a marker names was deleted. The later place counts.
+    // A key's listing restarts if the marker's version was deleted. The later position wins.
     versions.delete(entry.versionId);
     if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
   }
@@ -209,14 +209,14 @@ async function readPage(
 ): Promise<SourcePage> {
   const { bucket, operation, limit = PAGE_ENTRIES_MAX } = listing;
   const isSmallest = limit <= SMALLEST_PAGE.entries;
-  // The markers and the prefix take the room of one more entry.
+  // Allow one extra entry's bytes for the markers and the prefix.
   const call = {
     bucket,
     query: listQuery(listing, cursor),
-    answerBytesMax: (limit + 1) * ENTRY_BYTES,
+    responseBytesMax: (limit + 1) * ENTRY_BYTES,
   };
   try {
-    const plain = isSmallest ? { ...call, answerBytesMax: SMALLEST_PAGE.bytesMax } : call;
+    const plain = isSmallest ? { ...call, responseBytesMax: SMALLEST_PAGE.bytesMax } : call;
     const page = parseListPage((await source.send(plain, signal)).body);
     page.entries.forEach(requireKeyLength);
     if (!source.isMinio || operation !== 'ListObjectVersions') return page;

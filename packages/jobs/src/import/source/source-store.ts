@@ -1,15 +1,15 @@
 import { hasCode, offAbort, onAbort, readXml, StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource, NetworkContext } from '@azimuth/common';
 import { encodeKey, encodeQuery, S3Session, textOf } from '@azimuth/s3-protocol';
-import type { QueryParameters, S3Answer, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
+import type { QueryParameters, S3ClientResponse, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
 const MESSAGE_LENGTH_MAX = 200;
-/** The code of a {@link SourceError} for an answer above its limit. */
-export const TOO_LONG = 'AnswerTooLong';
+/** The code of a {@link SourceError} for a response above its limit. */
+export const TOO_LONG = 'ResponseTooLong';
 const SUBRESOURCE_BYTES_MAX = 16 * 1024;
 const DONE = new StoreError('CANCELLED');
 
-export type SourceHeaders = S3Answer['headers'];
+export type SourceHeaders = S3ClientResponse['headers'];
 
 /** A read of the source. It has no other methods, so an import cannot change the source. */
 export interface SourceCall {
@@ -18,14 +18,14 @@ export interface SourceCall {
   readonly key?: string;
   readonly query?: QueryParameters;
   readonly headers?: S3Call['headers'];
-  readonly answerBytesMax?: number;
+  readonly responseBytesMax?: number;
 }
 
-/** The source is at fault, and not this cluster. */
+/** An error for which the import source is at fault, not this cluster. */
 export class SourceError extends Error {
-  /** 0 without an answer that can be read; 200 for a success that cannot be right. */
+  /** The HTTP status. 0 without a readable response; 200 for a success with invalid content. */
   readonly status: number;
-  /** The error code of S3; empty when the answer has none. */
+  /** The error code of S3; empty when the response has none. */
   readonly code: string;
   readonly headers: SourceHeaders;
 
@@ -52,42 +52,42 @@ export class SourceStore {
   constructor(
     options: SourceOptions,
     context: NetworkContext,
-    { silentMsMax = 60_000, socketsMax = 128 } = {},
+    { idleTimeoutMs = 60_000, socketsMax = 128 } = {},
   ) {
     this.isMinio = options.isMinio;
-    this.#session = new S3Session(options, context, { silentMsMax, socketsMax });
+    this.#session = new S3Session(options, context, { idleTimeoutMs, socketsMax });
     this.#clusterId = options.clusterId;
     this.#userAgent = importUserAgent(options.clusterId);
   }
 
-  /** Resolves for a status below 300. */
+  /** Sends a request to the source. Throws SourceError for a status of 300 or above. */
   async send(
-    { method = 'GET', bucket, key, query = {}, headers, answerBytesMax }: SourceCall,
+    { method = 'GET', bucket, key, query = {}, headers, responseBytesMax }: SourceCall,
     signal: AbortSignal,
-    stream?: Pick<S3Call, 'answerSink' | 'onAnswer'>,
-  ): Promise<S3Answer> {
+    stream?: Pick<S3Call, 'responseSink' | 'onResponse'>,
+  ): Promise<S3ClientResponse> {
     const parameters = encodeQuery(query);
     const call = {
       method,
       path: `/${encodeKey(key === undefined ? bucket : `${bucket}/${key}`)}`,
       ...(parameters !== '' && { query: parameters }),
       headers: { ...headers, 'user-agent': this.#userAgent },
-      answerBytesMax,
+      responseBytesMax,
       ...stream,
     };
-    const answer = await this.#session.send(call, signal).catch((error: unknown) => {
+    const response = await this.#session.send(call, signal).catch((error: unknown) => {
       if (hasCode(error, 'OVERLOADED'))
-        throw new SourceError('the answer of the source is too long', { code: TOO_LONG });
+        throw new SourceError('the response of the source is too long', { code: TOO_LONG });
       if (!hasCode(error, 'UNAVAILABLE', 'TIMEOUT')) throw error;
       const reason = error.code === 'TIMEOUT' ? 'timed out' : error.reason;
-      const what = isInvalidHttp(error.cause) ? 'sent invalid HTTP' : 'does not answer';
+      const what = isInvalidHttp(error.cause) ? 'sent invalid HTTP' : 'does not respond';
       throw new SourceError(`the source ${what}: ${reason}`, { status: 0 });
     });
-    if (answer.status >= 300) throw refusalOf(answer);
-    return answer;
+    if (response.status >= 300) throw refusalOf(response);
+    return response;
   }
 
-  /** The headers of any answer, to a request that depends on nothing that a tenant has stored. */
+  /** Sends a HEAD that depends on no tenant data, and returns the headers whatever the status. */
   async probe(signal: AbortSignal): Promise<SourceHeaders> {
     const call = { method: 'HEAD', bucket: `azimuth-${this.#clusterId}`, key: 'probe' } as const;
     const { headers } = await this.send(call, signal).catch((error: unknown) => {
@@ -97,7 +97,7 @@ export class SourceStore {
     return headers;
   }
 
-  /** The text of an answer; null when the source lacks the thing, or the whole feature. */
+  /** Returns a response body as text; null if the source lacks the resource or the feature. */
   async find(call: SourceCall, signal: AbortSignal): Promise<string | null> {
     try {
       const { body } = await this.send(call, signal);
@@ -146,10 +146,10 @@ export class SourceStore {
     const stop = new AbortController();
     const cancel = (): void => stop.abort(DONE);
     const body = new AwaitedSink(sizeBytes);
-    let onAnswer: NonNullable<S3Call['onAnswer']> = () => undefined;
-    const begun = new Promise<Omit<S3Answer, 'body'>>((resolve) => (onAnswer = resolve));
+    let onResponse: NonNullable<S3Call['onResponse']> = () => undefined;
+    const begun = new Promise<Omit<S3ClientResponse, 'body'>>((resolve) => (onResponse = resolve));
     onAbort(signal, cancel);
-    const ended = this.send(call, stop.signal, { onAnswer, answerSink: body.sink });
+    const ended = this.send(call, stop.signal, { onResponse, responseSink: body.sink });
     try {
       const { headers } = await Promise.race([begun, ended]);
       return await use(headers, { readInto: (sink) => body.passTo(sink, ended) });
@@ -164,7 +164,7 @@ export class SourceStore {
   }
 }
 
-/** Lets a gateway see its own import, when the address of the source leads to this cluster. */
+/** The import's User-Agent. It lets a gateway detect a source that points at its own cluster. */
 export function importUserAgent(clusterId: string): string {
   return `azimuth-import/${clusterId.slice(0, 8)}`;
 }
@@ -174,7 +174,7 @@ export function headerOf(headers: SourceHeaders, name: string): string | undefin
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-/** Holds the bytes of an answer back until its reader is there. */
+/** Holds the bytes of a response back until its reader is there. */
 class AwaitedSink {
   readonly #sizeBytes: number | null;
   #receivedBytes = 0;
@@ -213,23 +213,23 @@ class AwaitedSink {
   }
 }
 
-/** The codes of Node's HTTP parser begin with `HPE_`. */
+/** True for an error from Node's HTTP parser. */
 function isInvalidHttp(cause: unknown): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.code?.startsWith('HPE_') === true;
 }
 
-/** MinIO answers 400 for a version without a retention or a legal hold. */
+/** True if the error means "not set" or "unsupported". MinIO returns 400 for a missing lock. */
 function isAbsence({ status, code }: SourceError): boolean {
   if (code === 'NoSuchBucket') return false;
   return [404, 405, 501].includes(status) || code === 'NoSuchObjectLockConfiguration';
 }
 
-function refusalOf({ status, headers, body }: S3Answer): SourceError {
+function refusalOf({ status, headers, body }: S3ClientResponse): SourceError {
   const text = body.toString('utf8', 0, 4_096);
   const code = (headerOf(headers, 'x-minio-error-code') ?? textOf(text, 'Code')).slice(0, 64);
   const said = textOf(text, 'Message').slice(0, MESSAGE_LENGTH_MAX);
   const region = status === 301 ? headerOf(headers, 'x-amz-bucket-region') : undefined;
   const parts = [`${status} ${code}`.trim(), said, region && `the bucket is in ${region}`];
-  const message = `the source answered ${parts.filter(Boolean).join(': ')}`;
+  const message = `the source returned ${parts.filter(Boolean).join(': ')}`;
   return new SourceError(message.replace(/\p{Cc}/gu, ' '), { status, code, headers });
 }

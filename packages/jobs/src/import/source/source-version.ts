@@ -1,4 +1,4 @@
-/** Single versions of the source. */
+/** Reads individual versions and their attributes from the import source. */
 import type { ByteSource } from '@azimuth/common';
 import { DEFAULT_CONTENT_TYPE } from '@azimuth/objects';
 import { RETENTION_MODES } from '@azimuth/records';
@@ -13,20 +13,20 @@ import type { SourceCall, SourceHeaders, SourceStore } from './source-store';
 
 const STORED_HEADER =
   /^(?:cache-control|content-(?:disposition|encoding|language|type)|expires|x-amz-website-redirect-location)$/;
-/** MinIO's answers to a key or an id that it cannot have. */
+/** MinIO's error codes for a key or version id that it cannot store. */
 const IMPOSSIBLE_NAME =
   /^(?:XMinioInvalid(?:Object|Resource)Name|KeyTooLongError|InvalidArgument)$/;
 const METADATA_PREFIX = 'x-amz-meta-';
-/** Most keys have few versions, and the rest of the page belongs to other keys. */
+/** Page size for listing one key. Most have few versions, and the rest of a page is wasted. */
 const ONE_KEY_PAGE_ENTRIES = 50;
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' };
 
-/** A bucket of the source, for one piece of work. */
+/** A source bucket, with the client and abort signal for reading it. */
 export interface SourceBucket {
   readonly source: SourceStore;
   readonly name: string;
   readonly hasObjectLock: boolean;
-  /** Of this cluster. It names our legal holds. */
+  /** This cluster's region, under which imported legal holds are recorded. */
   readonly region: string;
   readonly signal: AbortSignal;
 }
@@ -35,14 +35,14 @@ export type SourceAttributes = Pick<VersionAttributes, 'headers' | 'userMetadata
   VersionLock;
 
 export interface SourceHead {
-  /** Its time has only whole seconds. */
+  /** The version as a HEAD describes it, with its time in whole seconds. */
   readonly entry: SourceEntry;
   readonly headers: SourceHeaders;
 }
 
 /**
- * False for a key that MinIO or a proxy may take for another one. We have decided on access to this
- * key, so we must not ask for it unless a listing has shown it.
+ * False for a key that MinIO or a proxy may normalize to another. Access was authorized for this
+ * exact key, so it is requested only if a listing has shown it.
  */
 export function isPlainKey(key: string): boolean {
   return !/^\/|\/\/|(?:^|\/)[\s\u0085]*\.\.?[\s\u0085]*(?:\/|$)|__XLDIR__/.test(key);
@@ -125,13 +125,13 @@ export async function withServedEtag(
   return isSame ? { ...entry, etag: served.etag } : entry;
 }
 
-/** One unreadable version must not keep back the others. Its copy or comparison reports it. */
+/** Maps a SourceError to null, so one version cannot block others. Its copy reports it later. */
 function unlessUnreadable(error: unknown): null {
   if (error instanceof SourceError) return null;
   throw error;
 }
 
-/** Stores without versioning may refuse the id `null`. */
+/** The version id to request. None for the latest `null` version: some stores reject that id. */
 export function idOf({ versionId, isLatest }: SourceEntry): string | null {
   return versionId === 'null' && isLatest ? null : versionId;
 }
@@ -151,11 +151,11 @@ export function readVersion<Result>(
   const span = to - from === entry.sizeBytes ? null : `${from}-${to - 1}`;
   const headers = span === null ? WITH_CHECKSUM : { range: `bytes=${span}` };
   const call = { ...callFor(bucket, entry), headers, sizeBytes: to - from };
-  return bucket.source.read(call, bucket.signal, (answered, body) => {
-    requireSameEtag(answered, entry);
-    if (span !== null && headerOf(answered, 'content-range') !== `bytes ${span}/${entry.sizeBytes}`)
+  return bucket.source.read(call, bucket.signal, (received, body) => {
+    requireSameEtag(received, entry);
+    if (span !== null && headerOf(received, 'content-range') !== `bytes ${span}/${entry.sizeBytes}`)
       throw new SourceError('the source sent another range than we asked for');
-    return use(body, answered);
+    return use(body, received);
   });
 }
 
@@ -180,13 +180,13 @@ export async function attributesIn(
   const isObject = (sent: SourceHeaders): boolean =>
     headerOf(sent, 'etag') === headerOf(headers, 'etag') &&
     headerOf(sent, 'content-length') === String(entry.sizeBytes);
-  const ask = async (isNeeded: boolean, query: object): Promise<string> =>
+  const request = async (isNeeded: boolean, query: object): Promise<string> =>
     isNeeded ? source.findOfObject(callFor(bucket, entry, query), isObject, signal) : '';
   const lock = (name: string) => headerOf(headers, `x-amz-object-lock-${name}`);
   const [tagging, retained, held] = await Promise.all([
-    ask(asksForTags || Number(headerOf(headers, 'x-amz-tagging-count')) > 0, { tagging: '' }),
-    ask(hasObjectLock && lock('mode') === undefined, { retention: '' }),
-    ask(hasObjectLock && lock('legal-hold') === undefined, { 'legal-hold': '' }),
+    request(asksForTags || Number(headerOf(headers, 'x-amz-tagging-count')) > 0, { tagging: '' }),
+    request(hasObjectLock && lock('mode') === undefined, { retention: '' }),
+    request(hasObjectLock && lock('legal-hold') === undefined, { 'legal-hold': '' }),
   ]);
   const retention = retentionOf(
     lock('mode') ?? textOf(retained, 'Mode'),
@@ -236,7 +236,7 @@ function holdOf(status: string, here: VersionLock, region: string): VersionLock[
   return isSame ? here.legalHold : changeHold(here, region, isOn);
 }
 
-/** They stay as they are, also those that our clients may not set. */
+/** Parses the source's tags unchanged, including those that our clients may not set. */
 function tagsIn(xml: string): VersionAttributes['tags'] {
   const tags = xml === '' ? {} : parseTaggingResponse(Buffer.from(xml));
   if (tags === null) throw new SourceError('its tags are malformed');

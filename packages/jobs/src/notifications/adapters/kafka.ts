@@ -7,7 +7,7 @@ import type { Broker, BrokerAddress } from '../brokers/broker';
 const DEFAULT_PORT = 9092;
 const mechanismSchema = z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']);
 
-/** The key of a message selects its partition. All in-sync replicas confirm it. */
+/** Connects a Kafka producer. The key selects the partition; all in-sync replicas acknowledge. */
 export async function connectKafka({ url, topic }: BrokerAddress): Promise<Broker> {
   const { Producer, ProduceAcks, stringSerializers } = await import('@platformatic/kafka');
   const mechanism = mechanismSchema.parse(url.searchParams.get('mechanism') ?? 'PLAIN');

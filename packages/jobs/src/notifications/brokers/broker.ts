@@ -5,16 +5,16 @@ import { hasCode } from '@azimuth/common';
 export const BROKER_TIMEOUT_MS = 10_000;
 
 export interface Message {
-  /** The same in every attempt, so that receivers can drop repetitions. */
+  /** The message id. It is the same in every attempt, so receivers can deduplicate. */
   readonly id: string;
   /** Messages with the same key keep their order. */
   readonly key: string;
-  /** JSON. */
+  /** The event as JSON text. */
   readonly body: string;
 }
 
 export interface BrokerAddress {
-  /** With the credentials. */
+  /** The broker URL, including credentials. */
   readonly url: URL;
   /** The topic of Kafka, the subject of NATS, the routing key of AMQP or the stream of Redis. */
   readonly topic: string;
@@ -40,7 +40,7 @@ export function ipAddressOf(url: URL): string | undefined {
   return isIP(host) === 0 ? undefined : host;
 }
 
-/** Client libraries hide the useful part of an error in its causes. */
+/** Describes an error with its causes, where client libraries put the useful part. */
 export function describeFailure(error: unknown, causesMax = 4): string {
   if (hasCode(error, 'UNAVAILABLE')) return error.reason;
   if (!(error instanceof Error)) return String(error);

@@ -7,7 +7,7 @@ import { connectRedis } from '../adapters/redis';
 import type { Broker, BrokerAddress } from './broker';
 import { connectWebhook } from './webhook';
 
-/** Each client library is loaded at its first use. */
+/** Broker connectors by URL protocol. Each loads its client library on first use. */
 const CONNECTORS = new Map([
   ['http:', connectWebhook],
   ['https:', connectWebhook],

@@ -5,8 +5,8 @@ import { BROKER_TIMEOUT_MS, credentialsOf, MessageRefused } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
 const FINAL_STATUSES = [400, 413, 415, 422];
-/** A longer answer counts too, but its connection is not used again. */
-const ANSWER_BYTES_MAX = 64 * 1024;
+/** Maximum webhook response to drain. A longer one still counts, but closes the connection. */
+const RESPONSE_BYTES_MAX = 64 * 1024;
 
 /** POSTs each message. `USER:PASSWORD@` in the URL is basic authentication, `:TOKEN@` a bearer. */
 export function connectWebhook(
@@ -29,13 +29,13 @@ export function connectWebhook(
       },
       body: Buffer.from(body),
       timeoutMs: BROKER_TIMEOUT_MS,
-      answerBytesMax: ANSWER_BYTES_MAX,
-      ignoresAnswerBody: true,
+      responseBytesMax: RESPONSE_BYTES_MAX,
+      ignoresResponseBody: true,
       network,
       clock,
     });
     if (status >= 200 && status < 300) return;
-    const reason = `the webhook answered ${status}`;
+    const reason = `the webhook returned ${status}`;
     throw FINAL_STATUSES.includes(status) ? new MessageRefused(reason) : new Error(reason);
   };
   return Promise.resolve({ publish, close: () => undefined });

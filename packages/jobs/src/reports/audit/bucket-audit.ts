@@ -77,7 +77,7 @@ export function auditSchedules(access: DocumentAccess): Documents<AuditSchedule>
   return new Documents(access, 'bucket-audit');
 }
 
-/** The accounts, also for processes that are not gateways. */
+/** Reads the account directory from the root leader, so it also works outside a gateway. */
 export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'>) {
   const { settings } = view.map();
   const identities = IdentityTable.of(
@@ -239,7 +239,7 @@ async function kmsKeyOf(
   }
 }
 
-/** All buckets share the placement groups, so the weakest group speaks for each bucket. */
+/** The durability of the weakest placement group. All buckets share those, so it holds for each. */
 async function durabilityOf({ metadata, view }: AuditAccess): Promise<BucketFacts['durability']> {
   const map = view.map();
   const groups = [...map.groups.values()].filter(({ zone, interim }) =>

@@ -10,14 +10,14 @@ import type { InventoryRun } from '../inventory/inventory-schedule';
 import { EVERYBODY } from './reach';
 import type { Reach } from './reach';
 
-/** The worst first. */
+/** The severities of findings, worst first. */
 export const SEVERITIES = ['critical', 'high', 'medium', 'low'] as const;
 
 const settingsSchema = z.strictObject({
   versioning: z.enum(['enabled', 'suspended', 'unversioned']),
-  /** A mode stands for a default retention. */
+  /** The Object Lock state. GOVERNANCE and COMPLIANCE mean a default retention in that mode. */
   objectLock: z.enum(['off', 'enabled', 'GOVERNANCE', 'COMPLIANCE']),
-  /** `default` leaves it to the setting `encryptByDefault` of the gateways. */
+  /** The bucket's encryption. `default` defers to the gateways' `encryptByDefault` setting. */
   encryption: z.enum(['default', 'SSE-S3', 'SSE-KMS', 'DSSE-KMS']),
   outagePolicy: z.enum(['strict', 'reduced']),
   replication: z.boolean(),
@@ -60,7 +60,7 @@ export interface BucketFinding {
   readonly check: string;
   readonly severity: (typeof SEVERITIES)[number];
   readonly problem: string;
-  /** A command. Words in capitals and `file://` documents are for the operator to fill in. */
+  /** The command that fixes the finding. Capitalized words and `file://` paths are placeholders. */
   readonly mend: string;
 }
 
@@ -68,7 +68,7 @@ const api = (command: string, bucket: string, more = ''): string =>
   `aws s3api ${command} --bucket ${bucket} ${more}`.trim();
 
 /** The command that gives a setting the wanted value. */
-const MENDS: {
+const FIXES: {
   readonly [Name in keyof Settings]: (bucket: string, wanted: Settings[Name]) => string;
 } = {
   versioning: (bucket, wanted) =>
@@ -176,7 +176,7 @@ const PHRASES: {
 const phraseOf = (setting: keyof Settings, value: string | boolean): string =>
   lookUp<string>(PHRASES[setting], String(value)) ?? String(value);
 
-type Verdict = readonly [severity: BucketFinding['severity'], problem: string, mend: string];
+type Verdict = readonly [severity: BucketFinding['severity'], problem: string, fix: string];
 
 const CHECKS: Readonly<
   Record<string, (facts: BucketFacts, trusted: readonly string[] | undefined) => Verdict | false>
@@ -190,7 +190,7 @@ const CHECKS: Readonly<
       publicBy !== null && [
         mayChange ? 'critical' : 'high',
         `its ${publicBy} lets everybody ${mayChange ? 'change' : 'reach'} it`,
-        MENDS.blockPublicAccess(name, true),
+        FIXES.blockPublicAccess(name, true),
       ]
     );
   },
@@ -218,14 +218,14 @@ const CHECKS: Readonly<
     if (kmsKey === null || kmsKey.state === 'Enabled') return false;
     const { keyId, state } = kmsKey;
     const enable = `aws kms enable-key --key-id ${keyId}`;
-    const mends: Record<string, string> = {
+    const fixes: Record<string, string> = {
       Disabled: enable,
       PendingDeletion: `aws kms cancel-key-deletion --key-id ${keyId} && ${enable}`,
     };
     return [
       'critical',
       `the state of its KMS key is ${state}`,
-      lookUp(mends, state) ?? MENDS.encryption(name, 'SSE-KMS'),
+      lookUp(fixes, state) ?? FIXES.encryption(name, 'SSE-KMS'),
     ];
   },
   durability: ({ durability }) =>
@@ -244,7 +244,7 @@ const CHECKS: Readonly<
     logTarget?.exists === false && [
       'medium',
       `its access logs are lost, because its account has no bucket ${logTarget.name}`,
-      MENDS.logging(name, true),
+      FIXES.logging(name, true),
     ],
   'inventory-failed': ({ name, inventories }) => {
     const { id, failure } = inventories.find((each) => each.failure !== undefined) ?? {};
@@ -262,17 +262,17 @@ const CHECKS: Readonly<
       metadataLoadOf(quota, usage) > 0.9) && [
       'medium',
       'it uses more than 90 % of its quota',
-      MENDS.quota(name, true),
+      FIXES.quota(name, true),
     ],
   'logs-to-itself': ({ name, logTarget }) =>
-    logTarget?.name === name && ['low', 'it keeps its own access logs', MENDS.logging(name, true)],
+    logTarget?.name === name && ['low', 'it keeps its own access logs', FIXES.logging(name, true)],
 };
 
 function isNearlyUsed(quota: Quota, used: Amount): boolean {
   return exceedsQuota(quota, used, { bytes: used.bytes / 9, versions: used.versions / 9 });
 }
 
-/** Where the baseline is silent, another value is a finding of low severity. */
+/** Recommended settings. Unless the baseline covers one, a deviation is a low-severity finding. */
 const ADVISED: Partial<Settings> = {
   versioning: 'enabled',
   recoveryWindow: true,
@@ -280,25 +280,25 @@ const ADVISED: Partial<Settings> = {
   acls: false,
 };
 
-/** For each setting, the last rule that matches a bucket counts. */
+/** The operator's required bucket settings. For each setting, the last matching rule wins. */
 export const baselineSchema = z.strictObject({
   rules: z
     .array(
       settingsSchema.partial().extend({
-        /** A name, with at most one `*`. */
+        /** A bucket name pattern with at most one `*`. */
         buckets: z
           .string()
           .regex(/^[a-z0-9.-]*\*?[a-z0-9.-]*$/)
           .max(64),
         trustedAccounts: z.array(z.string().regex(/^\d{12}$/)).optional(),
-        accept: z.array(z.enum(Object.keys({ ...CHECKS, ...MENDS }))).optional(),
+        accept: z.array(z.enum(Object.keys({ ...CHECKS, ...FIXES }))).optional(),
       }),
     )
     .max(1_000),
 });
 export type Baseline = Readonly<z.infer<typeof baselineSchema>>;
 
-/** The worst first. */
+/** Checks a bucket against good practice and the baseline. Returns the findings, worst first. */
 export function findingsOf(facts: BucketFacts, { rules }: Baseline): readonly BucketFinding[] {
   const { name, settings } = facts;
   const wanted = rules
@@ -321,7 +321,7 @@ export function findingsOf(facts: BucketFacts, { rules }: Baseline): readonly Bu
     return [
       severity,
       `it has ${phraseOf(setting, actual)}, but ${reason} ${phraseOf(setting, value)}`,
-      MENDS[setting](name, value as never),
+      FIXES[setting](name, value as never),
     ];
   };
   return [

@@ -31,9 +31,9 @@ export class BucketReach {
   readonly #identities: IdentitySnapshot;
   readonly #accounts: AccountDirectory;
   readonly #task: BackgroundTask;
-  /** It retains only the policy of the current bucket. */
+  /** A policy cache that retains only the current bucket's policy. */
   readonly #cache = new PolicyCache(0);
-  /** Only for the owners of the audited buckets, so that other accounts cost nothing. */
+  /** Identity policy indexes by account id, built only for the owners of audited buckets. */
   readonly #byAccount = new Map<string, IdentityReach>();
   /** Users and roles by their unique ids, which stored policies have instead of ARNs. */
   #byId: ReadonlyMap<string, UserRecord | RoleRecord> | undefined;
@@ -45,9 +45,9 @@ export class BucketReach {
   }
 
   /**
-   * `grants` has all that the policy and the ACL of the bucket allow, and so all access from outside
-   * its account. `reach` adds the policies of the owner's users and roles, but may be truncated.
-   * ACLs of single objects are not read. An inventory lists them.
+   * `grants` has all that the policy and the ACL of the bucket allow, and so all access from
+   * outside its account. `reach` adds the policies of the owner's users and roles, but may be
+   * truncated. ACLs of single objects are not read. An inventory lists them.
    *
    * @param lengthMax the size of `reach`, in characters of JSON
    */

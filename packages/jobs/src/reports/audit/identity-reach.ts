@@ -8,16 +8,16 @@ import type { GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
 import { conditionsOf, firstLimits, RIGHTS, rightsOf } from './reach';
 import type { Reach, Right } from './reach';
 
-/** A user, group or role, as that to which policies are attached. */
+/** A user, IAM group or role that has policies. */
 interface Holder {
-  /** The users or the role that get its policies. Never empty. */
+  /** The users, or the role, to whom the holder's policies apply. Never empty. */
   readonly members: Pick<Reach, 'who' | 'accountId' | 'limits'>[];
   readonly denials: readonly string[];
 }
 
 interface Policy {
   readonly hasDeny: boolean;
-  /** Never empty. */
+  /** Where the policy is attached, and to whom it applies there. Never empty. */
   readonly attachments: { readonly why: string; readonly members: Holder['members'] }[];
 }
 
@@ -36,11 +36,11 @@ interface Rule extends Pick<Policy, 'attachments'> {
  */
 export class IdentityReach {
   readonly #identities: IdentitySnapshot;
-  /** It retains nothing, because each policy is compiled once. */
+  /** Compiles policies without caching them, because each is compiled only once. */
   readonly #compiler = new PolicyCache(0);
-  /** By ARN. */
+  /** The managed policies indexed so far, by ARN. */
   readonly #managed = new Map<string, Policy>();
-  /** By scope; see `scopesOf`. */
+  /** Allow rules by resource ARN prefix; see `scopesOf`. */
   readonly #rules = new Map<string, Rule[]>();
 
   constructor(identities: IdentitySnapshot) {

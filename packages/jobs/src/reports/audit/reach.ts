@@ -2,7 +2,7 @@
 import { matchesPattern } from '@azimuth/iam';
 import type { Statement } from '@azimuth/iam';
 
-/** Each principal of a rule repeats its limits and its name, so these must be short. */
+/** Maximum restrictions listed per rule. It is small because each principal repeats them. */
 const LIMITS_MAX = 8;
 const LABEL_LENGTH_MAX = 128;
 const MORE_LIMITS = 'and more';
@@ -32,9 +32,9 @@ export const EVERYBODY = 'everybody';
 
 export interface Reach {
   readonly who: string;
-  /** Absent for everybody and for services. */
+  /** The principal's account. Absent for everybody and for services. */
   readonly accountId?: string | undefined;
-  /** Empty when the rule allows only lesser actions. */
+  /** The rights granted. Empty if the rule allows only actions outside `ACTIONS`. */
   readonly rights: readonly Right[];
   readonly why: string;
   /** Conditions, denials and boundaries that may narrow the access. */
@@ -56,7 +56,7 @@ export function conditionsOf({ conditions }: Statement): readonly string[] {
   return firstLimits(conditions.map(({ key }) => `a condition on ${truncateLabel(key)}`));
 }
 
-/** The first distinct limits. To leave one out can only overstate the access. */
+/** Deduplicates and truncates a list of restrictions, which can only overstate the access. */
 export function firstLimits(limits: readonly string[]): readonly string[] {
   const distinct = [...new Set(limits)];
   return distinct.length > LIMITS_MAX ? [...distinct.slice(0, LIMITS_MAX), MORE_LIMITS] : distinct;

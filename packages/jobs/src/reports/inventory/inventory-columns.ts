@@ -23,7 +23,7 @@ export type Cell = string | number | boolean | null | undefined;
 
 export interface Column {
   readonly name: string;
-  /** A time is in milliseconds since 1970. */
+  /** The cell type. A `time` is in milliseconds since 1970. */
   readonly type: 'text' | 'integer' | 'time' | 'boolean';
   readonly read: (head: VersionHead, isLatest: boolean) => Cell;
 }
@@ -35,7 +35,7 @@ type OptionalRead = (
   isLatest: boolean,
 ) => Cell;
 
-/** I-1, in the order of the columns. */
+/** The optional inventory fields (I-1), in column order. */
 const OPTIONAL_COLUMNS = {
   Size: ['integer', ({ sizeBytes }) => sizeBytes],
   LastModifiedDate: ['time', ({ lastModifiedMs }) => lastModifiedMs],
@@ -126,7 +126,7 @@ export function columnsOf(
   ];
 }
 
-/** What is the same for all rows. */
+/** The bucket properties that all inventory rows share. */
 function factsOf(bucket: BucketRecord, dayMs: number) {
   const hasAcls = ownershipOf(bucket) !== 'BucketOwnerEnforced';
   const ownersAcl = aclCell(privateAcl(bucket.owner));

@@ -9,7 +9,7 @@ export type Row = readonly Cell[];
 /** One data file while it is written. */
 export interface DataFile {
   add(rows: readonly Row[]): Promise<void> | void;
-  /** At least the memory that the file takes. */
+  /** An upper bound on the file's memory use. */
   sizeBytes(): number;
   finish(): Promise<Uint8Array>;
 }
@@ -21,7 +21,7 @@ export interface InventoryFormat {
   open(): DataFile;
 }
 
-/** I-4. No cell can have a quote or a line break, because keys are URL-encoded. */
+/** The gzipped CSV format (I-4). It needs no escaping, because keys are URL-encoded. */
 export function csvFormat(columns: readonly Column[]): InventoryFormat {
   const lineOf = (row: Row): string =>
     `"${columns.map((column, at) => csvCell(column, row[at])).join('","')}"\n`;
@@ -51,7 +51,7 @@ const PARQUET_TYPES = {
     {
       type: 'INT64',
       converted_type: 'TIMESTAMP_MILLIS',
-      // Without it, DuckDB takes the time for a local one.
+      // Without the logical type, DuckDB reads the timestamp as local time.
       logical_type: { type: 'TIMESTAMP', isAdjustedToUTC: true, unit: 'MILLIS' },
     },
     'int64',
@@ -60,7 +60,7 @@ const PARQUET_TYPES = {
   boolean: [{ type: 'BOOLEAN' }, 'boolean', ''],
 } as const;
 
-/** Each batch becomes a row group. The names are those of AWS, such as `e_tag`. */
+/** The Parquet format: a row group per batch, and AWS's column names, such as `e_tag`. */
 export async function parquetFormat(columns: readonly Column[]): Promise<InventoryFormat> {
   const { ByteWriter, ParquetWriter } = await import('hyparquet-writer');
   const named = columns.map((column) => ({

@@ -17,15 +17,15 @@ import { writeInventory } from './write-inventory';
 import type { WrittenInventory } from './write-inventory';
 
 const RUN_PREFIX = 'inventory-run/';
-/** The pause of an inventory whose outcome cannot be stored. */
+/** Delay before an inventory runs again after its outcome could not be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
-/** After an outcome, because it makes every node read all inventories of its bucket anew. */
+/** Throttle after storing an outcome, which makes every node reload the bucket's inventories. */
 const PAUSE = { fromInventories: 16, msForEach: 5 };
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
 /** The first of January 1970 was a Thursday, and a week begins on Sunday (I-1). */
 const DAYS_SINCE_SUNDAY = 4;
 
-/** The outcome of the last attempts. It is stored with the bucket. */
+/** The outcome of an inventory's latest runs, stored in the bucket record. */
 export interface InventoryRun {
   /** A digest of the configuration. A changed inventory runs at once. */
   readonly stamp: string;
@@ -97,7 +97,7 @@ export class InventorySchedule {
     });
   }
 
-  /** The outcome of an inventory that was deleted is due at once, for its removal. */
+  /** A bucket's due times by inventory id. A deleted one is due at once, to remove its outcome. */
   #dueTimesOf(bucket: BucketRecord): Map<string, number> {
     let times = this.#dueTimes.get(bucket);
     if (times === undefined) {
@@ -114,7 +114,7 @@ export class InventorySchedule {
   async #run(name: string, id: string, signal: AbortSignal): Promise<void> {
     const { context, logger } = this.#reports;
     const { view, clock } = context;
-    // The inventories before this one may have taken hours.
+    // Read the bucket again: earlier inventories in the queue may have taken hours.
     const bucket = view.knownBucket(name);
     if (bucket === null) return;
     if ((this.#dueTimesOf(bucket).get(id) ?? Infinity) > clock.wallMs()) return;
@@ -126,7 +126,7 @@ export class InventorySchedule {
       if (length > PAUSE.fromInventories) await clock.sleep(PAUSE.msForEach * length, signal);
     } catch (error) {
       if (hasCode(error, 'CANCELLED')) return;
-      // An account that has used up its room must not get the same inventory again and again.
+      // Back off longer on a client error, or an account over its quota would rerun it endlessly.
       const pauseMs = toS3Error(error).status < 500 ? RETRY_MS.max : UNSTORED_PAUSE_MS;
       this.#dueTimesOf(view.knownBucket(name) ?? bucket).set(id, clock.wallMs() + pauseMs);
       logger.warn(

@@ -19,7 +19,7 @@ export function inventoriesOf(bucket: BucketRecord): readonly Inventory[] {
   return inventories;
 }
 
-/** `root` has the shape of an InventoryConfiguration. */
+/** Parses an InventoryConfiguration element whose shape is already validated. */
 export function parseInventory(root: XmlElement, source: BucketRecord) {
   const ofDestination = (...path: string[]): string | undefined =>
     textAt(root, 'Destination', 'S3BucketDestination', ...path);
@@ -29,7 +29,7 @@ export function parseInventory(root: XmlElement, source: BucketRecord) {
   );
   const [encryption] = elementsAt(root, 'Destination', 'S3BucketDestination', 'Encryption');
   const fields = elementsAt(root, 'OptionalFields', 'Field').map((field) => field.text);
-  /** Its key is the folder of all files (I-2). */
+  /** The inventory's destination. Its key is the prefix of all files (I-2). */
   const delivery: Delivery = {
     service: 's3.amazonaws.com',
     source,

@@ -13,14 +13,14 @@ import { csvFormat, parquetFormat } from './inventory-formats';
 import type { DataFile, InventoryFormat, Row } from './inventory-formats';
 
 const FILE_BYTES = 32 * 1024 * 1024;
-/** Requests of clients wait while a batch is encoded. */
+/** Limits of one row batch. Encoding it blocks the event loop, and so client requests. */
 const BATCH_MAX = { rows: 4_000, characters: 2 * 1024 * 1024 };
 
 export interface WrittenInventory {
   readonly startedMs: number;
   readonly durationMs: number;
   readonly rows: number;
-  /** `s3://bucket/key` */
+  /** The manifest's URL, as `s3://bucket/key`. */
   readonly manifest: string;
 }
 
@@ -90,7 +90,7 @@ async function* batchesOf(
   const { bucketId, owner } = delivery.source;
   const batch: Row[] = [];
   let characters = 0;
-  // The date of an expiration may take a thousand rules.
+  // Build rows in time slices: an expiration date may need a thousand lifecycle rules.
   const task = schedulerOf(context.clock).background(owner, signal);
   for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
     for (const { head, isLatest, isDeleteMarker } of versions) {

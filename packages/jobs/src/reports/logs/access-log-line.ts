@@ -91,7 +91,7 @@ const AUTHENTICATIONS = {
   POST: null,
 };
 
-/** No value can end its field or its line, whatever a client sends. */
+/** Formats one log line, escaped so that no client value can end its field or line. */
 export function formatLogLine(bucket: BucketRecord, timeMs: number, entry: LogEntry): string {
   const [, day, month, year, time] = new Date(timeMs).toUTCString().split(' ');
   const fields = FIELDS.slice(3).map((name) => {
@@ -109,15 +109,15 @@ function escaped(character: string): string {
 }
 
 export function entryOfRequest(served: ServedRequest, hostId: string): LogEntry {
-  const { head, request, notes, answer } = served;
+  const { head, request, notes, result } = served;
   return {
     operation: operationOf(served),
     key: notes.key ?? head.key,
     uri: `${head.method} ${withoutSecrets(request.url ?? '')} HTTP/${request.httpVersion}`,
-    status: answer?.status,
+    status: result?.status,
     errorCode: notes.errorCode,
     sentBytes: served.sentBytes || null,
-    sizeBytes: notes.sizeBytes ?? sizeInAnswer(served),
+    sizeBytes: notes.sizeBytes ?? sizeInResponse(served),
     totalMs: Math.round(served.durationMs),
     turnAroundMs: Math.round(served.turnAroundMs),
     referer: withoutSecrets(head.headers.get('referer') ?? ''),
@@ -127,7 +127,7 @@ export function entryOfRequest(served: ServedRequest, hostId: string): LogEntry 
   };
 }
 
-/** I-7: the source of a copy, or one key of DeleteObjects. */
+/** The extra log entry for a copy source, or for one key of DeleteObjects (I-7). */
 export function entryOfObject(
   served: ServedRequest,
   object: TouchedObject,
@@ -137,7 +137,7 @@ export function entryOfObject(
     served.operation === 'DeleteObjects' ? 'BATCH.DELETE.OBJECT' : `${operationOf(served)}_GET`;
   return {
     operation,
-    status: served.answer?.status,
+    status: served.result?.status,
     errorCode: served.notes.errorCode,
     ...object,
     ...senderFields(served, hostId),
@@ -152,7 +152,7 @@ const TRANSITIONS: Readonly<Record<string, string>> = {
   DEEP_ARCHIVE: '_GDA',
 };
 
-/** Null unless a lifecycle rule caused the event. */
+/** The log entry for a lifecycle action; null for any other event. */
 export function entryOfEvent(change: VersionEvent): LogEntry | null {
   const { event, cause, key, versionId, details } = change;
   const operations: Partial<Record<VersionEventKind, string>> = {
@@ -199,14 +199,14 @@ function operationOf({ operation, head: { method, key, query, headers } }: Serve
   return `REST.${headers.has('x-amz-copy-source') ? 'COPY' : 'PUT'}.${resource.replace('UPLOAD', 'PART')}`;
 }
 
-function sizeInAnswer({ answer, operation }: ServedRequest): string | number | undefined {
+function sizeInResponse({ result, operation }: ServedRequest): string | number | undefined {
   if (
-    answer === null ||
-    answer.status >= 300 ||
+    result === null ||
+    result.status >= 300 ||
     !['GetObject', 'HeadObject', 'Website'].includes(operation)
   )
     return undefined;
-  const { headers = {}, body } = answer;
+  const { headers = {}, body } = result;
   return (
     headers['content-range']?.split('/')[1] ??
     (body?.kind === 'bytes' ? body.sizeBytes : headers['content-length'])

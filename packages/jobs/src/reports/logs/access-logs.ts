@@ -15,9 +15,9 @@ import { entryOfEvent, entryOfObject, entryOfRequest, formatLogLine } from './ac
 import type { LogEntry } from './access-log-line';
 
 const MIB = 1024 * 1024;
-/** A file of this size is delivered before its time. */
+/** Size at which a log file is delivered without waiting for its interval. */
 const FILE_BYTES = 4 * MIB;
-/** Beyond these limits, lines are dropped and counted. */
+/** Maximum buffered log bytes per bucket. Further lines are dropped and counted. */
 const BUCKET_BYTES_MAX = 16 * MIB;
 const ALL_BYTES_MAX = 64 * MIB;
 const KEPT_MS_MAX = 3_600_000;
@@ -31,9 +31,9 @@ interface LogFile {
   readonly firstMs: number;
   readonly lines: string[];
   sizeBytes: number;
-  /** By the monotonic clock. */
+  /** When the file must be delivered, by the monotonic clock. */
   dueMs: number;
-  /** Set at the first attempt. Then the file takes no more lines, so a retry makes no duplicate. */
+  /** The object key, set at the first attempt. It closes the file, so retries are idempotent. */
   key?: string;
 }
 
@@ -41,7 +41,7 @@ interface LogFile {
 export class AccessLogs {
   readonly #reports: ReportContext;
   readonly #intervalMs: number;
-  /** By the id of the source bucket, oldest first. */
+  /** Undelivered log files by source bucket id, oldest first. */
   readonly #files = new Map<string, LogFile[]>();
   readonly #quota = new FairShareQuota(ALL_BYTES_MAX);
   #lastId = 0;
@@ -59,7 +59,7 @@ export class AccessLogs {
       this.#add(object.bucket, timeMs, () => entryOfObject(served, object, hostId));
   }
 
-  /** The actions of lifecycle rules come from the event log, because no request causes them. */
+  /** Subscribes to a bucket's event log for lifecycle actions, which no request causes. */
   subscriptionsOf(bucket: BucketRecord): Subscription[] {
     if (bucketConfiguration(bucket, 'logging') === null || lifecycleOf(bucket) === null) return [];
     return [
@@ -91,7 +91,7 @@ export class AccessLogs {
       }));
   }
 
-  /** Delivers what `due` lists, when no job does that any more. */
+  /** Delivers the due files, or all of them, directly. For use after the job has stopped. */
   async flush(signal: AbortSignal, isAll = false): Promise<void> {
     const slots = new FairSemaphore({ permits: DELIVERY_SLOTS });
     const deliveries = this.due(isAll).map((delivery) =>

@@ -20,7 +20,7 @@ import { isDataEvent, isReadOnly, isTrailProbe, privilegedEvent, trailEvent } fr
 import { TrailOutbox } from './trail-outbox';
 import type { Pending } from './trail-outbox';
 
-/** Brokers refuse messages of more than 1 MiB by default. */
+/** Target length of a trail file. Brokers reject messages above 1 MiB by default. */
 const FILE_LENGTH = 256 * 1024;
 const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
 const ANCHORS_MAX = 5_000;
@@ -28,14 +28,14 @@ const NO_ACCOUNT = '';
 export const TRAIL_NAME = 'default';
 
 export interface TrailSettings {
-  /** Changes with the destination, and so begins new chains. */
+  /** Identifies the destination. When it changes, the gateways start new hash chains. */
   readonly trailId: string;
   readonly destination:
     | { readonly bucket: ChosenBucket }
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
-  /** A number that only grows. Each gateway whose trail works copies it into its anchor. */
+  /** A liveness probe counter. Each gateway whose trail works copies it into its anchor. */
   readonly probe: number;
 }
 
@@ -53,7 +53,7 @@ interface Chain {
   end: ChainEnd;
   /** The last probe after which a delivery has succeeded, or none was due. */
   probe: number;
-  /** A retry sends the same text, so the chain never forks. */
+  /** The file being delivered. A retry sends the same text, so the chain never forks. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
 }
 
@@ -65,9 +65,9 @@ export class AuditTrail {
   readonly #waiting: { readonly accountId: string; readonly text: string }[] = [];
   readonly #quota = new FairShareQuota(WAITING_LENGTH_MAX);
   #droppedEvents = 0;
-  /** By the monotonic clock. */
+  /** When the waiting events must be delivered, by the monotonic clock. */
   #dueMs = Infinity;
-  /** The last ones that were seen, so that turning the trail off loses none. */
+  /** The last trail settings seen, kept so that turning the trail off loses no events. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
   /** The events of the outbox that are among the waiting ones. */
@@ -79,7 +79,7 @@ export class AuditTrail {
     this.#intervalMs = intervalMs;
   }
 
-  /** The call that turns the trail off is its last event. */
+  /** The trail settings for a request, or null. The call that ends the trail is still recorded. */
   #settingsFor({ operation, notes }: ServedRequest): TrailSettings | null {
     const isLast = operation === 'RemoveAuditTrail' && notes.errorCode === undefined;
     return this.#documents.settings.all().get(TRAIL_NAME) ?? (isLast ? this.#settings : null);
@@ -118,7 +118,7 @@ export class AuditTrail {
         : Math.min(this.#dueMs, clock.monotonicMs() + this.#intervalMs);
   }
 
-  /** Delivers the events when they are due, or when the gateway stops. Answers a probe. */
+  /** Delivers the events when they are due or the gateway stops, and acknowledges probes. */
   async flush(signal: AbortSignal, isLast = false): Promise<void> {
     const { count, logger } = this.#reports;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
@@ -154,7 +154,7 @@ export class AuditTrail {
 
   async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // While deliveries fail here, another gateway may do better.
+    // Claim nothing while deliveries fail here: another gateway may succeed.
     if (this.#claimed !== null || this.#chain?.unsent != null) return;
     this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
     if (this.#claimed === null) return;
@@ -259,10 +259,10 @@ export class AuditTrail {
   }
 }
 
-/** As in CloudTrail, a request with a wrong signature is no event. The access log has it. */
+/** True if the trail records the request. As in CloudTrail, bad signatures are not events. */
 function isWanted(served: ServedRequest, { dataEvents }: TrailSettings): boolean {
   if (served.operation === 'Unknown' || served.operation === 'Preflight') return false;
-  // An open console asks for the status all day.
+  // Skip successful admin reads: an open console polls the status all day.
   const { service, errorCode } = served.notes;
   if (service === 'admin' && isReadOnly(served) && errorCode === undefined) return false;
   if (isTrailProbe(served.operation, errorCode)) return false;

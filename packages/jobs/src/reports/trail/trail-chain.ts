@@ -14,12 +14,12 @@ const fileSchema = z.object({
 export type ChainEnd = Readonly<z.infer<typeof endSchema>>;
 export const EMPTY_CHAIN: ChainEnd = { length: 0, hash: '', timeMs: 0 };
 
-/** The end of a chain as the metadata keeps it. Without it, nobody would miss the last files. */
+/** A hash chain's end, stored in the metadata so that truncation can be detected. */
 export interface ChainAnchor extends ChainEnd {
   readonly trailId: string;
-  /** False while the gateway runs, and after its crash. */
+  /** True once the gateway has ended the chain cleanly. It stays false after a crash. */
   readonly isClosed: boolean;
-  /** The last probe that the gateway has answered. */
+  /** The last liveness probe that the gateway has acknowledged. */
   readonly probe: number;
 }
 
@@ -28,7 +28,7 @@ export interface TrailFile {
   readonly end: ChainEnd;
 }
 
-/** @param records in JSON */
+/** Builds a chain's next file from JSON-encoded records. */
 export function nextTrailFile(
   chain: z.infer<typeof fileSchema>['chain'],
   records: readonly string[],
@@ -53,7 +53,7 @@ export async function verifyTrail(
   const problems: string[] = [];
   const found = new Map<string, { readonly name: string; readonly hash: string }>();
   const claims = [...anchors];
-  const placeOf = (id: string, length: number): string => `file ${length} of chain ${id}`;
+  const positionOf = (id: string, length: number): string => `file ${length} of chain ${id}`;
   let events = 0;
   for await (const [name, text] of files) {
     const { data } = jsonOf(fileSchema).safeParse(text);
@@ -62,33 +62,33 @@ export async function verifyTrail(
       continue;
     }
     const { id, previous, droppedEvents } = data.chain;
-    const [place, hash] = [placeOf(id, previous.length + 1), hashOf(text)];
-    const twin = found.get(place);
+    const [position, hash] = [positionOf(id, previous.length + 1), hashOf(text)];
+    const twin = found.get(position);
     if (twin !== undefined) {
       if (twin.hash !== hash)
-        problems.push(`${name} and ${twin.name} differ, but both are ${place}`);
+        problems.push(`${name} and ${twin.name} differ, but both are ${position}`);
       continue;
     }
     if (previous.length >= (anchors.get(id)?.length ?? 0))
       problems.push(`the cluster has no record of ${name}`);
     if (droppedEvents > 0)
       problems.push(`the gateway dropped ${counted(droppedEvents, 'event')} before ${name}`);
-    found.set(place, { name, hash });
+    found.set(position, { name, hash });
     claims.push([id, previous]);
     events += data.Records.length;
   }
   const broken = claims.flatMap(([id, { length, hash, timeMs }]) => {
-    const file = found.get(placeOf(id, length));
+    const file = found.get(positionOf(id, length));
     if (file !== undefined) return file.hash === hash ? [] : [`${file.name} was changed`];
     return length === 0 || !isExpected(timeMs)
       ? []
-      : [`${placeOf(id, length)} from ${new Date(timeMs).toJSON()} is missing`];
+      : [`${positionOf(id, length)} from ${new Date(timeMs).toJSON()} is missing`];
   });
   return { events, problems: [...problems, ...broken] };
 }
 
 /**
- * Finds the signs that the trail has stopped. An open chain must have answered the probe, unless
+ * Finds the signs that the trail has stopped. An open chain must have confirmed the probe, unless
  * its gateway has crashed and begun a later chain. Otherwise complete files would prove nothing.
  *
  * @param isExpected false for a time that the check is not about.

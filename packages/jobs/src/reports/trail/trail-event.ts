@@ -17,7 +17,7 @@ const IDENTITY_TYPES = {
 };
 const PARAMETERS = ['versionId', 'uploadId', 'partNumber', 'prefix', 'id'];
 const HEADERS = ['x-amz-acl', 'x-amz-copy-source', 'x-amz-bypass-governance-retention'];
-/** The largest bucket policy. */
+/** Maximum bytes of a request document in an event: the size of the largest bucket policy. */
 const DOCUMENT_BYTES_MAX = 20 * 1024;
 const OBJECTS_BYTES_MAX = 200 * 1024;
 
@@ -29,12 +29,12 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
-/** The probe of `audit trail verify` is no event, because it would outdate the verified copy. */
+/** True for the probe of `audit trail verify`. Recording it would outdate the verified copy. */
 export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
   return operation === 'ProbeAuditTrail' && errorCode === undefined;
 }
 
-interface EventPlace {
+interface EventContext {
   readonly eventId: string;
   readonly timeMs: number;
   readonly region: string;
@@ -44,10 +44,10 @@ interface EventPlace {
 
 export function trailEvent(
   served: ServedRequest,
-  { eventId, timeMs, region, ownerId }: EventPlace,
+  { eventId, timeMs, region, ownerId }: EventContext,
 ): object {
-  const { head, principal, notes, client, answer } = served;
-  const versionId = answer?.headers?.['x-amz-version-id'];
+  const { head, principal, notes, client, result } = served;
+  const versionId = result?.headers?.['x-amz-version-id'];
   const isData = isDataEvent(served);
   return {
     eventVersion: '1.09',
@@ -72,7 +72,7 @@ export function trailEvent(
     requestParameters: notes.parameters ?? parametersOf(served),
     responseElements: versionId === undefined ? null : { 'x-amz-version-id': versionId },
     additionalEventData: {
-      httpStatusCode: answer?.status,
+      httpStatusCode: result?.status,
       bytesTransferredIn: served.receivedBytes,
       bytesTransferredOut: served.sentBytes,
       ...(notes.others && listedObjects(notes.others)),
@@ -100,7 +100,7 @@ export interface PrivilegedCall {
   readonly errorCode: string | undefined;
 }
 
-export function privilegedEvent(call: PrivilegedCall & Omit<EventPlace, 'ownerId'>): object {
+export function privilegedEvent(call: PrivilegedCall & Omit<EventContext, 'ownerId'>): object {
   return {
     eventVersion: '1.09',
     userIdentity: { type: 'ClusterSecret' },
@@ -124,7 +124,7 @@ function eventTimeOf(timeMs: number): string {
   return `${new Date(timeMs).toISOString().slice(0, 19)}Z`;
 }
 
-/** An event that is too large for its receiver would hold up the whole trail. */
+/** A request's objects, truncated: an event too large for its receiver would block the trail. */
 function listedObjects(all: readonly TouchedObject[]): object {
   let sizeBytes = 0;
   const objects = all.filter(

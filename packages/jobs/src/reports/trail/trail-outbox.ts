@@ -6,9 +6,9 @@ import { isTrailProbe } from './trail-event';
 import type { PrivilegedCall } from './trail-event';
 
 const NAME = 'default';
-/** Half of the limit of a document: several hundred calls. */
+/** Outbox capacity: half the document size limit, or several hundred calls. */
 const OUTBOX_BYTES_MAX = 128 * 1024;
-/** After this, another gateway takes over. */
+/** How long a gateway's claim on the outbox lasts before another may take over. */
 const CLAIM_MS = 60_000;
 
 export interface Pending {
@@ -50,7 +50,7 @@ export class TrailOutbox {
   async claim(nowMs: number): Promise<Pending | null> {
     const isFree = (pending: Pending | null | undefined): pending is Pending =>
       pending != null && Math.abs(nowMs - (pending.claimedMs ?? -Infinity)) >= CLAIM_MS;
-    // The view spares an idle gateway the request.
+    // Check the cached view first, so that an idle gateway sends no request.
     if (!isFree(this.#documents.all().get(NAME))) return null;
     let claimed: Pending | null = null;
     await this.#documents.update(NAME, (before) => {

@@ -17,20 +17,20 @@ import {
 
 export const Bucket = 'moving';
 
-export interface Answer {
+export interface ProxiedResponse {
   status: number;
   headers: IncomingHttpHeaders;
   body: Buffer;
 }
 
-/** Two clusters. One imports from the other, through a proxy that can change each answer. */
+/** Two clusters. One imports from the other, through a proxy that can change each response. */
 export class ImportStory {
   readonly there: S3;
   readonly here: S3;
   /** Each request to the source, as `GET /path?query`. */
   readonly requests: string[] = [];
-  /** It may change the answer. Returning false cuts the connection. */
-  fault: (line: string, answer: Answer) => unknown = () => undefined;
+  /** Fault injector that may change a source response. Returning false drops the connection. */
+  fault: (line: string, proxied: ProxiedResponse) => unknown = () => undefined;
   readonly source: ClusterGateway;
   readonly target: ClusterGateway;
   readonly #proxy = createServer((incoming, response) => void this.#forward(incoming, response));
@@ -52,7 +52,7 @@ export class ImportStory {
     return { endpoint: `http://127.0.0.1:${portOf(this.#proxy)}`, region: CLUSTER_REGION, ...keys };
   }
 
-  /** The result, with the steps as `lines`. */
+  /** Calls an admin operation. Returns its result, with the progress steps as `lines`. */
   async call<Name extends OperationName>(name: Name, input: InputOf<Name>) {
     const lines: string[] = [];
     const onProgress = (steps: readonly unknown[]): void =>
@@ -61,13 +61,13 @@ export class ImportStory {
     return { result: await callOperation(cluster, name, input, { onProgress }), lines };
   }
 
-  /** With `isPaused`, nothing arrives before `verify`. */
+  /** Starts the import. With `isPaused`, nothing is copied before `verify`. */
   async start({ isPaused = false } = {}): Promise<void> {
     if (isPaused) await this.call('PauseJob', { name: 'import' });
     await this.call('StartImport', this.stated);
   }
 
-  /** Returns the differences. */
+  /** Verifies the import, and returns the differences. */
   async verify(input: InputOf<'VerifyImport'> = {}): Promise<string[]> {
     await this.call('ResumeJob', { name: 'import' });
     return (await this.call('VerifyImport', input)).lines;
@@ -87,11 +87,11 @@ export class ImportStory {
     try {
       const sent = request(this.source.url, { method, path, headers }).end();
       const [got] = (await once(sent, 'response')) as [IncomingMessage];
-      const answer = { status: got.statusCode!, headers: got.headers, body: await buffer(got) };
-      if (this.fault(line, answer) === false) throw new Error('cut');
-      if (method === 'GET') answer.headers['content-length'] = String(answer.body.length);
-      delete answer.headers['transfer-encoding'];
-      response.writeHead(answer.status, answer.headers).end(answer.body);
+      const proxied = { status: got.statusCode!, headers: got.headers, body: await buffer(got) };
+      if (this.fault(line, proxied) === false) throw new Error('cut');
+      if (method === 'GET') proxied.headers['content-length'] = String(proxied.body.length);
+      delete proxied.headers['transfer-encoding'];
+      response.writeHead(proxied.status, proxied.headers).end(proxied.body);
     } catch {
       response.destroy();
     }

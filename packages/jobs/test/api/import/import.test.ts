@@ -10,10 +10,10 @@ import { Bucket, ImportStory, keysIn, textIn } from './import-story';
 
 const PART_BYTES = 5 * 1024 ** 2;
 const RetainUntilDate = new Date('2099-01-01T00:00:00Z');
-/** What a restore leaves. */
+/** The deletion hold that a restore leaves behind. */
 const HOLD = { name: DELETION_HOLD, document: '{}', expected: null };
 
-/** The stories wait for the beats of the job, so they run side by side. */
+/** Declares an import test. They run concurrently, because they mostly wait for job ticks. */
 function story(rule: string, tell: (story: ImportStory) => Promise<void>, hasLock = false): void {
   it.concurrent(
     rule,
@@ -187,7 +187,7 @@ story(
 
 story('lets no client add to the report, and names a copy that has never ended', async (s) => {
   await s.start({ isPaused: true });
-  s.fault = (line, answer) => !line.includes('prefix=odd') || (answer.status = 400);
+  s.fault = (line, response) => !line.includes('prefix=odd') || (response.status = 400);
   const removal = s.here.deleteObject({ Bucket, Key: 'odd', VersionId: 'null' });
   expect(await refusalOf(removal)).toBe('ServiceUnavailable');
   const { lines } = await s.call('FinishImport', { force: true });
@@ -197,13 +197,13 @@ story('lets no client add to the report, and names a copy that has never ended',
 story('stores no wrong or partial object, and names each one', async (s) => {
   await putAll(s.there, 'cut', 'flipped', 'good', 'longer', 'shorter', 'unreadable');
   await putParts(s.there, 'parts');
-  s.fault = (line, answer) => {
+  s.fault = (line, response) => {
     const [, key] = /^GET \/moving\/(\w+)$/.exec(line) ?? [];
-    if (key === 'flipped' || (key === 'parts' && answer.body.length === 7))
-      answer.body.fill(0, 0, 5);
-    if (key === 'longer') answer.body = Buffer.concat([answer.body, answer.body]);
-    if (key === 'shorter') answer.body = answer.body.subarray(1);
-    if (key === 'unreadable') answer.status = 503;
+    if (key === 'flipped' || (key === 'parts' && response.body.length === 7))
+      response.body.fill(0, 0, 5);
+    if (key === 'longer') response.body = Buffer.concat([response.body, response.body]);
+    if (key === 'shorter') response.body = response.body.subarray(1);
+    if (key === 'unreadable') response.status = 503;
     return key !== 'cut';
   };
   await s.start();
@@ -211,12 +211,12 @@ story('stores no wrong or partial object, and names each one', async (s) => {
   const lines = await s.verify();
 
   expect(lines.map((line) => line.replace(/^moving\/|version null: the /g, ''))).toEqual([
-    expect.stringMatching(/^cut: source does not answer/),
+    expect.stringMatching(/^cut: source does not respond/),
     'flipped: bytes that the source sent do not match its ETag',
     'longer: source did not send the 10 bytes that it named',
     'parts: bytes that the source sent do not match its ETag',
     'shorter: source did not send the 11 bytes that it named',
-    'unreadable: source answered 503',
+    'unreadable: source returned 503',
   ]);
   expect((await s.here.listObjectVersions({ Bucket })).Versions).toMatchObject([{ Key: 'good' }]);
   expect(await textIn(s.here, 'unreadable')).toBe('ServiceUnavailable');
@@ -245,10 +245,12 @@ story(
     await putAll(s.there, ...keys);
     await s.start();
     await s.verify();
-    s.fault = (line, answer) => {
+    s.fault = (line, response) => {
       const isList = line.includes('versions=');
       if (isList)
-        answer.body = Buffer.from(answer.body.toString().replace(/<Version>.*?<\/Version>/, ''));
+        response.body = Buffer.from(
+          response.body.toString().replace(/<Version>.*?<\/Version>/, ''),
+        );
     };
     expect(await s.verify()).toEqual([]);
     expect(await textIn(s.here, 'k10')).toBe('old k10');
@@ -282,7 +284,7 @@ story('serves what has arrived while the source is down, and can end without it'
   }
   await putAll(s.here, 'new');
   await s.here.deleteObjectTagging({ Bucket, Key: 'new' });
-  await expect(s.call('FinishImport', {})).rejects.toThrow('the source does not answer');
+  await expect(s.call('FinishImport', {})).rejects.toThrow('the source does not respond');
   const { result } = await s.call('FinishImport', { force: true });
   expect(JSON.stringify(result.notes)).toContain('it ends unchecked');
   expect(await textIn(s.here, 'unknown')).toBe('NoSuchKey');
@@ -391,7 +393,8 @@ story('refuses a start that cannot work, and changes nothing', async (s) => {
   await starting({ buckets: [Bucket, 'taken'] }).toThrow('exists here');
   await starting({ buckets: ['absent'] }).toThrow('404 NoSuchBucket');
   await starting({ identities: true }).toThrow('no MinIO');
-  s.fault = (_line, answer) => Object.assign(answer, { status: 200, body: Buffer.from('<html>') });
+  s.fault = (_line, response) =>
+    Object.assign(response, { status: 200, body: Buffer.from('<html>') });
   await starting({}).toThrow('did not send a listing');
   s.fault = (_line, { headers }) => (headers['content-length'] = 'many');
   await starting({}).toThrow('sent invalid HTTP');

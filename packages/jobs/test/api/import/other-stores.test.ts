@@ -1,6 +1,6 @@
 /** The proxy imitates what real stores do. `test/services/other-stores.test.ts` runs the real ones. */
 import { Bucket, ImportStory, keysIn, textIn } from './import-story';
-import type { Answer } from './import-story';
+import type { ProxiedResponse } from './import-story';
 
 const ENTRY = /<Version>.*?<\/Version>/g;
 
@@ -19,8 +19,9 @@ const enableVersioning = () =>
 const versionsHere = async () => (await s.here.listObjectVersions({ Bucket })).Versions ?? [];
 
 function rewriteListings(rewrite: (xml: string, line: string) => string): void {
-  s.fault = (line, answer) => {
-    if (line.includes('versions=')) answer.body = Buffer.from(rewrite(String(answer.body), line));
+  s.fault = (line, response) => {
+    if (line.includes('versions='))
+      response.body = Buffer.from(rewrite(String(response.body), line));
   };
 }
 
@@ -89,11 +90,11 @@ it('Swift: keeps a version id that is a timestamp, once no metadata node runs 1.
   const timestamp = '1798588051.07791';
   await enableVersioning();
   const { VersionId, ETag } = await put('k');
-  s.fault = (line, answer) => {
-    answer.body = Buffer.from(String(answer.body).replace(VersionId!, timestamp));
+  s.fault = (line, response) => {
+    response.body = Buffer.from(String(response.body).replace(VersionId!, timestamp));
     if (!line.includes('/moving/k') || line.includes('tagging')) return;
     const headers = { etag: ETag, 'content-length': '1', 'x-amz-version-id': timestamp };
-    Object.assign(answer, { status: 200, headers, body: Buffer.from('k') });
+    Object.assign(response, { status: 200, headers, body: Buffer.from('k') });
   };
   await s.start();
   expect(await s.verify()).toEqual([expect.stringContaining('all metadata nodes are upgraded')]);
@@ -107,19 +108,19 @@ it('Swift: keeps a version id that is a timestamp, once no metadata node runs 1.
 it('rclone: takes no object for its own tags, keys in any order, and another time in a HEAD', async () => {
   await put('a', '<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>');
   await put('b', 'x'.repeat(20_000));
-  const objects = new Map<string, Answer>();
-  s.fault = (line, answer) => {
-    answer.headers['last-modified'] = new Date('2020-01-01').toUTCString();
-    if (line.endsWith('?tagging=')) Object.assign(answer, objects.get(line.split('?')[0]!));
-    else objects.set(line, answer);
+  const objects = new Map<string, ProxiedResponse>();
+  s.fault = (line, response) => {
+    response.headers['last-modified'] = new Date('2020-01-01').toUTCString();
+    if (line.endsWith('?tagging=')) Object.assign(response, objects.get(line.split('?')[0]!));
+    else objects.set(line, response);
     if (!line.includes('versions=') || line.includes('prefix=')) return;
     const more = '<IsTruncated>true</IsTruncated><NextKeyMarker>0</NextKeyMarker>';
-    const first = without(String(answer.body), '>a<').replace(
+    const first = without(String(response.body), '>a<').replace(
       /<IsTruncated>.*<\/IsTruncated>/,
       more,
     );
-    answer.body = Buffer.from(
-      line.includes('marker=') ? without(String(answer.body), '>b<') : first,
+    response.body = Buffer.from(
+      line.includes('marker=') ? without(String(response.body), '>b<') : first,
     );
   };
   await s.start();

@@ -64,7 +64,7 @@ it.each([undefined, 'Suspended', 'Enabled'] as const)(
 it('the write fails and changes nothing while the object cannot be copied', async () => {
   await start();
   await setWindow();
-  s.fault = (line, answer) => line !== 'GET /moving/put' || (answer.status = 503);
+  s.fault = (line, response) => line !== 'GET /moving/put' || (response.status = 503);
   expect(await refusalOf(WRITES['put']!(s.here, 'put'))).toBe('ServiceUnavailable');
   s.fault = () => undefined;
   expect(await textIn(s.here, 'put')).toBe('old put');
@@ -73,9 +73,11 @@ it('the write fails and changes nothing while the object cannot be copied', asyn
 it.each(['put', 'ambiguous//key'])('a write to %s fails when its ETag is rejected', async (key) => {
   await start();
   await setWindow();
-  s.fault = (_, answer) => {
-    answer.headers.etag = '"not valid"';
-    answer.body = Buffer.from(String(answer.body).replaceAll(/<ETag>[^<]*/g, '<ETag>not valid'));
+  s.fault = (_, response) => {
+    response.headers.etag = '"not valid"';
+    response.body = Buffer.from(
+      String(response.body).replaceAll(/<ETag>[^<]*/g, '<ETag>not valid'),
+    );
   };
   expect(await refusalOf(WRITES['put']!(s.here, key))).toBe('ServiceUnavailable');
 });
@@ -84,10 +86,13 @@ it('a rewind restores an object that the source has dated in the future', async 
   const time = await start();
   await setWindow();
   const future = new Date(Date.now() + 600_000);
-  s.fault = (_, answer) => {
-    answer.headers['last-modified'] = future.toUTCString();
-    const dated = String(answer.body).replaceAll(/(?<=<LastModified>)[^<]*/g, future.toISOString());
-    answer.body = Buffer.from(dated);
+  s.fault = (_, response) => {
+    response.headers['last-modified'] = future.toUTCString();
+    const dated = String(response.body).replaceAll(
+      /(?<=<LastModified>)[^<]*/g,
+      future.toISOString(),
+    );
+    response.body = Buffer.from(dated);
   };
   await WRITES['put']!(s.here, 'put');
   expect(await preview(time)).toMatchObject({ restore: 1, remove: 0 });

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 
 import { listEventConsumers } from '@azimuth/cluster-client';
-import { sealText, silentLogger, throwUncaught } from '@azimuth/common';
+import { encryptText, silentLogger, throwUncaught } from '@azimuth/common';
 import { Dispatcher, Notifier, targetPurpose } from '@azimuth/jobs';
 import type { TargetRecord } from '@azimuth/jobs';
 import { TEST_ROOT_KEY } from '@azimuth/testkit';
@@ -27,7 +27,7 @@ let refuses: (body: string) => boolean;
 
 const setTarget = (change: Partial<TargetRecord> = {}, name = 'queue') =>
   at.s3.context.targets.records.update(name, (): TargetRecord => ({
-    sealedUrl: sealText(TEST_ROOT_KEY, targetPurpose(name), 'http://hook'),
+    sealedUrl: encryptText(TEST_ROOT_KEY, targetPurpose(name), 'http://hook'),
     shownUrl: '',
     topic: '',
     format: 's3',
@@ -250,17 +250,17 @@ it.each([
     if (hasEvents) await at.s3.put('t0/k', '', call);
   }
   await at.succeed(PUT, { ...having(rule()), headers });
-  // Every second round is a survey.
+  // Every second dispatch round is a full scan.
   await pass(1);
   await at.s3.put('k', '');
   const queries = jest.spyOn(at.s3.context.metadata, 'queryIndex');
   await pass(1);
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     queries.mock.results
       .filter((_result, n) => queries.mock.calls[n]![1] === 'ListEventLogs')
       .map(({ value }) => value as Promise<unknown>),
   );
-  expect(answers.flat()).toMatchObject([{ bucketId: at.bucket().bucketId }]);
+  expect(responses.flat()).toMatchObject([{ bucketId: at.bucket().bucketId }]);
   expect(received).toEqual([expect.stringContaining('ObjectCreated:Put')]);
   const query = { after: null, limit: 10, consumerPrefix: 'replication:' };
   expect(await at.s3.metadata.queryIndex('index-0', 'ListEventLogs', query)).toEqual([]);

@@ -2,7 +2,7 @@ import type { ClusterSettings } from '@azimuth/placement';
 
 export const DAY_MS = 86_400_000;
 
-/** The length of a day for lifecycle rules and restores (L-25). Object Lock always uses 24 hours. */
+/** The day length for lifecycle rules and restores (L-25). Object Lock always uses 24 hours. */
 export function dayMsOf({ lifecycleDaySeconds }: ClusterSettings): number {
   return lifecycleDaySeconds === undefined ? DAY_MS : lifecycleDaySeconds * 1_000;
 }

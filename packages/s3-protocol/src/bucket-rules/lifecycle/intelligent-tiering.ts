@@ -20,7 +20,7 @@ const AUTOMATIC: readonly TierRule[] = [
   { filter: {}, tier: 'ARCHIVE_INSTANT_ACCESS', days: 90 },
 ];
 
-/** A configuration with an id is stored as the tree of its checked XML. */
+/** An element of a configuration that is stored as its validated XML tree. */
 interface StoredElement {
   readonly name: string;
   readonly text: string;
@@ -56,12 +56,12 @@ function textOf(parent: StoredElement, name: string): string {
   return descendants(parent, name)[0]?.text ?? '';
 }
 
-/** True when the reads of a version decide its access tier. */
+/** True if Intelligent-Tiering tracks this version's reads to choose its access tier. */
 export function isMonitored({ storageClass, sizeBytes }: VersionHead): boolean {
   return storageClass === INTELLIGENT_TIERING && sizeBytes >= TRANSITION_BYTES_MIN;
 }
 
-/** The midnight after the last recorded read. Another read before it would change nothing. */
+/** Returns when a version's idle period starts: the midnight after its last recorded read. */
 export function idleSinceMs(
   { lastModifiedMs, accessedMs = lastModifiedMs }: VersionHead,
   dayMs: number,

@@ -24,7 +24,7 @@ import {
   TRANSITION_CLASSES,
 } from './storage-class';
 
-/** Stands for the rule of an action that follows from the storage class alone. */
+/** The rule id of an action that the storage class causes, without a lifecycle rule. */
 const NO_RULE = '';
 const ANYWHERE: LifecycleCondition = { place: 'any' };
 
@@ -33,11 +33,11 @@ export interface LifecycleAction extends RuleDate {
   readonly condition: LifecycleCondition;
 }
 
-/** A version and its actions. `dueMs` is Infinity while a legal hold or a copy delays an action. */
+/** A version's lifecycle actions. `dueMs` is Infinity during a hold or pending replication. */
 export interface PlannedVersion {
   readonly head: VersionHead;
   readonly actions: readonly LifecycleAction[];
-  /** Set while a copy delays the actions (L-20): when the first of them would be due without it. */
+  /** When the first action would be due, if pending replication is blocking it (L-20). */
   readonly waitsFromMs?: number;
 }
 
@@ -50,7 +50,7 @@ export class LifecyclePlanner {
   readonly #dayMs: number;
   readonly #tierRules: readonly TierRule[];
   #successorMs = Infinity;
-  /** The noncurrent versions of the present key so far. */
+  /** How many newer noncurrent versions of the current key the scan has seen. */
   #newer = 0;
 
   constructor(bucket: BucketRecord, dayMs: number) {
@@ -60,8 +60,8 @@ export class LifecyclePlanner {
   }
 
   /**
-   * Takes the next page of a scan: keys ascending, the versions of a key newest first. It plans a
-   * version only when it is asked for it, because that may take milliseconds; see `BackgroundTask`.
+   * Plans the next page of a scan (keys ascending, each key's versions newest first). It is lazy,
+   * because one version may take milliseconds; see `BackgroundTask`.
    */
   *plan(
     {
@@ -99,7 +99,7 @@ export class LifecyclePlanner {
     };
   }
 
-  /** L-15. */
+  /** Returns a lifecycle rule's transitions and expiration for a current version (L-15). */
   #ofCurrent(head: VersionHead, rule: LifecycleRule): readonly LifecycleAction[] {
     const kind = this.#bucket.versioning === 'unversioned' ? 'delete' : 'add-marker';
     return rule.current
@@ -112,7 +112,7 @@ export class LifecyclePlanner {
       }));
   }
 
-  /** L-7, L-8. */
+  /** Returns a lifecycle rule's transitions and expiration for a noncurrent version (L-7, L-8). */
   #ofNoncurrent(head: VersionHead, rule: LifecycleRule, nowMs: number): readonly LifecycleAction[] {
     const today = Math.floor(nowMs / this.#dayMs);
     return rule.noncurrent
@@ -129,7 +129,7 @@ export class LifecyclePlanner {
       }));
   }
 
-  /** L-15, L-16: an expiration also removes a marker that hides nothing. */
+  /** Returns the actions that remove a delete marker with no versions under it (L-15, L-16). */
   #ofLoneMarker({ lastModifiedMs }: VersionHead, rule: LifecycleRule): readonly LifecycleAction[] {
     const steps: readonly LifecycleStep[] =
       rule.removesMarkers === true ? [{ dateMs: lastModifiedMs }] : rule.current;
@@ -143,7 +143,7 @@ export class LifecyclePlanner {
       }));
   }
 
-  /** L-11. */
+  /** Whether a version meets the minimum object size for a lifecycle transition (L-11). */
   #isLargeEnough(
     head: VersionHead,
     { filter }: LifecycleRule,
@@ -169,7 +169,7 @@ export class LifecyclePlanner {
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }
 
-  /** The move to the tier that fits the last read, and the later moves to colder tiers. */
+  /** Plans Intelligent-Tiering moves: to the tier due since the last read, then to colder ones. */
   #ofTiers(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (head.restore !== undefined) return [];
     const sinceMs = idleSinceMs(head, this.#dayMs);
@@ -203,7 +203,7 @@ export function dueAction(
   return due.sort((a, b) => rankOf(b) - rankOf(a) || a.dueMs - b.dueMs)[0] ?? null;
 }
 
-/** The attributes that rules depend on and that can change. An action needs them unchanged (L-17). */
+/** Fingerprints a version's mutable attributes. An action commits only if it matches (L-17). */
 export function lifecycleStamp(head: VersionHead): string {
   const { sequence, etag, changed, storageClass, transitionedMs, accessTier, accessedMs, restore } =
     head;
@@ -216,12 +216,12 @@ export function lifecycleStamp(head: VersionHead): string {
     accessTier,
     accessedMs,
     restore?.tier,
-    // A copy of the plain bytes must not replace encrypted ones.
+    // Stops a transition that copied plaintext from replacing a version encrypted meanwhile.
     ...(head.encryption === undefined ? [] : ['encrypted']),
   ]);
 }
 
-/** Deletion wins over transitions, these over a marker, and a marker over moves without a rule. */
+/** Ranks actions, highest first: deletion, transition, delete marker, automatic tiering. */
 function rankOf({ rule, effect }: LifecycleAction): number {
   if (effect.kind !== 'transition')
     return effect.kind === 'delete' ? TRANSITION_CLASSES.length + 1 : 0;
@@ -237,7 +237,7 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
   return storageClass === undefined ? null : { kind: 'transition', storageClass };
 }
 
-/** L-13. Also, a transition that has lost against the present class does not come back (L-14). */
+/** Drops forbidden transitions (L-13), and those that lost to the current class's rule (L-14). */
 function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
   const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;
   const winners = all.filter(
@@ -256,7 +256,7 @@ function possibleOf(all: readonly LifecycleAction[], head: VersionHead): Lifecyc
   });
 }
 
-/** A rank stands for an effect, and of a thousand rules with one effect only the first acts. */
+/** Keeps only the earliest action for each effect, which its rank identifies. */
 function earliestOfEach(actions: readonly LifecycleAction[]): readonly LifecycleAction[] {
   if (actions.length < 2) return actions;
   const byRank = new Map<number, LifecycleAction>();
@@ -268,7 +268,7 @@ function earliestOfEach(actions: readonly LifecycleAction[]): readonly Lifecycle
   return [...byRank.values()];
 }
 
-/** O-24. */
+/** Postpones a lifecycle deletion until the version's Object Lock ends (O-24). */
 function delayed(action: LifecycleAction, head: VersionHead): LifecycleAction {
   if (action.effect.kind !== 'delete' || !hasLock(head)) return action;
   return {

@@ -3,7 +3,7 @@ import type { LifecycleProgress, BucketScan } from '@azimuth/records';
 import { midnightAfter } from './days';
 import type { PlannedVersion } from './lifecycle-plan';
 
-/** The result of a lifecycle scan at its start. */
+/** The initial totals of a lifecycle scan. */
 export const NO_PROGRESS: LifecycleProgress = {
   rules: '',
   versions: 0,
@@ -14,8 +14,8 @@ export const NO_PROGRESS: LifecycleProgress = {
 };
 
 /**
- * Adds versions to the totals of a scan. A weighted majority vote finds the leading rule in
- * constant memory (Boyer and Moore, "MJRTY", 1991).
+ * Adds planned versions to a scan's totals. A weighted majority vote finds the rule that expires
+ * most bytes, in constant memory (Boyer and Moore, "MJRTY", 1991).
  */
 export function addToProgress(
   progress: LifecycleProgress,
@@ -47,7 +47,7 @@ export function isMassExpiry({ bytes, expiringBytes }: LifecycleProgress): boole
   return 2 * expiringBytes > bytes;
 }
 
-/** Seconds for which the pass of a day is overdue, given the latest scan. 0 when it has ended. */
+/** Returns by how many seconds the daily lifecycle scan is overdue, or 0 if today's is done. */
 export function lifecycleLagSeconds(
   { startedMs, finishedMs }: BucketScan,
   nowMs: number,

@@ -12,7 +12,7 @@ export interface LifecycleConfiguration {
   readonly minimumSize: 'all_storage_classes_128K' | 'varies_by_storage_class';
 }
 
-/** Optional fields are absent when the document does not state them. */
+/** A parsed lifecycle rule. Optional fields are absent if the XML document omits them. */
 export interface LifecycleRule {
   readonly id: string;
   readonly isEnabled: boolean;
@@ -23,9 +23,9 @@ export interface LifecycleRule {
   readonly current: readonly LifecycleStep[];
   /** The actions on noncurrent versions. Days count from the creation of their successor. */
   readonly noncurrent: readonly LifecycleStep[];
-  /** `ExpiredObjectDeleteMarker` */
+  /** Whether to remove delete markers with no versions under them (`ExpiredObjectDeleteMarker`). */
   readonly removesMarkers?: boolean | undefined;
-  /** `DaysAfterInitiation` */
+  /** Days after which incomplete multipart uploads are aborted (`DaysAfterInitiation`). */
   readonly abortDays?: number | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface LifecycleStep {
   readonly keeps?: number | undefined;
 }
 
-/** When a rule will act. */
+/** A lifecycle rule's id, and when its action is due. */
 export interface RuleDate {
   readonly rule: string;
   readonly dueMs: number;
@@ -59,7 +59,7 @@ export function lifecycleRulesFor(
   );
 }
 
-/** L-5, L-6. */
+/** Returns when a step is due: on its date, or at midnight `days` after `sinceMs` (L-5, L-6). */
 export function dueMsOf(
   { days = 0, dateMs }: LifecycleStep,
   sinceMs: number,

@@ -6,7 +6,7 @@ import type { IndexCommands, Restore, VersionHead } from '@azimuth/records';
 import { midnightAfter } from './days';
 import { isArchived } from './storage-class';
 
-/** The disks need no time. These delays only let clients see the states that they see on AWS. */
+/** Artificial restore delays by tier, so that clients see the same restore states as on AWS. */
 const DEFAULT_SECONDS: Readonly<Record<Restore['tier'], number>> = {
   Expedited: 1,
   Standard: 3,
@@ -22,14 +22,14 @@ export function restoreSecondsOf(
   return lookUp(classes, storageClass)?.restoreSeconds?.[tier] ?? DEFAULT_SECONDS[tier];
 }
 
-/** S-5: true when clients cannot read the bytes of the version now. */
+/** True if the version is archived and has no completed restore, so it cannot be read (S-5). */
 export function needsRestore(head: VersionHead): boolean {
   return isArchived(head) && head.restore?.readyMs !== null;
 }
 
 /**
- * Returns the restore after a request: a new one, a faster one, or one with a new end (S-6, S-8).
- * Null when a restore runs that is not slower.
+ * Returns the restore state after RestoreObject: new, upgraded to a faster tier, or with a new
+ * expiry (S-6, S-8). Null if a restore at least as fast is already in progress.
  */
 export function requestedRestore(
   old: Restore | undefined,
@@ -39,7 +39,7 @@ export function requestedRestore(
   const expiresMs = midnightAfter(nowMs, days, dayMs);
   const readyMs = nowMs + delayMs;
   if (old === undefined) {
-    // A slow tier must not use up the whole period.
+    // If the restore would expire before it is ready, count its days from when it is ready.
     return {
       tier,
       readyMs,

@@ -8,7 +8,7 @@ export interface StorageClass {
   readonly spread: Spread;
   /** True when RestoreObject must come before a read. */
   readonly isArchive: boolean;
-  /** AWS bills at least this many days. Azimuth only counts the earlier deletions (S-3). */
+  /** AWS's minimum storage duration. Azimuth bills nothing, and only counts early deletes (S-3). */
   readonly daysMin: number;
 }
 
@@ -28,7 +28,7 @@ export const STORAGE_CLASSES: ReadonlyMap<string, StorageClass> = new Map<
   ['REDUCED_REDUNDANCY', { spread: 'zones', isArchive: false, daysMin: 0 }],
   ['STANDARD_IA', { spread: 'zones', isArchive: false, daysMin: 30 }],
   [INTELLIGENT_TIERING, { spread: 'zones', isArchive: false, daysMin: 0 }],
-  // S-4: these objects need not survive the loss of their zone.
+  // ONEZONE_IA objects need not survive the loss of their zone (S-4).
   ['ONEZONE_IA', { spread: 'one-zone', isArchive: false, daysMin: 30 }],
   ['GLACIER_IR', { spread: 'zones', isArchive: false, daysMin: 90 }],
   ['GLACIER', { spread: 'zones', isArchive: true, daysMin: 90 }],
@@ -46,7 +46,7 @@ export const TRANSITION_CLASSES = [
   'DEEP_ARCHIVE',
 ];
 
-/** L-11: smaller objects stay in their class and access tier, unless a rule says otherwise. */
+/** Default minimum object size for storage class transitions and access tiering (L-11). */
 export const TRANSITION_BYTES_MIN = 128 * 1024;
 
 const CLASS_OF_TIER: Readonly<Record<AccessTier, string>> = {
@@ -59,7 +59,7 @@ const CLASS_OF_TIER: Readonly<Record<AccessTier, string>> = {
 
 type Classed = Pick<VersionHead, 'storageClass' | 'accessTier'>;
 
-/** The class whose disks and form a version has. An access tier is stored like its sister class. */
+/** Returns the class that a version is physically stored in. Each access tier maps to one. */
 export function storageClassOf({ storageClass, accessTier }: Classed): string {
   return accessTier === undefined ? storageClass : CLASS_OF_TIER[accessTier];
 }
@@ -73,7 +73,7 @@ export function isTiered(storageClass: string): boolean {
   return storageClass === INTELLIGENT_TIERING || isArchived({ storageClass });
 }
 
-/** L-13, for a target in {@link TRANSITION_CLASSES}. */
+/** Whether S3 allows the version to move to `to`, one of {@link TRANSITION_CLASSES} (L-13). */
 export function mayTransition(version: Classed, to: string): boolean {
   if (isArchived(version)) return to === 'DEEP_ARCHIVE' && version.storageClass !== to;
   if (version.storageClass === 'ONEZONE_IA' && to === 'GLACIER_IR') return false;
@@ -89,7 +89,7 @@ export function isEarlyDelete(
   return days > 0 && nowMs < transitionedMs + days * DAY_MS;
 }
 
-/** How the bytes of an object of this class are spread. */
+/** Returns whether a storage class places shards across zones or within one zone. */
 export function spreadOf(storageClass: string): Spread {
   return STORAGE_CLASSES.get(storageClass)?.spread ?? 'zones';
 }

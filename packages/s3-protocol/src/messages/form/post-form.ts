@@ -48,7 +48,7 @@ export function parseBoundary(contentType: string | undefined): string {
 export class PostFormReader {
   readonly #source: PulledSource;
   readonly #delimiter: Buffer;
-  /** Begins with a line end, because the first delimiter may come without its own. */
+  /** Unparsed input. It starts as CRLF, because the first delimiter has no line break before it. */
   #buffer: Buffer = CRLF;
   #formBytes = 0;
   #partsCount = 0;
@@ -138,7 +138,7 @@ export class PostFormReader {
         const text = this.#buffer.subarray(0, end);
         this.#buffer = this.#buffer.subarray(end + END_OF_HEADERS.length);
         this.#count(end + END_OF_HEADERS.length);
-        // The line of the delimiter ends here. Only blanks may stand before its end.
+        // Only whitespace may follow the boundary on its line.
         const line = text.indexOf(CRLF);
         if (line < 0 || text.subarray(0, line).toString('latin1').trim() !== '') {
           throw malformedForm();
@@ -173,7 +173,7 @@ export class PostFormReader {
   }
 }
 
-/** F1. @throws S3Error MaxPostPreDataLengthExceededError */
+/** Throws MaxPostPreDataLengthExceededError if a form's non-file content is too large (F1). */
 export function checkFormSize(sizeBytes: number): void {
   if (sizeBytes <= FORM_BYTES_MAX) return;
   throw new S3Error('MaxPostPreDataLengthExceededError', { MaxPostPreDataLength: FORM_BYTES_MAX });
@@ -184,7 +184,7 @@ function decodeText(bytes: Buffer): string {
   return bytes.toString();
 }
 
-/** Sticky, so that text inside a quoted value is not taken for a parameter. */
+/** Matches a Content-Disposition parameter. Sticky, so it never matches inside a quoted value. */
 const PARAMETER = /[ \t]*;[ \t]*([a-z*]+)=(?:"((?:\\"|[^"])*)"|([^\s;"]*))/iy;
 
 /** Parses `form-data; name="…"; filename="…"`. Browsers escape quotes as `%22`, others as `\"`. */

@@ -6,10 +6,7 @@ interface Wanted {
   readonly reject: (error: Error) => void;
 }
 
-/**
- * Reads a source chunk by chunk, for a caller that must see the bytes before it knows where they
- * go. The source waits between two chunks, so only one chunk is in memory.
- */
+/** Adapts a push source to pull reads. Backpressure keeps only one chunk in memory. */
 export class PulledSource {
   readonly #source: ByteSource;
   #finished: Promise<void> | null = null;
@@ -22,10 +19,8 @@ export class PulledSource {
   }
 
   /**
-   * Returns the next chunk, or null at the end. The previous chunk is no longer valid after this
-   * call.
-   *
-   * Errors: whatever the source rejects with.
+   * Returns the next chunk, or null at the end, and invalidates the previous chunk. Rejects if the
+   * source fails.
    */
   next(): Promise<Uint8Array | null> {
     assert(this.#wanted === null, 'one reader, one read at a time');

@@ -57,10 +57,7 @@ export function parseCopySource(headers: Headers): CopySource {
   return { bucket, key, spacedKey, versionId };
 }
 
-/**
- * The names of a source that policies may use: with and without a slash at the start. The header
- * allows both.
- */
+/** Returns both spellings of a copy source for policies: with and without a leading slash. */
 export function copySourceNames(bucket: string, key: string): readonly string[] {
   return [`${bucket}/${key}`, `/${bucket}/${key}`];
 }
@@ -76,10 +73,7 @@ function decodePath(path: string, header: string): string {
   return decoded.startsWith('/') ? decoded.slice(1) : decoded;
 }
 
-/**
- * Reads `x-amz-copy-source-range` of UploadPartCopy (M-10). Without the header it is the whole
- * source.
- */
+/** Parses UploadPartCopy's `x-amz-copy-source-range` (M-10). Defaults to the entire source. */
 export function parseCopySourceRange(headers: Headers, sourceSizeBytes: number): ByteRange {
   const name = 'x-amz-copy-source-range';
   const header = headers.get(name);

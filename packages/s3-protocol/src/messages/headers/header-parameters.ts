@@ -5,9 +5,8 @@ import { invalidArgument } from '../s3-error';
 import type { Headers } from './headers';
 
 /**
- * Parameters that do not become headers. The parts of a signature are read where they are, because
- * a signature in the query is not a signature in the headers. An SDK names its checksum algorithm
- * even when it has no body to sign.
+ * Query parameters that are never treated as headers: the presigned URL's signature fields, and the
+ * checksum algorithm, which SDKs add even when they have no body to sign.
  */
 const NO_HEADERS: ReadonlySet<string> = new Set([
   'x-amz-algorithm',
@@ -42,8 +41,8 @@ export const EMPTY_CHECKSUMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Signature Version 2 signs these as headers, and its URLs have them in the query too. The header
- * counts. A wrong header does not match the signature.
+ * Signed headers that SigV2 presigned URLs repeat in the query. A real header takes precedence, and
+ * fails the signature check if it is wrong.
  */
 const OF_SIGNATURE_V2: ReadonlySet<string> = new Set(['content-md5', 'content-type']);
 
@@ -82,11 +81,9 @@ export function withHeaderParameters(received: Headers, query: Query): Headers {
 }
 
 /**
- * Converts a text from outside the header section to the form of a header: trimmed, one byte per
- * character.
+ * Converts a query or form value to header form: trimmed, with one byte per character.
  *
- * @throws S3Error InvalidArgument for a name or a value that no header can have. Such a value could
- *   end the header in an answer that repeats it.
+ * @throws S3Error InvalidArgument for an invalid name or value, which could allow header injection.
  */
 export function headerText(name: string, value: string): string {
   if (!isHeader(name, value)) throw invalidArgument('This cannot be a header', name, value);

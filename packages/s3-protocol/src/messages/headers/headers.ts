@@ -2,15 +2,15 @@ import { REPLICA_HEADER } from '@azimuth/records';
 
 import { invalidArgument, S3Error } from '../s3-error';
 
-/** Names are lower-case. Several values of one name are joined by `,` (RFC 9110). */
+/** HTTP headers by lower-case name. Repeated values are joined with `,` (RFC 9110). */
 export type Headers = ReadonlyMap<string, string>;
 
-/** G-13: the limit of AWS. Node's own limit, which includes the request line, is higher. */
+/** AWS's limit on total header size (G-13). Node's, which includes the request line, is higher. */
 export const HEADER_SECTION_BYTES_MAX = 8 * 1024;
 
 /**
- * Headers that decide who asks, for what and how much. Each may be sent only once: Node keeps the
- * first value or joins them, so two readers of one request could see two different requests.
+ * Headers that determine a request's sender, target or length, and so must not be repeated. Node
+ * keeps the first value or joins them, so two components could interpret one request differently.
  */
 const SINGLE_HEADERS: ReadonlySet<string> = new Set([
   'host',
@@ -28,7 +28,7 @@ const SINGLE_HEADERS: ReadonlySet<string> = new Set([
   'range',
 ]);
 
-/** Only other parts of the system may set headers with this prefix. Clients may not send them. */
+/** The header prefix reserved for internal use. Requests with such headers are rejected. */
 const INTERNAL_HEADER_PREFIX = 'x-azimuth-';
 
 export function parseHeaders(rawHeaders: readonly string[]): Headers {
@@ -38,8 +38,7 @@ export function parseHeaders(rawHeaders: readonly string[]): Headers {
     const rawName = rawHeaders[index] ?? '';
     const value = rawHeaders[index + 1] ?? '';
     const name = rawName.toLowerCase();
-    // The attributes of a version fill several headers when a client sends them, and an ACL has a
-    // document of its own. A replica has them all in one header.
+    // The replica header is exempt from the size limit: it holds all attributes and the ACL.
     if (name !== REPLICA_HEADER) sectionBytes += rawName.length + value.length + 4;
     const previous = headers.get(name);
     if (previous === undefined) {
@@ -65,7 +64,7 @@ export function listItems(header = ''): readonly string[] {
     .filter((item) => item !== '');
 }
 
-/** @throws S3Error RequestHeaderSectionTooLarge */
+/** Throws RequestHeaderSectionTooLarge if the headers exceed S3's size limit. */
 export function checkHeaderSection(sizeBytes: number): void {
   if (sizeBytes <= HEADER_SECTION_BYTES_MAX) return;
   throw new S3Error('RequestHeaderSectionTooLarge', { MaxSizeAllowed: HEADER_SECTION_BYTES_MAX });

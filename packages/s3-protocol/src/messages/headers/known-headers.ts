@@ -1,4 +1,4 @@
-/** Which operation obeys which request header, and what happens to the other headers (G-17). */
+/** Which S3 operation honours which request header, and how others are treated (G-17). */
 import { CIPHERTEXT_HEADER, REPLICA_HEADER, WRAPPED_KEY_HEADER } from '@azimuth/records';
 
 import { S3Error } from '../s3-error';
@@ -8,8 +8,8 @@ import { LEGAL_HOLD, RETENTION_HEADERS } from './lock-headers';
 import { AT_HEADER, COPY_SOURCE_AT_HEADER } from './time-headers';
 
 /**
- * A name with one of these words asks for protection, or changes the effect of a write. A PUT with
- * Content-Range would replace the whole object (RFC 9110, section 14.5).
+ * Matches headers that a write must not silently ignore, because they request protection or change
+ * its effect. Ignoring Content-Range would replace the whole object (RFC 9110, section 14.5).
  */
 const GUARDED =
   /^(?:if(?:-|$)|content-(?:range|md5)$|x-amz-(?:.*-)?(?:acl|append|bypass|checksum|copy|encryption|expected|grant|hold|if|lock|offset|rename|retain|retention|sse|write)(?:-|$))/;
@@ -19,8 +19,8 @@ function amz(...names: readonly string[]): string[] {
 }
 
 /**
- * Each operation obeys these, or loses nothing without them: they describe the request, choose what
- * a read shows, or waive a check.
+ * Headers that every operation honours or can safely ignore: they describe the request, select what
+ * a read returns, or waive a check.
  */
 const ALWAYS_ACCEPTED: ReadonlySet<string> = new Set([
   REPLICA_HEADER,
@@ -41,8 +41,8 @@ const GRANTS = ['full-control', 'read', 'read-acp', 'write', 'write-acp'];
 const COPIES = ['CopyObject', 'UploadPartCopy'];
 const OBJECT_WRITES = ['PutObject', 'PostObject', 'CopyObject', 'CompleteMultipartUpload'];
 /**
- * Clients send the headers of an object with each request of its multipart upload. Parts and
- * completions compare them with the upload (M-18), and an abort leaves nothing to protect.
+ * Operations that end a multipart upload. Clients repeat object headers on them: a completion
+ * compares those with the upload (M-18), and an abort can safely ignore them.
  */
 const UPLOAD_ENDS = ['CompleteMultipartUpload', 'AbortMultipartUpload'];
 const OBJECT_STEPS = [
@@ -60,7 +60,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   [amz(SSE, `${SSE}-aws-kms-key-id`, `${SSE}-bucket-key-enabled`, `${SSE}-context`), OBJECT_STEPS],
   [amz('storage-class', 'tagging', 'website-redirect-location'), OBJECT_STEPS],
   [amz('checksum-algorithm', 'checksum-type'), OBJECT_STEPS],
-  // A client may be set up to send its key with every request. A deletion stores no bytes.
+  // Clients may send their SSE-C key with every request. Deletes can safely ignore it.
   [amz(...CUSTOMER_KEY), [...OBJECT_STEPS, 'DeleteObject', 'DeleteObjects']],
   [
     amz('acl', ...GRANTS.map((name) => `grant-${name}`)),
@@ -68,7 +68,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   ],
   [amz('copy-source'), COPIES],
   [amz('copy-source-range'), ['UploadPartCopy']],
-  // Only the parts of a multipart copy read the source, so only they have something to check.
+  // Clients repeat these on every step of a multipart copy. Only part copies need to check them.
   [
     [...CUSTOMER_KEY, ...CONDITIONS].map((name) => `x-amz-copy-source-${name}`),
     [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS],
@@ -86,8 +86,8 @@ const ACCEPTED_BY: ReadonlyMap<string, readonly string[]> = new Map(
   ACCEPTORS.flatMap(([headers, writes]) => headers.map((name) => [name, writes] as const)),
 );
 
-/** Any other operation would show or change the present, and its sender would not notice. */
-const READS_AT_A_TIME = ['GetObject', 'HeadObject', 'ListObjects', 'ListObjectsV2'];
+/** The operations that support point-in-time reads. Others reject the header, never ignore it. */
+const POINT_IN_TIME_READS = ['GetObject', 'HeadObject', 'ListObjects', 'ListObjectsV2'];
 
 /** The headers with a digest, and their values for an empty body. */
 const DIGESTS: ReadonlyMap<string, string> = new Map([
@@ -96,28 +96,28 @@ const DIGESTS: ReadonlyMap<string, string> = new Map([
 ]);
 const DELETES_WITHOUT_BODY = /^(?:Delete(?!Objects$)|Untag)/;
 
-/** True for a header, known or not, that asks for protection or changes the effect of a write. */
+/** True for a header, known or not, that requests protection or changes a write's effect. */
 export function changesEffect(name: string): boolean {
   if (ALWAYS_ACCEPTED.has(name) || name.startsWith('x-amz-meta-')) return false;
   return ACCEPTED_BY.has(name) || GUARDED.test(name);
 }
 
 /**
- * Returns the `x-amz-*` headers that we do not know, and that the operation may ignore. Refusing
- * them all would break each SDK that gets a new harmless default.
+ * Rejects headers that the operation must not ignore, and returns the unknown `x-amz-*` headers
+ * that it may. Rejecting those too would break every SDK that gains a harmless default.
  *
- * @param operation the name in the API. All but `Get…`, `Head…` and `List…` are writes.
- * @throws S3Error NotImplemented, with the header on which the sender of a write would rely
+ * @param operation the S3 operation name. All but `Get…`, `Head…` and `List…` are writes.
+ * @throws S3Error NotImplemented, naming the unsupported header
  */
 export function checkHeaders(operation: string, headers: Headers): readonly string[] {
   const isWrite = !/^(?:Get|Head|List)/.test(operation);
   const ignored: string[] = [];
   for (const [name, value] of headers) {
     if (name === AT_HEADER) {
-      if (READS_AT_A_TIME.includes(operation)) continue;
+      if (POINT_IN_TIME_READS.includes(operation)) continue;
       throw new S3Error('NotImplemented', { Header: name });
     }
-    if (asksForNothing(name, value)) continue;
+    if (isEmptyHeader(name, value)) continue;
     if (isWrite && changesEffect(name) && !accepts(operation, name, value)) {
       throw new S3Error('NotImplemented', { Header: name });
     }
@@ -126,8 +126,8 @@ export function checkHeaders(operation: string, headers: Headers): readonly stri
   return ignored;
 }
 
-/** Some SDKs send empty headers. But an empty If-Match is a condition that never holds (C-12). */
-export function asksForNothing(name: string, value: string): boolean {
+/** True for an empty header, which some SDKs send, except If-Match, which then fails (C-12). */
+export function isEmptyHeader(name: string, value: string): boolean {
   return value === '' && !name.endsWith('if-match');
 }
 
@@ -143,7 +143,7 @@ function isKnown(name: string): boolean {
 function accepts(write: string, name: string, value: string): boolean {
   if (!DIGESTS.has(name)) return ACCEPTED_BY.get(name)?.includes(write) === true;
   const isOfNoBytes = value === DIGESTS.get(name);
-  // On a copy, a checksum would be about the copied bytes. Content-MD5 is about the request.
+  // A copy cannot verify a checksum of its data. Only the empty body's Content-MD5 is accepted.
   if (COPIES.includes(write)) return isOfNoBytes && name === 'content-md5';
   // Clients send the Content-MD5 of the whole file here, and AWS ignores it.
   if (write === 'CreateMultipartUpload') return isOfNoBytes || name === 'content-md5';

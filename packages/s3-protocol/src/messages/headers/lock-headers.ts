@@ -8,7 +8,7 @@ export const LOCK_MODE = 'x-amz-object-lock-mode';
 export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date';
 export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 export const EVENT_HOLD = 'x-amz-object-lock-event-hold';
-/** The period after the release of an event hold, by its unit. */
+/** Header names, by unit, for the retention period that starts when an event hold is released. */
 export const EVENT_HOLD_PERIOD = {
   Days: 'x-amz-object-lock-event-hold-duration-days',
   Years: 'x-amz-object-lock-event-hold-duration-years',
@@ -21,27 +21,27 @@ export const RETENTION_HEADERS = [
 ];
 export const BYPASS = 'x-amz-bypass-governance-retention';
 
-/** True when a request asks to bypass GOVERNANCE retention. It needs the permission too (O-12). */
-export function asksForBypass(headers: Headers): boolean {
+/** True if a request asks to bypass GOVERNANCE retention, which also needs permission (O-12). */
+export function requestsBypass(headers: Headers): boolean {
   return headers.get(BYPASS)?.toLowerCase() === 'true';
 }
 
 /** True when CreateBucket asks for Object Lock (O-1). @throws S3Error InvalidArgument */
-export function asksForBucketLock(headers: Headers): boolean {
+export function requestsBucketLock(headers: Headers): boolean {
   const name = 'x-amz-bucket-object-lock-enabled';
   const text = headers.get(name)?.toLowerCase() ?? 'false';
   if (text === 'true' || text === 'false') return text === 'true';
   throw invalidArgument(`Invalid value for ${name}`, name, text);
 }
 
-/** The headers that show an event hold, or ask for it. Only a hold that is on has a period. */
+/** Formats an event hold as request or response headers. Only an active hold has a duration. */
 export function eventHoldHeaders(hold: EventHold | undefined): Record<string, string> {
   if (hold === undefined) return {};
   if (!hold.isOn) return { [EVENT_HOLD]: 'OFF' };
   return { [EVENT_HOLD]: 'ON', [EVENT_HOLD_PERIOD[hold.unit]]: String(hold.count) };
 }
 
-/** Returns the periods that `textOf` has. A count is not checked, and may be NaN. */
+/** Parses the Days and Years values that `textOf` returns. Counts are unchecked and may be NaN. */
 export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPeriod[] {
   return PERIOD_UNITS.flatMap((unit) => {
     const text = textOf(unit);
@@ -50,10 +50,7 @@ export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPe
   });
 }
 
-/**
- * Reads the event hold in the answer of another store. It has no time, so it loses against any
- * change of ours.
- */
+/** Parses another store's event hold. Its timestamp is 0, so any local change wins a merge. */
 export function eventHoldIn(
   status: unknown,
   textOf: (unit: LockPeriod['unit']) => unknown,

@@ -1,4 +1,4 @@
-/** The headers of ours that read a bucket as it was. See docs/operations/rewind.md. */
+/** Azimuth's request header for point-in-time reads. See docs/operations/rewind.md. */
 import { parseIsoDate } from '../http-date';
 import { invalidArgument } from '../s3-error';
 import type { Headers } from './headers';
@@ -8,7 +8,7 @@ export const COPY_SOURCE_AT_HEADER = 'x-amz-azimuth-copy-source-at';
 
 export type TimeHeader = typeof AT_HEADER | typeof COPY_SOURCE_AT_HEADER;
 
-/** Returns ms since the epoch; null without the header. @throws S3Error InvalidArgument */
+/** Parses a point-in-time header to epoch ms, or null. @throws S3Error InvalidArgument */
 export function parseTimeHeader(headers: Headers, name: TimeHeader): number | null {
   const text = headers.get(name);
   if (text === undefined) return null;

@@ -21,7 +21,7 @@ export function malformedXml(): S3Error {
   return new S3Error('MalformedXML');
 }
 
-/** G-18: for an element of the API that asks for what we lack. `reason` is a sentence. */
+/** Builds the 501 error for an unsupported XML element (G-18). `reason` is a full sentence. */
 export function unimplementedElement(name: string, reason: string): S3Error {
   const message = `This server does not implement ${name}. ${reason}`;
   return new S3Error('NotImplemented', { Element: name }, { message });
@@ -40,17 +40,14 @@ export function childrenOf(parent: XmlElement, allowed: readonly string[]): read
   return parent.children;
 }
 
-/**
- * Returns the text of the only child with this name, or null when there is none. Two are
- * MalformedXML.
- */
+/** Returns the named child's text, or null if absent. Throws MalformedXML for duplicates. */
 export function childText(parent: XmlElement, name: string): string | null {
   const only = onlyChild(parent, name);
   if (only !== null && only.children.length > 0) throw malformedXml();
   return only?.text ?? null;
 }
 
-/** The only child with this name, or null when there is none. Two are MalformedXML. */
+/** Returns the named child, or null if absent. Throws MalformedXML for duplicates. */
 export function onlyChild(parent: XmlElement, name: string): XmlElement | null {
   const found = childrenNamed(parent, name);
   if (found.length > 1) throw malformedXml();

@@ -5,10 +5,7 @@ const CONTROL_NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
 /** The first line of every response document. */
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-/**
- * Rendered XML. Only the functions below and the entries of a listing create it, so that every text
- * is escaped exactly once.
- */
+/** Rendered XML. Only this module and listings create it, so text is escaped exactly once. */
 export interface XmlFragment {
   readonly xml: string;
 }
@@ -20,14 +17,14 @@ export function textElement(name: string, value: string | number | boolean): Xml
 }
 
 /**
- * Like `textElement`, for a text that only quotes the request, in an error or a listing. A client
- * must be able to parse the answer, so U+FFFD stands for each character that XML 1.0 forbids.
+ * Renders a text element that echoes request input, in an error or a listing. Characters illegal in
+ * XML 1.0 become U+FFFD, so that the client can always parse the response.
  */
 export function quotingElement(name: string, value: string | number | boolean): XmlFragment {
   return textElement(name, String(value).replace(NOT_IN_XML, '\ufffd'));
 }
 
-/** Like `textElement`, or nothing when `value` is null. */
+/** Renders a text element, or nothing if `value` is null. */
 export function optionalElement(
   name: string,
   value: string | number | boolean | null,
@@ -40,7 +37,7 @@ export function element(name: string, children: readonly (XmlFragment | null)[])
   return { xml: `<${name}>${render(children)}</${name}>` };
 }
 
-/** An element with `xsi:type`, such as a grantee of an ACL. The type is a constant too. */
+/** Renders an element with `xsi:type`, such as an ACL grantee. `type` is not escaped. */
 export function elementOfType(
   name: string,
   type: string,
@@ -65,7 +62,7 @@ export function textDocument(name: string, value: string): string {
   return `${XML_DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${escapeXml(value)}</${name}>`;
 }
 
-/** Error documents carry no namespace. */
+/** Renders an XML document without a namespace, as S3 does for errors. */
 export function plainDocument(name: string, children: readonly (XmlFragment | null)[]): string {
   return `${XML_DECLARATION}<${name}>${render(children)}</${name}>`;
 }
@@ -95,7 +92,7 @@ const ALL_ESCAPED = new RegExp(ESCAPED, 'g');
  * `encoding-type=url` (K-6).
  */
 export function escapeXml(text: string): string {
-  // Most texts need no escaping, and this test takes only a third of the time.
+  // Fast path: most text needs no escaping, and `test` takes a third of the time of `replace`.
   if (!ESCAPED.test(text)) return text;
   return text.replace(ALL_ESCAPED, (character) => {
     return NAMED.get(character) ?? `&#x${character.charCodeAt(0).toString(16)};`;

@@ -9,7 +9,7 @@ export type ContentChange = Extent | { readonly sizeBytes: number };
 
 /** The content of a sparse file. Holes read as zeros and take no memory. */
 export class FileContent {
-  /** Ascending and disjoint. */
+  /** The file's data, as disjoint extents in ascending order. */
   #extents: Extent[] = [];
   #sizeBytes = 0;
 

@@ -4,7 +4,7 @@ import { endOf, FileContent, sliceOf } from './file-content';
 import type { ContentChange } from './file-content';
 
 const SECTOR_BYTES = 512;
-/** Beyond this, the kernel writes back the oldest change of a file that nobody syncs. */
+/** Maximum unsynced changes per file. Beyond it, the kernel writes back the oldest. */
 const UNSYNCED_CHANGES_MAX = 4096;
 
 export type Inode = FileInode | DirectoryInode;
@@ -27,7 +27,7 @@ export class FileInode {
   readonly number: number;
   content: FileContent;
   modifiedMs = 0;
-  /** Its names and open descriptors. The file occupies space while it has any. */
+  /** The number of hard links and open descriptors. The file occupies space while it has any. */
   referenceCount = 0;
   /** The number of changes so far. */
   version = 0;
@@ -52,7 +52,7 @@ export class FileInode {
     for (const change of this.markClean(version)) this.#durable.apply(change);
   }
 
-  /** Removes the changes up to `version` from those that wait for the device, and returns them. */
+  /** Removes and returns the unsynced changes up to `version`, without making them durable. */
   markClean(version: number): ContentChange[] {
     return this.#unsynced.splice(0, this.#unsynced.length - (this.version - version));
   }

@@ -14,10 +14,10 @@ const CAPACITY_BYTES = 1024 ** 4;
 /** A copy of a file or a directory. Hard links share one `FileContent`. */
 export type FileTree = FileContent | ReadonlyMap<string, FileTree>;
 
-/** What a path leads to. */
+/** The result of resolving a path. */
 interface Location {
   readonly volume: Volume;
-  /** The entries from the root of the volume on. Empty for that root itself. */
+  /** The directory entries along the path, from the volume's root. Empty for that root. */
   readonly entries: readonly Entry[];
   readonly inode: Inode | undefined;
   /** Set when a parent is missing or is not a directory. */
@@ -34,7 +34,7 @@ export class MachineFiles {
   /** The number of files that processes have open. */
   openCount = 0;
   readonly #root: Volume;
-  /** Each prefix ends in a slash. A later mount hides an earlier one. */
+  /** The mount table. Each prefix ends in a slash. A later mount hides an earlier one. */
   #mounts: { readonly prefix: string; readonly volume: Volume }[] = [];
   readonly #volumes: Volume[] = [];
 
@@ -57,7 +57,7 @@ export class MachineFiles {
     return volume;
   }
 
-  /** Uncovers the mount point. Open files keep working, as after `umount --lazy`. */
+  /** Unmounts a volume. Open files keep working, as after `umount --lazy`. */
   unmount(path: string): void {
     this.#mounts = this.#mounts.filter(({ prefix }) => prefix !== `${resolve(path)}/`);
   }
@@ -145,7 +145,7 @@ export class MachineFiles {
       const holdsMount = this.#mounts.some(({ prefix }) => prefix.startsWith(`${child}/`));
       if (!holdsMount) this.#setDurably(child, undefined);
     }
-    // Otherwise, a power loss could undo an earlier removal.
+    // Sync the directory, or a power loss could undo an earlier removal.
     this.volumeOf(path).beginSync(inode)();
   }
 
@@ -183,21 +183,21 @@ export class MachineFiles {
     throw systemError(errorCode ?? 'EBUSY', path);
   }
 
-  /** @throws ENOENT, ENOTDIR */
+  /** Looks up the inode at `path`. @throws ENOENT, ENOTDIR */
   inode(path: string): Inode {
     const { inode, errorCode = 'ENOENT' } = this.locate(path);
     if (inode === undefined) throw systemError(errorCode, path);
     return inode;
   }
 
-  /** @throws ENOENT, ENOTDIR, EISDIR */
+  /** Looks up the regular file at `path`. @throws ENOENT, ENOTDIR, EISDIR */
   file(path: string): FileInode {
     const inode = this.inode(path);
     if (inode.kind !== 'file') throw systemError('EISDIR', path);
     return inode;
   }
 
-  /** @throws ENOENT, ENOTDIR */
+  /** Looks up the directory at `path`. @throws ENOENT, ENOTDIR */
   directory(path: string): DirectoryInode {
     const inode = this.inode(path);
     if (inode.kind !== 'directory') throw systemError('ENOTDIR', path);

@@ -19,7 +19,7 @@ export class SimulatedFile implements OpenFile {
   readonly #volume: Volume;
   readonly #inode: FileInode;
   readonly #pending = new Set<Promise<unknown>>();
-  /** Null once the descriptor is released. */
+  /** Unregisters the close-at-exit hook. Null once the descriptor is released. */
   #removeExitListener: (() => void) | null;
   #closed: Promise<void> | null = null;
 
@@ -84,7 +84,7 @@ export class SimulatedFile implements OpenFile {
     return this.#submit(() => this.truncateSync(sizeBytes));
   }
 
-  /** A hole counts as used space, so this also allocates. */
+  /** Sets the file size. Holes count as used space, so growing the file also allocates. */
   truncateSync(sizeBytes: number): void {
     if (!this.#isWritable) throw systemError('EINVAL', this.#path);
     this.#enter('truncate');

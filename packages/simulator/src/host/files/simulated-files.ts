@@ -47,7 +47,7 @@ export class SimulatedFiles implements FileSystem {
     return this.#machine.read(path);
   }
 
-  /** Takes several events, so that a crash can leave an empty or unsynced file. */
+  /** Writes a file in several events, so that a crash can leave it empty or unsynced. */
   async writeFile(
     path: string,
     content: string | Uint8Array,

@@ -43,7 +43,7 @@ export function submit<Result>(
 }
 
 /**
- * Begins an operation.
+ * Enters a file system call, and applies the volume's injected faults.
  *
  * @throws an injected error; ESRCH in a process that was killed during its current event
  */
@@ -57,7 +57,7 @@ export function enter(
   if (!process.isAlive) throw systemError('ESRCH', path);
   if (code !== null) throw systemError(code, path);
   if (volume.isHung && operation !== 'lookup' && operation !== 'read') {
-    // Only a blocking call gets here. It cannot be suspended, so the stall begins after its event.
+    // A synchronous call on a hung disk cannot be suspended, so stall the process after this event.
     process.stall?.();
     volume.afterHang(() => process.resume?.());
   }

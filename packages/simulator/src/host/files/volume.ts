@@ -4,9 +4,9 @@ import type { ContentChange, FileContent } from './file-content';
 import { DirectoryInode, FileInode } from './inode';
 import type { Inode } from './inode';
 
-/** Beyond this, the journal commits its oldest transaction without a sync. */
+/** Maximum uncommitted journal transactions. Beyond it, the oldest commits without a sync. */
 const UNCOMMITTED_MAX = 256;
-/** The range of the duration of an operation that needs only the page cache. */
+/** The latency range of an operation that needs only the page cache. */
 const CACHED_MS = { min: 0.01, max: 0.05 };
 
 /** The classes of calls that a fault can select. `name` links, renames or removes. */
@@ -44,7 +44,7 @@ export class Volume {
   readonly device: number;
   readonly root = new DirectoryInode(1);
   capacityBytes: number;
-  /** The range of the duration of a sync. */
+  /** The latency range of a sync. */
   syncMs = { min: 0.5, max: 4 };
   readonly #random: Random;
   readonly #faults = new Set<FileFault>();
@@ -79,21 +79,21 @@ export class Volume {
     return () => this.#faults.delete(fault);
   }
 
-  /** Another program takes all but `freeBytes`. Space that is released later can be used. */
+  /** Fills the volume except for `freeBytes`. Space that is released later can be used. */
   fill(freeBytes = 0): () => void {
     const takenBytes = Math.max(0, this.freeBytes - freeBytes);
     this.#foreignBytes += takenBytes;
     return () => (this.#foreignBytes -= takenBytes);
   }
 
-  /** Each asynchronous operation takes up to `delayMs` longer. */
+  /** Slows the volume: each asynchronous operation takes up to `delayMs` longer. */
   slow(delayMs: number): () => void {
     const delay = { delayMs };
     this.#delays.add(delay);
     return () => this.#delays.delete(delay);
   }
 
-  /** No asynchronous operation completes, and a blocking change stalls its process. */
+  /** Hangs the volume: asynchronous calls wait, and a synchronous change stalls its process. */
   hang(): () => void {
     this.#hangCount += 1;
     return () => {
@@ -145,7 +145,7 @@ export class Volume {
     this.#usedBytes += file.content.sizeBytes;
   }
 
-  /** @param related further entries, whose changes stay in order with this one */
+  /** Changes directory entries in one transaction, ordered with changes to `related` entries. */
   changeEntries(changes: readonly EntryChange[], related: readonly Entry[] = []): void {
     for (const change of changes) {
       this.reference(change.inode, 1);

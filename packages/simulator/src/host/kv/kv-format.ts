@@ -15,7 +15,7 @@ const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
 const LENGTHS_BYTES = 8;
 const TOMBSTONE = 0xffffffff;
 
-/** Latin-1 strings; a null value is a tombstone. */
+/** One key-value change, as Latin-1 strings. A null value is a tombstone. */
 export type Change = readonly [key: string, value: string | null];
 
 /** One record of the manifest. Tables are named by their file numbers. */
@@ -25,7 +25,7 @@ export interface VersionEdit {
   readonly added: readonly (readonly [number: number, sizeBytes: number])[];
 }
 
-/** Encodes a write batch or a table. It has no checksum, because LevelDB verifies none in tables. */
+/** Encodes a write batch or a table. No checksum, because LevelDB verifies none in tables. */
 export function encodeChanges(changes: readonly Change[]): Buffer {
   let sizeBytes = 0;
   for (const [key, value] of changes)
@@ -40,7 +40,7 @@ export function encodeChanges(changes: readonly Change[]): Buffer {
   return bytes;
 }
 
-/** @throws KvError KV_CORRUPT when the lengths do not add up */
+/** Decodes a write batch or a table. @throws KvError KV_CORRUPT for inconsistent lengths */
 export function decodeChanges(bytes: Buffer): Change[] {
   const changes: Change[] = [];
   let at = 0;
@@ -90,7 +90,7 @@ export function frameRecord(record: Buffer, offsetBytes: number): Buffer {
   }
 }
 
-/** Yields the intact records of a log. Corruption costs the rest of its block, and calls `onDrop`. */
+/** Yields a log's intact records. Corruption drops the rest of its block, and calls `onDrop`. */
 export function* readRecords(log: Buffer, onDrop: () => void): Generator<Buffer> {
   let parts: Buffer[] | null = null;
   for (const fragment of readFragments(log, onDrop)) {
@@ -105,7 +105,7 @@ export function* readRecords(log: Buffer, onDrop: () => void): Generator<Buffer>
   }
 }
 
-/** Yields null for a gap. Like LevelDB, it reports neither zeros nor a truncated last record. */
+/** Yields a log's fragments, or null for a gap. Like LevelDB, ignores zeros and a torn tail. */
 function* readFragments(log: Buffer, onDrop: () => void): Generator<Buffer | null> {
   for (let start = 0; start < log.length; start += BLOCK_BYTES) {
     const block = log.subarray(start, start + BLOCK_BYTES);

@@ -112,7 +112,7 @@ export class LsmFiles {
     return manifest;
   }
 
-  /** Like LevelDB, it skips what it cannot read, and says so only in its info log. */
+  /** Replays logs into the memtable. Like LevelDB, skips corruption and notes it only in `LOG`. */
   async #replay(logs: readonly string[]): Promise<void> {
     let info = '';
     for (const name of logs) {
@@ -168,12 +168,12 @@ export class LsmFiles {
   }
 }
 
-/** Like LevelDB's, it continues behind a torn record, where recovery may not find later records. */
+/** Appends log records. Like LevelDB, it continues after a torn one, which may hide later ones. */
 class LogWriter {
   readonly number: number;
   readonly file: OpenFile;
   #framedBytes = 0;
-  /** Null after a failed write. */
+  /** The log's size; null while unknown, after a failed write. */
   #sizeBytes: number | null = 0;
 
   constructor(number: number, file: OpenFile) {
@@ -196,7 +196,7 @@ function nameOf(number: number, kind: 'log' | 'ldb' | 'dbtmp' | 'MANIFEST'): str
   return kind === 'MANIFEST' ? `${kind}-${digits}` : `${digits}.${kind}`;
 }
 
-/** 0 for a file without a number, and for one that the engine does not own. */
+/** The number in an engine file's name; 0 without one, and for foreign files. */
 function numberOf(name: string): number {
   return ENGINE_FILE.test(name) ? Number(name.replace(/\D/g, '')) : 0;
 }

@@ -9,7 +9,7 @@ import type { SimulatedProcess } from '../scheduler';
 import type { Change } from './kv-format';
 import { ENGINE_FILE, LsmFiles } from './lsm-files';
 
-/** LevelDB's `kL0_CompactionTrigger`. */
+/** The table count that triggers a compaction: LevelDB's `kL0_CompactionTrigger`. */
 const COMPACTION_TABLES = 4;
 /** A compaction starts this long after its flush, so that it can overlap with a checkpoint. */
 const COMPACTION_DELAY_MS = 2;
@@ -18,7 +18,7 @@ type Owner = Pick<SimulatedProcess, 'clock' | 'isAlive'>;
 
 /**
  * The key-value engine of one simulated machine. All data is in the file system, so every disk
- * fault applies to it. This object holds only the locks, which end with their process.
+ * fault applies to it. This object holds only the locks, which a process exit releases.
  */
 export class SimulatedKv {
   readonly #locks = new Map<string, Owner>();
@@ -47,7 +47,7 @@ export class SimulatedKv {
     };
   }
 
-  /** Returns the function that unlocks. */
+  /** Locks a database directory for a process. Returns the function that unlocks it. */
   #lock(path: string, process: Owner): () => void {
     const key = resolve(path);
     if (this.#locks.get(key)?.isAlive === true)
@@ -58,8 +58,8 @@ export class SimulatedKv {
 }
 
 /**
- * Reads come from memory, as if every block were cached. So the corruption of a table shows after
- * the next compaction or open.
+ * A simulated LevelDB database. Reads come from memory, as if every block were cached, so table
+ * corruption shows only after the next compaction or open.
  */
 class SimulatedDatabase extends MemoryDatabase {
   readonly #lsm: LsmFiles;
@@ -70,7 +70,7 @@ class SimulatedDatabase extends MemoryDatabase {
   #closing: Promise<void> | null = null;
   /** LevelDB's `bg_error_`: after a failed flush or compaction, every write fails. */
   #writeError: KvError | null = null;
-  /** LevelDB opens with a corrupt table, and fails only when it reads that table. */
+  /** The error of a corrupt table. As in LevelDB, it fails reads rather than `open`. */
   #readError: KvError | null = null;
 
   constructor(lsm: LsmFiles, options: KvOptions, clock: Clock, unlock: () => void) {

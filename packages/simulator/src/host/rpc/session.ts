@@ -7,7 +7,7 @@ import type { Stream } from './stream';
 
 interface SessionOptions {
   readonly pingIntervalMs: number;
-  /** True for a server. A client pings only while it has a call. */
+  /** Whether to ping an idle connection. Servers do; clients ping only during calls. */
   readonly pingsWithoutCalls: boolean;
   readonly onDestroyed: (reason: string) => void;
 }

@@ -15,7 +15,7 @@ import type { Frame } from './frame';
 import { Session } from './session';
 import { Stream } from './stream';
 
-/** https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md */
+/** Reconnect backoff growth: https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md */
 const BACKOFF_MULTIPLIER = 1.6;
 const BACKOFF_JITTER = 0.2;
 
@@ -117,7 +117,7 @@ export class SimulatedChannel implements Channel {
     for (const waiter of waiters) waiter(outcome);
   }
 
-  /** As in grpc-js, only the kernel limits the TCP handshake. */
+  /** Starts a connection attempt. As in grpc-js, only the kernel times out the TCP handshake. */
   #attempt(backoffMs: number): void {
     const { tls, pingIntervalMs } = this.#options;
     const startedMs = this.#clock.monotonicMs();
@@ -161,7 +161,7 @@ export class SimulatedChannel implements Channel {
     }
   }
 
-  /** The backoff counts from the start of the failed attempt. */
+  /** Schedules a reconnect. The backoff counts from the start of the failed attempt. */
   #backOff(reason: string, startedMs: number, backoffMs: number): void {
     const jitter = 1 + BACKOFF_JITTER * (2 * this.#tcp.random.next() - 1);
     const delayMs = Math.max(0, startedMs + backoffMs * jitter - this.#clock.monotonicMs());

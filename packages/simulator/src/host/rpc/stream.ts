@@ -9,7 +9,7 @@ interface StreamOwner {
   send(frame: StreamFrame): void;
   onMessage(message: Buffer): void;
   onHalfClose?(): void;
-  /** Called exactly once, and last. */
+  /** Reports the call's final status. Called exactly once, after all other callbacks. */
   onEnd(status: CallStatus): void;
 }
 
@@ -94,7 +94,7 @@ export class Stream {
 
   #completeWrite(): void {
     if (this.#onWritten === undefined || this.#sentBytes > RECEIVE_WINDOW_BYTES) return;
-    // An event for each write would double the cost of a message.
+    // Use a microtask: a scheduler event per write would double the cost of a message.
     void Promise.resolve().then(this.#onWritten);
     this.#onWritten = undefined;
   }
@@ -117,7 +117,7 @@ export class Stream {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#cancelDeadline?.();
-    // An event lets virtual time pass for a caller that retries at once.
+    // Defer, so that virtual time advances for a caller that retries at once.
     this.#clock.defer(() => this.#owner.onEnd(status));
   }
 }

@@ -80,7 +80,7 @@ function requireOneWildcard(name: string, values: readonly string[]): void {
   }
 }
 
-/** The names are returned in a header, so they must not contain characters that could end it. */
+/** Validates `ExposeHeader` names. They are echoed in a header, so each must be an HTTP token. */
 function requireHeaderNames(names: readonly string[]): void {
   for (const name of names) {
     if (name.includes('*')) {

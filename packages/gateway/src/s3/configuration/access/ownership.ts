@@ -29,7 +29,7 @@ export const OWNERSHIP_OPERATIONS = configurationOperations({
   parse(document, bucket) {
     const ownership = parseOwnershipControls(document);
     const acl = bucketConfiguration(bucket, 'acl');
-    // P-8: otherwise the grants to others would silently lose their effect.
+    // ACLs cannot be disabled while they grant to others, who would silently lose access (P-8).
     const hasGrants = acl !== null && !isOwnerOnly(acl.grants, bucket.owner);
     if (ownership === 'BucketOwnerEnforced' && hasGrants) {
       throw new S3Error('InvalidBucketAclWithObjectOwnership');

@@ -52,9 +52,7 @@ const getBucketPolicyStatus = getOperation({
     ]),
 });
 
-/**
- * Larger than the limit of a policy, so that a policy that is too long gets the error for policies.
- */
+/** Body limit. It exceeds the policy size limit, so an oversized policy gets a specific error. */
 const DOCUMENT_BYTES_MAX = 4 * POLICY_BYTES_MAX;
 const CONFIRM = 'x-amz-confirm-remove-self-bucket-access';
 
@@ -87,8 +85,8 @@ function decodeText(document: Buffer): string {
 }
 
 /**
- * P-4: refuses a policy that would take from its author the right to change it again, unless the
- * request confirms this. The root of the account always keeps this right.
+ * Rejects a bucket policy that would lock its author out of changing it, unless the request
+ * confirms this (P-4). The account root can never be locked out.
  */
 async function requireKeptAccess(
   bucket: BucketRecord,

@@ -6,7 +6,7 @@ import type { PublicAccessBlock } from '@azimuth/s3-protocol';
 import type { S3Request } from '../../request';
 import { publicAccessBlockFlags } from './public-access-block';
 
-/** The policy or ACL that would have made a resource public. */
+/** The context of a request that tries to set a public policy or ACL. */
 export interface PublicGrant {
   /** The denied action, such as `s3:PutBucketPolicy`. */
   readonly action: string;
@@ -15,9 +15,9 @@ export interface PublicGrant {
 }
 
 interface Refusal {
-  /** The reason in the words of AWS. */
+  /** The denial reason, in AWS's wording. */
   readonly because: string;
-  /** The flags that must be off before such a policy or ACL is accepted and has an effect. */
+  /** The Block Public Access flags that must be off for the public policy or ACL to work. */
   readonly inTheWay: readonly (keyof PublicAccessBlock)[];
 }
 

@@ -10,7 +10,7 @@ import {
 import type { LifecycleRule, LifecycleStep } from '@azimuth/s3-protocol';
 
 const ID_LENGTH_MAX = 255;
-/** L-12: an object stays in an IA class this long. */
+/** Minimum days in an Infrequent Access class before the next transition (L-12). */
 const IA_DAYS = 30;
 
 /** The names of the elements for current or for noncurrent versions. */
@@ -46,7 +46,7 @@ export function checkLifecycleRules(rules: readonly LifecycleRule[]): void {
   }
 }
 
-/** L-3, L-9, L-10. */
+/** Validates a rule's size range, and the actions that forbid filters (L-3, L-9, L-10). */
 function checkFilter({ filter, removesMarkers, abortDays }: LifecycleRule): void {
   const { tags, largerThan = 0, smallerThan = Infinity } = filter;
   if (largerThan < 0 || largerThan >= smallerThan) {
@@ -62,7 +62,7 @@ function checkFilter({ filter, removesMarkers, abortDays }: LifecycleRule): void
     throw invalidRequest(`ExpiredObjectDeleteMarker cannot be specified with ${part}.`);
 }
 
-/** L-8. */
+/** Validates a lifecycle rule's `NewerNoncurrentVersions` (L-8). */
 function checkKeptVersions({ noncurrent, form }: LifecycleRule): void {
   const name = 'NewerNoncurrentVersions';
   for (const { keeps } of noncurrent) {
@@ -79,7 +79,7 @@ function checkKeptVersions({ noncurrent, form }: LifecycleRule): void {
   }
 }
 
-/** L-4, L-12. */
+/** Checks that actions agree on Date or Days, differ in class, and are ordered (L-4, L-12). */
 function checkSteps(steps: readonly LifecycleStep[], names: Names): void {
   if (new Set(steps.map(({ days }) => days === undefined)).size > 1) {
     throw invalidRequest(
@@ -98,7 +98,7 @@ function checkSteps(steps: readonly LifecycleStep[], names: Names): void {
   }
 }
 
-/** L-12, L-13: a colder class and the expiration come after a transition. */
+/** Checks that expiration and colder transitions come after transition `first` (L-12, L-13). */
 function checkOrder(
   first: LifecycleStep & { readonly storageClass: string },
   then: LifecycleStep,

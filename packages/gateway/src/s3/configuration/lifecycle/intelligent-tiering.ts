@@ -26,7 +26,7 @@ export const INTELLIGENT_TIERING_OPERATIONS = identifiedOperations({
   check: requireTierings,
 });
 
-/** The allowed days without access before an object moves. The shape knows only these tiers. */
+/** The minimum configurable days without access, for each archive tier. */
 const DAYS_MIN = { ARCHIVE_ACCESS: 90, DEEP_ARCHIVE_ACCESS: 180 };
 const DAYS_MAX = 730;
 

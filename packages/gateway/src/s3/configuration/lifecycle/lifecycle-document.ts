@@ -87,7 +87,7 @@ function parseRule(rule: XmlElement, random: Random): LifecycleRule {
   };
 }
 
-/** L-2. A rule must state its scope, so that a forgotten filter does not expire a whole bucket. */
+/** Parses a rule's filter (L-2). It is mandatory, so that omitting it cannot expire a bucket. */
 function parseFilter(rule: XmlElement): Pick<LifecycleRule, 'filter' | 'form'> {
   const [stated] = childrenNamed(rule, 'Filter');
   const prefix = childText(rule, 'Prefix');
@@ -121,7 +121,7 @@ function parseStep(action: XmlElement): LifecycleStep {
   };
 }
 
-/** L-4: only a transition can have 0 days. */
+/** Parses a lifecycle action's day count. Only a transition may have 0 days (L-4). */
 function parseDays(action: XmlElement, name: string): number | undefined {
   const days = numberOf(action, name);
   if (days === undefined) return undefined;
@@ -134,7 +134,7 @@ function parseDays(action: XmlElement, name: string): number | undefined {
   throw invalidArgument(message, name, `${days}`);
 }
 
-/** L-5. s3cmd sends a date without a time. */
+/** Parses a lifecycle date, which must be midnight UTC (L-5). s3cmd omits the time. */
 function parseMidnight(date: string): number {
   const timeMs = parseIsoDate(date) ?? parseIsoDate(`${date}Z`) ?? parseIsoDate(`${date}T00:00Z`);
   if (timeMs === null) throw malformedXml();

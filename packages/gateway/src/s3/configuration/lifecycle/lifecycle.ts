@@ -5,7 +5,7 @@ import { checkLifecycleRules } from './check-lifecycle-rules';
 import { parseLifecycleRules, renderLifecycleRules } from './lifecycle-document';
 
 const MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
-/** Room for a thousand rules. */
+/** Size limit of a lifecycle document: enough for a thousand rules. */
 const DOCUMENT_BYTES_MAX = 1024 * 1024;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLifecycleConfiguration.html */
@@ -27,5 +27,5 @@ const getAndPut = configurationOperations({
   headersOf: ({ minimumSize }) => ({ [MINIMUM_SIZE]: minimumSize }),
 });
 
-/** The DELETE has kept its older name. */
+/** The lifecycle GET, PUT and DELETE. S3 still names the last `DeleteBucketLifecycle`. */
 export const LIFECYCLE_OPERATIONS = [...getAndPut, deleteOperation('BucketLifecycle', 'lifecycle')];

@@ -1,23 +1,23 @@
-import { openSealedText, StoreError } from '@azimuth/common';
+import { decryptText, StoreError } from '@azimuth/common';
 import type { NetworkContext } from '@azimuth/common';
 import { TAKES_REPLICAS_HEADER } from '@azimuth/records';
 import { childText, parseXml, S3Error, S3Session } from '@azimuth/s3-protocol';
-import type { ReplicationTarget, S3Answer } from '@azimuth/s3-protocol';
+import type { ReplicationTarget, S3ClientResponse } from '@azimuth/s3-protocol';
 
 /** A bucket in another region, and how to reach it. */
 export interface InspectedDestination {
   readonly bucket: string;
   /** The account that should own the bucket; null for any. */
   readonly accountId: string | null;
-  /** Only operators set targets, so a client cannot make the gateway send requests to any host. */
+  /** The destination's endpoint and credentials. Only operators set them, which prevents SSRF. */
   readonly target: ReplicationTarget;
-  /** What the secret key of the target is sealed for. */
+  /** The purpose label under which the target's secret key is encrypted. */
   readonly secretPurpose: string;
   /** True when the source bucket has Object Lock (O-25). */
   readonly needsLock?: boolean;
 }
 
-/** `refused`: the credentials of the target may not read the versioning of the bucket. */
+/** The result of probing a destination. `refused`: the credentials cannot read its versioning. */
 export type DestinationState =
   | 'ready'
   | 'not-azimuth'
@@ -28,15 +28,15 @@ export type DestinationState =
   | 'refused'
   | 'unreachable';
 
-/** Asks buckets in other regions whether they can take replicas. */
+/** Checks whether buckets in other regions can accept replicas. */
 export interface DestinationInspector {
-  /** @throws StoreError INVALID_ARGUMENT when the gateway cannot decrypt the secret key. */
+  /** Probes a destination. @throws StoreError INVALID_ARGUMENT if its key cannot be decrypted */
   inspect(destination: InspectedDestination, signal: AbortSignal): Promise<DestinationState>;
 }
 
-const SILENT_MS_MAX = 5_000;
+const IDLE_TIMEOUT_MS = 5_000;
 
-/** @param rootKey null when the gateway has none. */
+/** Creates a probe for replication destinations. `rootKey` decrypts their secret keys. */
 export function destinationInspector(
   rootKey: Buffer | null,
   context: NetworkContext,
@@ -47,27 +47,27 @@ export function destinationInspector(
         throw new StoreError('INVALID_ARGUMENT', { reason: 'the gateway has no setting rootKey' });
       }
       const { endpoint: url, region, accessKey, sealedSecretKey } = target;
-      const secretKey = openSealedText(rootKey, secretPurpose, sealedSecretKey);
+      const secretKey = decryptText(rootKey, secretPurpose, sealedSecretKey);
       const endpoint = { url, region, accessKey, secretKey };
-      const session = new S3Session(endpoint, context, { silentMsMax: SILENT_MS_MAX });
-      const ask = (
+      const session = new S3Session(endpoint, context, { idleTimeoutMs: IDLE_TIMEOUT_MS });
+      const get = (
         headers: Readonly<Record<string, string>>,
         query = 'versioning=',
-      ): Promise<S3Answer> =>
+      ): Promise<S3ClientResponse> =>
         session.send({ method: 'GET', path: `/${bucket}`, query, headers }, signal);
       try {
-        const lock = needsLock ? await ask({}, 'object-lock=') : null;
+        const lock = needsLock ? await get({}, 'object-lock=') : null;
         if (lock?.body.includes('ObjectLockConfigurationNotFoundError') === true)
           return 'without-lock';
-        if (accountId === null) return stateOf(await ask({}), target);
-        const state = stateOf(await ask({ 'x-amz-expected-bucket-owner': accountId }), target);
-        // The bucket gives the same answer to wrong credentials and to a wrong owner.
-        return state === 'refused' && stateOf(await ask({}), target) !== 'refused'
+        if (accountId === null) return stateOf(await get({}), target);
+        const state = stateOf(await get({ 'x-amz-expected-bucket-owner': accountId }), target);
+        // Bad credentials and a wrong owner get the same error, so retry without the owner.
+        return state === 'refused' && stateOf(await get({}), target) !== 'refused'
           ? 'other-owner'
           : state;
       } catch (error) {
         if (error instanceof StoreError) return 'unreachable';
-        // What answers there is not S3.
+        // The response is not valid XML, so the endpoint is not an S3 service.
         if (error instanceof S3Error) return 'missing';
         throw error;
       } finally {
@@ -78,7 +78,7 @@ export function destinationInspector(
 }
 
 function stateOf(
-  { status, headers, body }: S3Answer,
+  { status, headers, body }: S3ClientResponse,
   { kind }: ReplicationTarget,
 ): DestinationState {
   if (status === 200 && versioningOf(body) !== 'Enabled') return 'unversioned';

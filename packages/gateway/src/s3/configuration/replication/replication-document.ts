@@ -42,10 +42,10 @@ import {
 
 const RULES_MAX = 1_000;
 const ID_LENGTH_MAX = 255;
-/** Prefixes and tags in one `Or`. The API names no limit, but each write is compared with all. */
+/** Limit on a rule's excluded prefixes and tags. S3 has none, but each write checks them all. */
 const EXCLUSIONS_MAX = 100;
 const PRIORITY_MAX = 2 ** 31 - 1;
-/** The only time that S3 Replication Time Control knows (R-14). */
+/** The only threshold that S3 Replication Time Control allows (R-14). */
 const MINUTES = 15;
 const BUCKET_ARN_PREFIX = 'arn:aws:s3:::';
 
@@ -114,9 +114,9 @@ export function parseReplicationConfiguration(
 }
 
 /**
- * R-2: the second version of the schema has a `Filter` in every rule.
+ * Detects the replication schema version: in V2, every rule has a `Filter` (R-2).
  *
- * @throws S3Error MalformedXML for a mix of both.
+ * @throws S3Error MalformedXML for a mix of V1 and V2.
  */
 function schemaVersion(rules: readonly XmlElement[]): 1 | 2 {
   const filtered = rules.filter((rule) => child(rule, 'Filter') !== ABSENT);
@@ -163,7 +163,7 @@ function parseRule(rule: XmlElement, version: 1 | 2, makeId: () => string): Repl
   };
 }
 
-/** The second version of the schema requires these elements, and the first does not have them. */
+/** Checks that the element `name` is present in a V2 replication rule, and absent in V1. */
 function requireSchema(name: string, isStated: boolean, version: 1 | 2): void {
   if (isStated === (version === 2)) return;
   const rule = isStated ? 'cannot be used' : 'must be specified';
@@ -173,7 +173,7 @@ function requireSchema(name: string, isStated: boolean, version: 1 | 2): void {
   );
 }
 
-/** R-5. `parent` is a filter, or a rule of the first version of the schema. */
+/** Parses the prefix, tags and exclusions of a V2 `Filter` or a V1 rule (R-5). */
 function parseFilter(
   parent: XmlElement,
 ): Pick<ReplicationRule, 'tags' | 'excluded'> & { readonly prefix: string | null } {
@@ -213,7 +213,7 @@ function hasTags({ tags, excluded }: Pick<ReplicationRule, 'tags' | 'excluded'>)
   return Object.keys(tags).length > 0 || (excluded?.tags.length ?? 0) > 0;
 }
 
-/** Returns null when the rule has no id. */
+/** Validates a replication rule id. Returns null if it is empty. */
 function parseId(id: string): string | null {
   if (id.length > ID_LENGTH_MAX) {
     throw invalidArgument(`Rule Id cannot be greater than ${ID_LENGTH_MAX}`, 'ID', id);
@@ -239,7 +239,7 @@ function parseExistingObjects(rule: XmlElement): boolean | undefined {
   );
 }
 
-/** R-4: ids and priorities are unique, also for different destinations. */
+/** Checks that rule ids and priorities are unique, even across destinations (R-4). */
 function requireUnique(rules: readonly ReplicationRule[]): void {
   const ids = new Set<string>();
   const priorities = new Set<number>();
@@ -295,7 +295,7 @@ function parseStorageClass(storageClass: string | null): string | undefined {
   return storageClass;
 }
 
-/** R-8. Only the other region can tell whether the key exists. */
+/** Parses `ReplicaKmsKeyID` (R-8). Only the destination region can check that the key exists. */
 function parseKmsKey(
   destination: XmlElement,
   copiesKmsObjects: boolean | undefined,
@@ -316,7 +316,7 @@ function parseKmsKey(
   throw invalidArgument('Invalid ReplicaKmsKeyID ARN.', 'ReplicaKmsKeyID', keyId);
 }
 
-/** R-14: S3 Replication Time Control needs metrics with the same status. */
+/** Parses `Metrics` and `ReplicationTime`, which needs metrics with the same status (R-14). */
 function parseMetrics(
   destination: XmlElement,
 ): Pick<ReplicationDestination, 'hasMetrics' | 'hasEventThreshold' | 'hasTimeControl'> {
@@ -351,12 +351,12 @@ function requireMinutes(found: XmlElement, name: string, message: string): void 
 
 const ABSENT: XmlElement = { name: '', children: [], text: '' };
 
-/** The only child with this name, after the shape was checked. */
+/** Returns the child element with this name, or the `ABSENT` placeholder. */
 function child(parent: XmlElement, name: string): XmlElement {
   return parent.children.find((each) => each.name === name) ?? ABSENT;
 }
 
-/** The status of a feature; undefined when the document does not state the feature. */
+/** Whether the child element `name` has the status `Enabled`. Undefined if it is absent. */
 function switchOf(parent: XmlElement, name: string): boolean | undefined {
   const status = childText(child(parent, name), 'Status');
   return status === null ? undefined : status === 'Enabled';

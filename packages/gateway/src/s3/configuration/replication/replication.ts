@@ -60,7 +60,7 @@ const putBucketReplication: Operation = {
 
 const ID_BYTES = 12;
 
-/** Our view may not yet have a target that an operator has just set. */
+/** Rereads the bucket, since the cached record may lack a newly set replication target. */
 async function latestBucket(
   { name, bucketId }: BucketRecord,
   { metadata }: OperationContext,
@@ -96,9 +96,9 @@ async function requireRole(role: string, { access, principal }: S3Request): Prom
 const INSPECTIONS_AT_ONCE = 8;
 
 /**
- * R-1: every destination must exist, be versioned and accept the credentials of its target. A
- * region that cannot be reached does not prevent changes to rules for destinations that have rules
- * already. Otherwise nobody could disable them while the region is out.
+ * Checks that every destination exists, is versioned and accepts its target's credentials (R-1). An
+ * unreachable destination passes if it already has rules, so that they can be disabled during its
+ * outage.
  *
  * @throws S3Error InvalidRequest, InvalidArgument, ServiceUnavailable.
  */
@@ -131,7 +131,7 @@ async function requireDestinations(
   });
 }
 
-/** @throws S3Error InvalidArgument when two rules name different owners of one bucket. */
+/** Maps destination buckets to expected owners. @throws S3Error InvalidArgument on a conflict */
 function accountsByDestination(
   rules: ReplicationConfiguration['rules'],
 ): ReadonlyMap<string, string | null> {

@@ -36,7 +36,7 @@ const SHAPE = elements({
   Schedule: required(elements({ Frequency: required(text(/^(?:Daily|Weekly)$/)) })),
 });
 
-/** The longest name below the folder of an inventory, `data/UUID.parquet`, fits in this. */
+/** Key length reserved for the longest inventory file name, `data/UUID.parquet`. */
 const FILE_NAME_LENGTH = 50;
 
 export const INVENTORY_OPERATIONS = identifiedOperations({

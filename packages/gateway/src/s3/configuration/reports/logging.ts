@@ -44,7 +44,7 @@ const SHAPE = elements({
   }),
 });
 
-/** The longest key of a log after its prefix. */
+/** Key length reserved for an access log object's name, after the target prefix. */
 const LOG_NAME_LENGTH = 160;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html */
@@ -87,7 +87,7 @@ function parseLogging(document: Buffer): LoggingConfiguration | null {
   };
 }
 
-/** I-7, O-22. */
+/** Validates the access log target bucket, and the permission to deliver to it (I-7, O-22). */
 async function requireTarget(
   logging: LoggingConfiguration | null,
   source: BucketRecord,

@@ -6,7 +6,7 @@ import type { Operation } from '../../operation';
 const limitation = 'there is never one';
 
 /**
- * No bucket can have metadata tables here. So a GET answers that there is no configuration, which
+ * No bucket can have metadata tables here. So a GET reports that there is no configuration, which
  * clients understand, and a DELETE succeeds, as every DELETE of an absent configuration.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketMetadataConfiguration.html

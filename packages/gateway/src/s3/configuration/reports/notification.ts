@@ -40,14 +40,14 @@ import {
 
 const KINDS = ['Topic', 'Queue', 'CloudFunction'] as const;
 const RULES_MAX = 100;
-/** Half of the consumers that the event log of a bucket can have. Replication needs the others. */
+/** Notification targets per bucket: half its event log's consumers. Replication gets the rest. */
 const TARGETS_MAX = 15;
 
 const READ_EVENTS = /^s3:ObjectAccessed:(?:\*|Get|Head|GetRetention|GetLegalHold|Attributes)$/;
 const UNSUPPORTED_EVENT = 'The event is not supported for notifications';
 const OVERLAP =
   'Configurations overlap. Configurations on the same bucket cannot share a common event type.';
-/** `mc event add --ignore-existing` looks for these words. */
+/** MinIO's error text for overlapping rules, which `mc event add --ignore-existing` matches. */
 const OVERLAP_OF_MINIO =
   'An object key name filtering rule defined with overlapping prefixes, overlapping suffixes, or ' +
   'overlapping combinations of prefixes and suffixes for the same event types.';
@@ -94,7 +94,7 @@ export const NOTIFICATION_OPERATIONS = configurationOperations({
     const kept = notificationTargetsOf(notificationOf(after));
     for (const name of notificationTargetsOf(notificationOf(before))) {
       if (kept.includes(name)) continue;
-      // After a failure, the dispatcher removes the consumer.
+      // Best effort: if this fails, the dispatcher removes the stale event log consumer later.
       await withConsumer(before, name, context, (consumer) => consumer.remove()).catch(
         () => undefined,
       );
@@ -162,10 +162,10 @@ function parseRule(
 }
 
 /**
- * N-9: MinIO's read events are never sent. mc asks for them by default, so they may stand beside
- * an event that is sent. Who asks only for them would wait in vain, and gets an error.
+ * Validates event names (N-9). MinIO's read events are never sent, but `mc` requests them by
+ * default, so they are accepted alongside at least one event that is sent.
  *
- * @param alsoUnsent further events to take in this way
+ * @param alsoUnsent other event names that are accepted but never sent
  * @throws S3Error InvalidArgument
  */
 export function requireEvents(events: readonly string[], alsoUnsent: readonly string[] = []): void {
@@ -191,7 +191,7 @@ function renderRule({ id, kind, arn, events, prefix, suffix }: NotificationRule)
   ]);
 }
 
-/** Tests the targets (N-4). Then starts their logs, so that no event after the answer is missed. */
+/** Tests each target (N-4), then registers its event log consumer, so no later event is missed. */
 async function openTargets(
   configuration: NotificationConfiguration | null,
   bucket: BucketRecord,
@@ -214,7 +214,7 @@ async function openTargets(
       const target = targets.find(name, accountId);
       if (target === null)
         throw refusal('The destination does not exist, or is not for this account');
-      // The error of the broker is not for clients: it may name internal addresses.
+      // Hide the broker's error from the client: it may contain internal addresses.
       await targets
         .publish(name, target, testMessage(bucket.name, requestId, clock.wallMs()))
         .catch(() => {

@@ -21,7 +21,7 @@ export async function describedVersion(
   return { bucket: location.bucket, head };
 }
 
-/** Objects here never have annotations, because no operation can add one. */
+/** The documented limitation of the annotation operations: none can add an annotation. */
 export const NO_ANNOTATIONS = 'no object has one';
-/** Answers about annotations name their version in this header. */
+/** The version id header in responses to annotation requests. */
 export const ANNOTATED_VERSION = 'x-amz-object-version-id';

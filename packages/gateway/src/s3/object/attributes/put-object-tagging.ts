@@ -7,7 +7,7 @@ import type { Operation } from '../../operation';
 import { readDocument } from '../../request-document';
 import { receivedReplica } from '../replica/received-replica';
 
-/** Large enough for ten tags of maximum length with their markup. */
+/** Size limit of a tagging document: enough for ten tags of maximum length. */
 const DOCUMENT_BYTES_MAX = 64 * 1024;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectTagging.html */

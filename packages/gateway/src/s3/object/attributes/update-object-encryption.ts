@@ -62,7 +62,7 @@ export const updateObjectEncryption: Operation = {
       usesBucketKey,
       context: old.context,
     });
-    // The stamp also covers the tags, the ACL and the lock that these decisions have read.
+    // Commit only if the version is unchanged. The stamp covers the tags, ACL and lock read above.
     const seen = {
       versionId: head.versionId,
       stamp: lifecycleStamp(head),
@@ -106,7 +106,7 @@ function requireChangeable(head: VersionHead, nowMs: number): VersionEncryption 
   if (encryption?.mode !== 'SSE-S3' && encryption?.mode !== 'SSE-KMS') {
     throw invalidRequest('Only source objects encrypted with SSE-S3 or SSE-KMS are supported.');
   }
-  // The caller could destroy the new key, and the locked version with it (P6).
+  // Never rewrap a locked version: deleting the new KMS key would destroy it (P6).
   if (isLocked(head, nowMs)) throw new StoreError('OBJECT_LOCKED');
   return encryption;
 }

@@ -5,7 +5,7 @@ import {
   refuseMarkersOverQuota,
 } from '@azimuth/objects';
 import type { DeleteConditions } from '@azimuth/objects';
-import { asksForBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/s3-protocol';
+import { requestsBypass, invalidArgument, S3Error, versionIdOf } from '@azimuth/s3-protocol';
 import type { Headers } from '@azimuth/s3-protocol';
 
 import { requireWritableObject } from '../../bucket-access';
@@ -28,7 +28,7 @@ export const deleteObject: Operation = {
     const replica = await receivedReplica(request, location, 's3:ReplicateDelete', context);
     if (replica !== null && versionId !== null) throw new S3Error('InvalidArgument');
     if (versionId === null) await refuseMarkersOverQuota(location.bucket, context);
-    const bypassesGovernance = asksForBypass(request.headers);
+    const bypassesGovernance = requestsBypass(request.headers);
     const deletable = versionId === null ? await deletableKeys(location.bucket, context) : 'any';
     const target = { versionId, conditions, bypassesGovernance, deletable, replica };
     const deleted = await deleteVersion(location, target, request, context);

@@ -13,7 +13,7 @@ import {
 import type { DeletableKeys, DeleteConditions, ObjectLocation } from '@azimuth/objects';
 import type { BucketRecord } from '@azimuth/records';
 import {
-  asksForBypass,
+  requestsBypass,
   checkKeyLength,
   childrenOf,
   childText,
@@ -39,7 +39,7 @@ import type { S3Request } from '../../request';
 import { readDocument } from '../../request-document';
 import { parseConditionSize, parseConditionTime, refuseIdleBypass } from './delete-precondition';
 
-/** Large enough for 1000 keys of 1 KiB with their markup. */
+/** Size limit of a DeleteObjects document: enough for 1000 keys of 1 KiB. */
 const DOCUMENT_BYTES_MAX = 2 * 1024 ** 2;
 const KEYS_MAX = 1000;
 const BATCH_KEYS = 64;
@@ -47,10 +47,10 @@ const BATCH_KEYS = 64;
 type Entry = ReturnType<typeof parseEntry>;
 
 /**
- * Limits the deletions that all DeleteObjects of a gateway have under way. A write of another
- * account waits behind them in the log. The permits of the requests bound the queue.
+ * Creates the gateway-wide limiter for in-flight DeleteObjects keys, which delay other accounts'
+ * writes in the Raft log. The in-flight request limit bounds its queue.
  */
-export function bulkDeleteSlots(): FairSemaphore {
+export function bulkDeleteLimiter(): FairSemaphore {
   return new FairSemaphore({ permits: 8 * BATCH_KEYS });
 }
 
@@ -65,7 +65,7 @@ export const deleteObjects: Operation = {
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'required');
     const { entries, isQuiet } = parseDelete(document);
     const deletesKeys = entries.some(({ versionId }) => versionId === null);
-    // Tools that were written for Ceph empty any bucket with a quiet list of versions and a bypass.
+    // Exempt quiet version deletes: Ceph tools empty any bucket that way, with the bypass header.
     if (deletesKeys || !isQuiet) refuseIdleBypass(request.headers, bucket);
     if (deletesKeys) await refuseMarkersOverQuota(bucket, context);
 
@@ -74,12 +74,12 @@ export const deleteObjects: Operation = {
     const results: (XmlFragment | null)[] = [];
     for (const batch of inBatches(entries, BATCH_KEYS)) {
       const run = async () => {
-        // For each batch, or all requests that wait here would pass on the same old usage.
+        // Recheck the quota per batch, or all queued requests would pass on the same stale usage.
         const deletable = deletesKeys ? await deletableKeys(bucket, context) : 'any';
         const deletion = { bucket, isQuiet, deletable, request };
         return Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
       };
-      // This also ends the request of a client that has left.
+      // Passing `signal` stops the remaining batches when the client disconnects.
       const done = await context.bulkDeletes.run(run, sender, batch.length, signal);
       results.push(...done);
     }
@@ -133,7 +133,7 @@ async function deleteEntry(
     const versionId = entry.versionId === null ? null : parseVersionId(entry.versionId);
     const location = locateObject(bucket, entry.key, context);
     const decision = await requireDeletion(location, versionId, request, context);
-    const bypassesGovernance = asksForBypass(request.headers);
+    const bypassesGovernance = requestsBypass(request.headers);
     const deletion = {
       versionId,
       conditions: parseConditions(entry),
@@ -174,7 +174,7 @@ async function requireDeletion(
   await decision.require(async (object) => {
     const target = objectTarget(location, versionId, object);
     await access.require(action, target);
-    const isBypass = asksForBypass(headers) && objectLockOf(location.bucket) !== null;
+    const isBypass = requestsBypass(headers) && objectLockOf(location.bucket) !== null;
     if (isBypass) await access.require('s3:BypassGovernanceRetention', target);
   });
   return decision;

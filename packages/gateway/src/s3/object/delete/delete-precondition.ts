@@ -8,18 +8,18 @@ import {
 } from '@azimuth/s3-protocol';
 import type { Headers } from '@azimuth/s3-protocol';
 
-/** Milliseconds, rounded down to a whole second; null when the text is not a date. */
+/** Parses a conditional delete's date to epoch ms, truncated to seconds. Null if invalid. */
 export function parseConditionTime(text: string): number | null {
   const timeMs = parseHttpDate(text);
   return timeMs === null ? null : wholeSeconds(timeMs);
 }
 
-/** Null when the text is not a size. */
+/** Parses a conditional delete's object size in bytes. Null if invalid. */
 export function parseConditionSize(text: string): number | null {
   return /^[0-9]{1,15}$/.test(text) ? Number(text) : null;
 }
 
-/** @throws S3Error InvalidArgument for the bypass header in a bucket without Object Lock */
+/** Throws InvalidArgument for the governance bypass header on a bucket without Object Lock. */
 export function refuseIdleBypass(headers: Headers, bucket: BucketRecord): void {
   const value = headers.get(BYPASS);
   if (value === undefined || objectLockOf(bucket) !== null) return;

@@ -17,10 +17,9 @@ export interface FormFileLimits {
 }
 
 /**
- * Stores the file of a form. The data path needs the length of a body, but the length of the file
- * is unknown until its end. It is at most `FORM_BYTES_MAX` shorter than the request. The file has
- * at least the remaining bytes, so these are streamed into a first blob. The rest fits in memory
- * and goes into a second blob.
+ * Stores a POST form's file. The data path needs the length up front, but it is known only to be
+ * within `FORM_BYTES_MAX` of the request size. So the guaranteed minimum is streamed into one blob,
+ * and the rest is buffered and written to a second.
  *
  * @throws S3Error EntityTooLarge as soon as the file is too large, EntityTooSmall,
  *   MalformedPOSTRequest, MaxPostPreDataLengthExceededError.
@@ -48,7 +47,7 @@ export async function writeFormFile(
       parts.push((await context.dataPath.write(source, write)).data);
     }
     const rest = await file.readRest();
-    // As in `readExactly`: the rest of the form is longer than its limit.
+    // A file this short means that the form's other content exceeds its size limit.
     if (parts.length > 0 && rest.length <= inlineBytesMax) {
       throw new S3Error('MaxPostPreDataLengthExceededError');
     }
@@ -86,7 +85,7 @@ class FileSource {
   readonly #range: FileSizeRange;
   readonly #digests: BodyDigests;
   #sizeBytes = 0;
-  /** The rest of the last piece, for the next read. */
+  /** The unconsumed remainder of the last chunk. */
   #left: Buffer | null = null;
 
   constructor(form: PostFormReader, range: FileSizeRange, digests: BodyDigests) {

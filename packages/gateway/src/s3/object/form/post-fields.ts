@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 
 import type { SignedPolicy, SignedPolicyV2 } from '@azimuth/iam';
 import {
-  asksForNothing,
+  isEmptyHeader,
   changesEffect,
   checkFormSize,
   checkHeaderSection,
@@ -17,7 +17,7 @@ import type { Headers, PostFormReader } from '@azimuth/s3-protocol';
 
 import { CONTENT_HEADERS } from '../../headers/object-headers';
 
-/** Fields by lower-case name. */
+/** POST form fields by lower-case name. */
 export type FormFields = ReadonlyMap<string, string>;
 
 const FILENAME_VARIABLE = '${filename}';
@@ -76,7 +76,7 @@ function expanded(fields: FormFields, path: string): FormFields {
   return result;
 }
 
-/** @throws S3Error InvalidArgument when there is no `key`, KeyTooLongError. */
+/** Returns the form's object key. @throws S3Error InvalidArgument, KeyTooLongError */
 export function requireFormKey(fields: FormFields): string {
   const key = requireField(fields, 'key');
   if (key === '') {
@@ -173,16 +173,16 @@ function* headersOfOwnFields(fields: FormFields): Generator<readonly [string, st
 }
 
 /**
- * G-17. The policy covers only the fields, so a header of the request cannot count. It may repeat a
- * field.
+ * Rejects HTTP headers that would affect the object, unless they repeat a form field (G-17). The
+ * signed POST policy covers only the fields.
  *
  * @throws S3Error NotImplemented
  */
 export function refuseOutsideForm(request: Headers, form: Headers): void {
   for (const [name, value] of request) {
-    // This one is about the whole form. The field of that name protects the file.
+    // The Content-MD5 header covers the whole form, whereas the form field covers the file.
     if (name === 'content-md5') continue;
-    if (!changesEffect(name) || asksForNothing(name, value) || form.get(name) === value) continue;
+    if (!changesEffect(name) || isEmptyHeader(name, value) || form.get(name) === value) continue;
     throw new S3Error('NotImplemented', { Header: name });
   }
 }

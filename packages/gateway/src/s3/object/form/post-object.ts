@@ -50,11 +50,11 @@ import type { FileSizeRange } from './post-policy';
  */
 const FORMS_IN_FLIGHT_MAX = 96;
 const FORMS_SHARE_MAX = 2 / 3;
-/** Of one access key. Each holds its fields in memory. */
+/** Limit on queued form uploads per access key. Each holds its fields in memory. */
 const FORMS_WAITING_MAX = 256;
 
 /** Creates the concurrency limiter for the form uploads of one gateway. */
-export function formUploadSlots(): FairSemaphore {
+export function formUploadLimiter(): FairSemaphore {
   return new FairSemaphore({
     permits: FORMS_IN_FLIGHT_MAX,
     share: FORMS_SHARE_MAX,
@@ -73,7 +73,7 @@ export const postObject: Operation = {
   isStreamed: true,
 
   async handle(request, context) {
-    // A request that is not a form may still be signed in the usual way.
+    // Check the content type first, so that a signed non-form POST gets the right error.
     const boundary = parseBoundary(request.headers.get('content-type'));
     if (request.principal.kind !== 'anonymous') {
       throw invalidArgument(
@@ -84,7 +84,7 @@ export const postObject: Operation = {
     }
     const requestBytes = request.body.sizeBytes;
     if (requestBytes === null) throw new S3Error('MissingContentLength');
-    // Check the bucket before we ask for the body: most misdirected requests end here.
+    // Check the bucket before reading the body: most misdirected requests fail here.
     await requireBucket(request, context);
     const source = new PulledSource(request.body.source);
     try {
@@ -102,7 +102,7 @@ export const postObject: Operation = {
 };
 
 interface Upload {
-  /** The PUT request that is equal to the form. */
+  /** The PutObject request that is equivalent to the form. */
   readonly request: S3Request;
   readonly location: ObjectLocation;
   readonly range: FileSizeRange;
@@ -136,7 +136,7 @@ async function authorizeUpload(
   return { request: { ...put, decision }, location, range, fields };
 }
 
-/** Returns the allowed size of the file. Without a policy it is the general limit. */
+/** Enforces the form's POST policy, if any, and returns the allowed file size range. */
 function checkPolicy(
   fields: FormFields,
   request: S3Request,
@@ -184,10 +184,10 @@ async function store(
     algorithm: parseObjectAlgorithm(request.headers, expected.checksum?.algorithm),
     precondition: parseWritePrecondition(request.headers),
   };
-  return answer(upload, await storeVersion(location, version, request, context), context);
+  return respond(upload, await storeVersion(location, version, request, context), context);
 }
 
-function answer(
+function respond(
   { fields, request, location }: Upload,
   stored: StoredVersion,
   context: OperationContext,
@@ -222,10 +222,7 @@ function answer(
   }
 }
 
-/**
- * The address for the browser after the upload. As in AWS, it is null when the field is absent or
- * not a valid address.
- */
+/** Returns the form's success redirect URL, or null if it is absent or invalid, as in AWS. */
 function redirectOf(
   fields: FormFields,
   result: Readonly<Record<'bucket' | 'key' | 'etag', string>>,

@@ -9,7 +9,7 @@ type PolicyCondition =
   | { readonly operator: 'eq' | 'starts-with'; readonly field: string; readonly value: string }
   | { readonly operator: 'content-length-range'; readonly min: number; readonly max: number };
 
-/** The uploads that the signer of a POST form allows (G-12). */
+/** A parsed POST policy: the uploads that the form's signer allows (G-12). */
 export type PostPolicy = Readonly<ReturnType<typeof parsePostPolicy>>;
 
 /**
@@ -25,7 +25,7 @@ const POLICY_BYTES_MAX = 64 * 1024;
 const CONDITIONS_MAX = 500;
 
 const PAIR = z.tuple([z.string(), z.string().startsWith('$').min(2), z.string()]);
-/** AWS accepts the limits as numbers and as strings. */
+/** A `content-length-range` bound. AWS accepts both numbers and strings. */
 const BOUND = z.union([z.number().int().min(0), z.string().regex(/^[0-9]{1,15}$/)]);
 const RANGE = z.tuple([z.string().regex(/^content-length-range$/i), BOUND, BOUND]);
 const EXACT = dictionaryOf(z.string(), z.union([z.string(), z.number(), z.boolean()]));

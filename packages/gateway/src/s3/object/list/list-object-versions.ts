@@ -37,7 +37,7 @@ export const listObjectVersions: Operation = {
     const withHeads = isReplicaListing(request, bucket);
     const query = { ...parameters, after, withHeads };
     const page = await listVersionPage(bucket, query, request, context).catch((error: unknown) => {
-      // The id is well-formed, but this store never created it, so it has no place in the order.
+      // The version marker is well-formed but was not issued here, so it has no sort position.
       if (!hasCode(error, 'INVALID_ARGUMENT') || markers.versionId === '') throw error;
       throw invalidArgument('Invalid version id specified', VERSION_MARKER, markers.versionId);
     });
@@ -63,7 +63,7 @@ export const listObjectVersions: Operation = {
   },
 };
 
-/** Both are empty when the listing starts at the first key. */
+/** The key and version id markers of a version listing. Both are empty on the first page. */
 type Markers = ReturnType<typeof parseMarkers>;
 
 function parseMarkers(query: Query) {
@@ -80,9 +80,7 @@ function parseMarkers(query: Query) {
   return { key, versionId: parseVersionId(versionId, VERSION_MARKER) };
 }
 
-/**
- * V-15: the listing continues after this key and version, whether or not that version still exists.
- */
+/** Converts markers to a listing position. The marked version need not still exist (V-15). */
 function positionOf(markers: Markers, parameters: ListingParameters): VersionPosition | null {
   const position = positionAfter(markers.key, parameters);
   if (position === null) return null;

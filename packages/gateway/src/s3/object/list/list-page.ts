@@ -15,12 +15,12 @@ import { AT_HEADER } from '@azimuth/s3-protocol';
 
 import { GROUPS_IN_FLIGHT_MAX, inEachGroup } from '../../bucket-access';
 import type { OperationContext } from '../../operation';
-import { requirePast } from '../../past-time';
+import { requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 
 /**
- * Each group is asked for its expected share plus this many standard deviations. One group in a
- * thousand has more.
+ * Standard deviations added to an index group's expected share of a listing page. One index group
+ * in a thousand has more.
  */
 const SHARE_DEVIATIONS = 3;
 
@@ -34,7 +34,7 @@ export interface ListedPage<Entry, Position> {
 export type ObjectPage = ListedPage<ListEntry, ListPosition>;
 export type VersionPage = ListedPage<ListVersionEntry, VersionPosition>;
 
-/** The answer of one index group. */
+/** One index group's page of a listing. */
 interface GroupPage<Entry> extends ListedPage<Entry, ListPosition> {
   readonly isTruncated: boolean;
 }
@@ -43,9 +43,8 @@ type ListArgs = IndexQueries['ListObjects']['args'];
 type ListVersionsArgs = IndexQueries['ListVersions']['args'];
 
 /**
- * Reads one page of a bucket. It asks all index groups, each of which holds the keys of its slots,
- * and merges the answers in key order. The page is linearizable, because each group's answer is
- * (K-8).
+ * Lists one page of a bucket by querying all index groups and merging the results in key order. The
+ * page is linearizable, because each index group's result is (K-8).
  */
 export async function listPage(
   bucket: BucketRecord,
@@ -54,13 +53,13 @@ export async function listPage(
   context: OperationContext,
 ): Promise<ObjectPage> {
   const { signal } = request;
-  const past = requirePast(bucket, request, { header: AT_HEADER, versionId: null }, context);
-  // An empty page is complete, whatever the bucket holds (K-2).
+  const asOf = requirePointInTime(bucket, request, { header: AT_HEADER, versionId: null }, context);
+  // With `max-keys=0`, the page is never truncated, whatever the bucket holds (K-2).
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
-  if (past !== undefined) return listPageAt({ ...common, ...past, after, limit }, signal, context);
-  // The source comes first, so that a key which a client takes over meanwhile is in our pages.
+  if (asOf !== undefined) return listPageAt({ ...common, ...asOf, after, limit }, signal, context);
+  // List the import source first, so that a key written here meanwhile shows in the local pages.
   const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
@@ -76,7 +75,7 @@ export async function listPage(
   );
 }
 
-/** Of two entries for one key, the newer one stays. */
+/** Adds the import source's page to the local pages. For a key in both, the newer entry wins. */
 function withSource(pages: readonly GroupPage<ListEntry>[], theirs: GroupPage<ListEntry>) {
   const newer = new Map(theirs.entries.map((entry) => [entry.key, entry]));
   const isKept = ({ key, lastModifiedMs }: ListEntry): boolean => {
@@ -92,8 +91,8 @@ function objectPosition(key: string, entry: ListEntry | null): ListPosition {
 }
 
 /**
- * A group looks at a limited number of keys, and may find none that existed at the time. We then
- * ask again, because clients of ListObjects cannot go on after an empty page.
+ * Lists one point-in-time page. An index group's bounded scan may find no key that existed at that
+ * time. It then scans on, because ListObjects clients cannot continue after an empty page.
  */
 async function listPageAt(
   query: IndexQueries['ListObjectsAt']['args'],
@@ -112,9 +111,9 @@ async function listPageAt(
 }
 
 /**
- * Reads one page of all versions and delete markers (V-14). Each group is asked once for a whole
- * page, for two reasons. Keys are spread evenly over the groups, but versions may not be. And all
- * versions of a key are in one group, so a single query shows them at one moment.
+ * Lists one page of versions and delete markers (V-14). Each index group is queried once, for a
+ * full page: versions, unlike keys, may be unevenly spread, and a single query gives a consistent
+ * snapshot of each key's versions.
  */
 export async function listVersionPage(
   bucket: BucketRecord,
@@ -123,7 +122,7 @@ export async function listVersionPage(
   context: OperationContext,
 ): Promise<VersionPage> {
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
-  // Heads can be large, and only a page of rows is limited in bytes.
+  // Version heads can be large, so request encoded rows: only those pages have a byte limit.
   const withRows = query.withHeads === true;
   const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
   const pages = await inEachGroup(context, async (group) => {
@@ -143,13 +142,12 @@ interface Part {
 }
 
 /**
- * Reads enough from the groups to fill a page of `limit` items after `after`. The hash spreads the
- * keys evenly over the groups, so each group is first asked for its share and a little more. This
- * may not fill the page, by chance or because the same common prefixes come from every group. Then
- * each group that may have more is asked once again, for as many items as can be missing. After
- * that the page is always full: up to the first end of a truncated group there are enough items.
+ * Reads enough from the index groups to fill a page of `limit` items after `after`. Hashing spreads
+ * keys evenly, so the first round reads each group's share plus a margin. That may fall short, by
+ * chance or because groups return the same common prefixes. A second round then reads from each
+ * truncated group as many items as could be missing, which always fills the page.
  *
- * No group is asked more than twice, or for more than `limit`.
+ * No group is queried more than twice, or for more than `limit` items.
  */
 export async function readEnough<Entry extends { readonly key: string }>(
   groups: readonly string[],
@@ -179,8 +177,8 @@ export async function readEnough<Entry extends { readonly key: string }>(
 }
 
 /**
- * How many of `limit` keys one group holds at most, except in rare cases. The number is binomial,
- * by the group's part of the slots.
+ * Returns a likely upper bound on how many of `limit` keys fall in one index group. The count is
+ * binomial in the group's fraction of the index slots.
  */
 export function shareOfGroup(limit: number, groupsCount: number): number {
   const mean = (limit * Math.ceil(INDEX_SLOT_COUNT / groupsCount)) / INDEX_SLOT_COUNT;
@@ -189,20 +187,20 @@ export function shareOfGroup(limit: number, groupsCount: number): number {
 
 interface Item<Entry> {
   readonly key: string;
-  /** Null for a common prefix. */
+  /** The listed entry, or null if this item is a common prefix. */
   readonly entry: Entry | null;
 }
 
 /**
- * Merges the pages of the groups. A prefix that comes from several groups counts once. The items
- * after the end of a truncated page are unknown, so the merged page must not go beyond that end.
+ * Merges index group pages in key order, deduplicating common prefixes. It stops at the earliest
+ * end of a truncated page, because later items may be missing.
  */
 export function mergePages<Entry extends { readonly key: string }, Position>(
   pages: readonly GroupPage<Entry>[],
   limit: number,
   positionOf: (key: string, entry: Entry | null) => Position,
 ): ListedPage<Entry, Position> {
-  // The sort is stable: entries of one key stay in the order of their group.
+  // The sort is stable, so entries with the same key keep their index group's order.
   const items = pages
     .flatMap((page): Item<Entry>[] => itemsOf(page))
     .sort((a, b) => compareKeys(a.key, b.key));
@@ -231,10 +229,7 @@ function itemsOf<Entry extends { readonly key: string }>(page: GroupPage<Entry>)
   ];
 }
 
-/**
- * The number of items up to `horizon` in all pages. A prefix that comes from several groups counts
- * once.
- */
+/** Counts the entries and distinct common prefixes in all pages, up to the key `horizon`. */
 function countUpTo(horizon: string, pages: readonly GroupPage<{ readonly key: string }>[]): number {
   const isKnown = (key: string): boolean => compareKeys(key, horizon) <= 0;
   const prefixes = new Set(pages.flatMap((page) => page.commonPrefixes.filter(isKnown)));

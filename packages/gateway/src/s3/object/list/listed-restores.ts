@@ -13,8 +13,8 @@ const LOOKUPS_IN_FLIGHT_MAX = 64;
 export type WithRestore<Entry> = Entry & Pick<VersionHead, 'restore'>;
 
 /**
- * Adds the restores to the entries of a listing, if the client asks for them (S-9). They are looked
- * up separately, so that other listings do not pay for them.
+ * Adds restore status to listing entries, if requested (S-9). It is looked up separately, so that
+ * other listings do not pay for it.
  *
  * @throws S3Error InvalidArgument
  */

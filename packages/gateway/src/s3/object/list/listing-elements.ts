@@ -10,9 +10,8 @@ import type { WithRestore } from './listed-restores';
 type Encode = (key: string) => string;
 
 /**
- * `<Contents>` of each entry. It has the owner when `accounts` are given. Each entry is written as
- * one string, because a page has a thousand and building them from elements takes five times as
- * long.
+ * Renders each entry's `<Contents>`, with the owner if `accounts` is given. Uses plain strings,
+ * because building a thousand entries from elements takes five times as long.
  */
 export function contentsElements(
   entries: readonly WithRestore<ListEntry>[],
@@ -35,8 +34,8 @@ export function contentsElements(
 }
 
 /**
- * Keeps no object for each item. When one collection finds a thousand of them alive, V8 allocates
- * all later ones in its old generation (pretenuring), where they keep their strings alive.
+ * Concatenates the items' XML without retaining an object per item. If a GC finds a thousand alive,
+ * V8 pretenures later ones into the old generation, where they keep their strings alive.
  */
 function joined<Item>(items: readonly Item[], xmlOf: (item: Item) => string): XmlFragment {
   return { xml: items.reduce((xml, item) => xml + xmlOf(item), '') };

@@ -4,7 +4,7 @@ import { actorOf, objectTarget, requireVersion, updateVersion } from '@azimuth/o
 import type { VersionChange } from '@azimuth/objects';
 import type { VersionLock } from '@azimuth/records';
 import {
-  asksForBypass,
+  requestsBypass,
   changeHold,
   objectLockOf,
   parseXml,
@@ -21,7 +21,7 @@ import { refuseLockHeaders, requireLockBucket } from './version-lock';
 
 const DOCUMENT_BYTES_MAX = 4 * 1024;
 
-/** A GET of the retention or the legal hold. `render` returns null when there is none (O-8). */
+/** Builds the GET for a retention or legal hold. `render` returns null if there is none (O-8). */
 export function getLockOperation(
   name: string,
   render: (lock: VersionLock, nowMs: number) => string | null,
@@ -45,8 +45,8 @@ export function getLockOperation(
 }
 
 /**
- * A PUT of the retention or the legal hold. The gateway checks the permissions, and the metadata
- * decides whether the present lock allows the change.
+ * Builds the PUT for a retention or legal hold. The gateway checks permissions, and the metadata
+ * state machine decides whether the current lock allows the change.
  */
 export function putLockOperation(
   name: string,
@@ -79,9 +79,9 @@ export function putLockOperation(
       const change = parse(parseXml(document), nowMs);
       const { retention, releasesEventHold, isHeld } = change;
       const legalHold = isHeld === undefined ? undefined : changeHold({}, context.region, isHeld);
-      const asked = lockConditions({ retention: retention ?? undefined, legalHold }, nowMs);
-      const conditions = releasesEventHold ? ofRelease(asked, retention) : asked;
-      const isBypass = retention !== undefined && asksForBypass(headers);
+      const requested = lockConditions({ retention: retention ?? undefined, legalHold }, nowMs);
+      const conditions = releasesEventHold ? ofRelease(requested, retention) : requested;
+      const isBypass = retention !== undefined && requestsBypass(headers);
       await requirePermission(name, conditions);
       if (isBypass) await requirePermission('BypassGovernanceRetention', conditions);
 
@@ -93,8 +93,8 @@ export function putLockOperation(
   };
 }
 
-/** A release need not name a date. */
-function ofRelease(asked: Conditions, retention: VersionChange['retention']): Conditions {
+/** Returns the IAM condition keys for releasing an event hold, which may omit the date. */
+function ofRelease(requested: Conditions, retention: VersionChange['retention']): Conditions {
   const mode = retention == null ? {} : { 's3:object-lock-mode': [retention.mode] };
-  return { ...(retention?.untilMs === 0 ? mode : asked), 's3:object-lock-event-hold': ['OFF'] };
+  return { ...(retention?.untilMs === 0 ? mode : requested), 's3:object-lock-event-hold': ['OFF'] };
 }

@@ -32,7 +32,7 @@ export const putObjectRetention = putLockOperation('PutObjectRetention', (root, 
   const untilMs = parseDate(root, nowMs);
   const changedMs = Math.floor(nowMs);
   if (status === 'OFF') {
-    // O-31: a period in a release can only make the retention longer.
+    // A duration sent with an event hold release can only extend the retention (O-31).
     const endMs = Math.max(untilMs, period === undefined ? 0 : changedMs + periodMsOf(period));
     return { retention: { mode, untilMs: endMs }, releasesEventHold: true };
   }
@@ -42,7 +42,7 @@ export const putObjectRetention = putLockOperation('PutObjectRetention', (root, 
   return { retention: { mode, untilMs } };
 });
 
-/** 0 without a date. */
+/** Parses `RetainUntilDate` to epoch ms, or returns 0 if it is absent. Rejects a past date. */
 function parseDate(root: XmlElement, nowMs: number): number {
   const date = childText(root, 'RetainUntilDate')?.trim();
   if (date === undefined) return 0;

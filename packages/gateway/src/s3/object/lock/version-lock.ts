@@ -29,7 +29,7 @@ import type { ExpectedDigests } from '../../checksums/checksum-headers';
 import { choice, INTEGER } from '../../configuration/element-shape';
 import type { OperationContext } from '../../operation';
 
-/** The period of an event hold in a document. */
+/** XML schema of an event hold duration: `Days` or `Years`. */
 export const PERIOD = choice({ Days: INTEGER, Years: INTEGER });
 
 /** Returns the period in the children of `parent`, if it has one (O-3, O-4). @throws S3Error */
@@ -52,7 +52,7 @@ export function renderPeriod(name: string, period: LockPeriod | undefined): XmlF
   return period === undefined ? null : element(name, [textElement(period.unit, period.count)]);
 }
 
-/** O-7. @throws S3Error InvalidRequest */
+/** Throws InvalidRequest unless the bucket has Object Lock enabled (O-7). */
 export function requireLockBucket(bucket: BucketRecord): void {
   if (objectLockOf(bucket) === null)
     throw invalidRequest('Bucket is missing Object Lock Configuration');
@@ -75,7 +75,7 @@ export function lockOfNewObject(
   }
   if (retention !== null || hold === 'ON') requireLockBucket(bucket);
   const retained = retention === null ? {} : { retention };
-  // Some clients send OFF to every bucket.
+  // Some clients send legal hold OFF even to buckets without Object Lock, so ignore it there.
   if (hold === undefined || objectLockOf(bucket) === null) return retained;
   return { ...retained, legalHold: changeHold({}, region, hold === 'ON') };
 }
@@ -108,7 +108,7 @@ function parseDateHeader(date: string, clock: Clock): number {
   return untilMs;
 }
 
-/** O-28. OFF asks for nothing. */
+/** Parses the Object Lock event hold headers (O-28). Returns undefined if absent or OFF. */
 function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | undefined {
   const status = headers.get(EVENT_HOLD);
   const [period, another] = periodsIn((unit) => headers.get(EVENT_HOLD_PERIOD[unit]));
@@ -125,9 +125,7 @@ function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | unde
   return { ...period, isOn: true, changedMs: Math.floor(clock.wallMs()) };
 }
 
-/**
- * For a request whose lock is not in its headers. Policies would take the headers for that lock.
- */
+/** Rejects Object Lock headers where they do not set the lock, since policies would trust them. */
 export function refuseLockHeaders(headers: Headers): void {
   for (const name of [...RETENTION_HEADERS, LEGAL_HOLD]) {
     const value = headers.get(name);
@@ -136,7 +134,7 @@ export function refuseLockHeaders(headers: Headers): void {
   }
 }
 
-/** O-5: the case matters. */
+/** Parses a retention mode, case-sensitively (O-5). Returns null if it is unknown. */
 export function parseRetentionMode(text: string | null): Retention['mode'] | null {
   return RETENTION_MODES.find((mode) => mode === text) ?? null;
 }
@@ -146,8 +144,8 @@ export function pastRetention(name: string, date: string): S3Error {
 }
 
 /**
- * O-14: bytes that will be locked need a digest, because nobody can remove wrong ones. An
- * operator may waive that.
+ * Requires Content-MD5 or a checksum on data that will be locked, because a corrupt upload could
+ * not be deleted (O-14). `allowLockWithoutDigest` waives this.
  *
  * @throws S3Error InvalidRequest
  */

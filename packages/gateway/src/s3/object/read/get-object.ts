@@ -16,7 +16,7 @@ import { primeRead } from './primed-read';
 import { describeVersion, notModified } from './version-response';
 import type { ObjectRead } from './version-response';
 
-/** After this many look-ups the client must retry: the object was replaced each time. */
+/** Limit on version lookups per GET when the object keeps being overwritten during the read. */
 const LOOKUPS_MAX = 3;
 
 /** @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html */
@@ -33,10 +33,9 @@ export const getObject: Operation = {
     refuseEncryptionChoice(request.headers);
     for (let lookups = 1; ; lookups += 1) {
       try {
-        return await answer(version, { request, location, overrides }, context);
+        return await respond(version, { request, location, overrides }, context);
       } catch (error) {
-        // The object may have been replaced, and its blobs deleted, between the look-up and the
-        // read.
+        // The object may have been replaced, and its blobs deleted, since the lookup.
         const mayBeGone = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT', 'SHARD_NOT_FOUND');
         if (lookups === LOOKUPS_MAX || !mayBeGone) throw error;
         const newer = await requireVersion(location, query, request, context);
@@ -47,7 +46,7 @@ export const getObject: Operation = {
   },
 };
 
-async function answer(
+async function respond(
   version: FoundVersion,
   read: ObjectRead,
   context: OperationContext,

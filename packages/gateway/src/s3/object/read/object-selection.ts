@@ -11,7 +11,7 @@ import { parsePartNumber } from '../../multipart/part-number';
 export interface ObjectSelection {
   readonly status: 200 | 206;
   readonly range: ByteRange;
-  /** content-length, content-range, parts count and checksum. */
+  /** The selection's response headers: length, range, parts count and checksum. */
   readonly headers: Readonly<Record<string, string>>;
 }
 
@@ -69,7 +69,7 @@ function whole(range: ByteRange, checksum: StoredChecksum | null): ObjectSelecti
   return { status: 200, range, headers: Object.assign(headers, checksumResponseHeaders(checksum)) };
 }
 
-/** A part has status 206 too, as in AWS. An empty part has no range, so its status is 200. */
+/** Selects a range or part with status 206, as AWS does. An empty one has status 200. */
 function partial(
   range: ByteRange,
   sizeBytes: number,
@@ -111,7 +111,7 @@ function selectPart(
 }
 
 /** A part, and its offset in the body that holds it. */
-export interface PlacedPart extends Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> {
+export interface LocatedPart extends Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> {
   readonly from: number;
 }
 
@@ -120,7 +120,7 @@ export function findPart(
   partNumber: number,
   head: VersionHead,
   body: VersionBody | null,
-): PlacedPart | null {
+): LocatedPart | null {
   let from = 0;
   for (const part of required(body?.parts, 'parts of a multipart object')) {
     const { sizeBytes, etag, checksum: value } = part;

@@ -39,7 +39,7 @@ export async function primeRead(read: Read, signal: AbortSignal): Promise<Read> 
     offAbort(signal, abandon);
     throw error;
   }
-  // The writer of the response gets this error later. Until then it must not be "unhandled".
+  // Avoid an unhandled rejection: the response writer awaits `finished` only later.
   finished.catch(() => undefined);
 
   return async (target) => {

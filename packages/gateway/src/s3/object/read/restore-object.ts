@@ -31,7 +31,7 @@ import { readDocument } from '../../request-document';
 
 const DOCUMENT_BYTES_MAX = 16 * 1024;
 const TIER = text(new RegExp(`^(?:${RESTORE_TIERS.join('|')})$`));
-const SELECT = unimplemented('A restore cannot run a query, or write to another place.');
+const SELECT = unimplemented('A restore cannot run a query, or write to another location.');
 const SHAPE = elements({
   Days: INTEGER,
   GlacierJobParameters: elements({ Tier: required(TIER) }),
@@ -86,7 +86,7 @@ function requireArchived(head: VersionHead): void {
   throw new S3Error('InvalidObjectState', { StorageClass: storageClass }, { message });
 }
 
-/** S-6, S-7. */
+/** Parses and validates the tier and days of a RestoreObject request (S-6, S-7). */
 function parseRestoreRequest(
   document: Buffer,
   head: VersionHead,
@@ -95,13 +95,13 @@ function parseRestoreRequest(
   const root = parseDocument(document, 'RestoreRequest', SHAPE);
   const [parameters = root] = childrenNamed(root, 'GlacierJobParameters');
   const tier = (childText(parameters, 'Tier') ?? 'Standard') as Restore['tier'];
-  // The API has two places for the tier.
+  // `Tier` may appear at the root and in `GlacierJobParameters`. Both must agree.
   if ((childText(root, 'Tier') ?? tier) !== tier) throw malformedXml();
   if (tier === 'Expedited' && storageClassOf(head) === 'DEEP_ARCHIVE')
     throw new S3Error('GlacierExpeditedRetrievalNotAvailable');
   const days = childText(root, 'Days');
   if (head.storageClass === INTELLIGENT_TIERING) {
-    // Such a restore has no end, unless a rule moves the version to DEEP_ARCHIVE meanwhile.
+    // Intelligent-Tiering restores never expire. `days` matters only after a move to DEEP_ARCHIVE.
     if (days === null) return { tier, days: 1 };
     throw invalidArgument(
       'Days cannot be specified for objects in INTELLIGENT_TIERING',

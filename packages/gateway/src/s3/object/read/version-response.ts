@@ -28,15 +28,15 @@ import { zoneHeaders } from './zone-headers';
 export interface ObjectRead {
   readonly request: S3Request;
   readonly location: ObjectLocation;
-  /** The headers that the `response-*` parameters ask for. */
+  /** Response header overrides from the `response-*` query parameters. */
   readonly overrides: Readonly<Record<string, string>>;
 }
 
-/** The headers that a cache needs to refresh its copy (C-2). */
+/** The headers of a 304 response, which a cache needs to refresh its copy (C-2). */
 const OF_NOT_MODIFIED = ['etag', 'last-modified', 'cache-control', 'expires', 'x-amz-version-id'];
 
 /**
- * Evaluates the conditions of a read. Returns the answer 304, or null when the read goes on.
+ * Evaluates a read's `If-*` headers. Returns a 304 response, or null if the read proceeds.
  *
  * @throws S3Error PreconditionFailed
  */
@@ -54,7 +54,7 @@ export function notModified(
   return { status: 304, headers };
 }
 
-/** The status, the headers and the range of the answer. @throws S3Error as `selectBytes` */
+/** Returns a GET or HEAD response's status, headers and range. @throws S3Error as `selectBytes` */
 export async function describeVersion(
   version: FoundVersion,
   read: ObjectRead,
@@ -64,7 +64,7 @@ export async function describeVersion(
   const { bucket } = read.location;
   const { head } = version;
   const { status, range, headers: ofRange } = selectBytes(request, head, version.body);
-  const isCurrent = !request.query.has('versionId') && read.location.past === undefined;
+  const isCurrent = !request.query.has('versionId') && read.location.asOf === undefined;
   const isGuarded = hasLock(head) || Object.keys(head.tags).length > 0;
   const headers = {
     ...versionHeaders(head, isVersioned(bucket)),
@@ -78,14 +78,14 @@ export async function describeVersion(
   return { status, range, headers };
 }
 
-/** The number of tags and the lock (O-19), as far as the caller may read them. */
+/** Returns the tag count and Object Lock headers that the caller may read (O-19). */
 async function guardedHeaders(
   head: VersionHead,
   { request: { access, query }, location }: ObjectRead,
   nowMs: number,
 ): Promise<Record<string, string>> {
   const headers: Record<string, string> = {};
-  const versionId = location.past === undefined ? versionIdOf(query) : head.versionId;
+  const versionId = location.asOf === undefined ? versionIdOf(query) : head.versionId;
   const target = objectTarget(location, versionId, () => Promise.resolve(head));
   const tagCount = Object.keys(head.tags).length;
   if (tagCount > 0 && (await access.isAllowed(readTagsAction(versionId), target))) {
@@ -102,7 +102,7 @@ async function guardedHeaders(
   return headers;
 }
 
-/** V-13: the action depends on whether the request names a version. */
+/** Returns the IAM action for reading tags, which differs if a version id is given (V-13). */
 export function readTagsAction(versionId: string | null): string {
   return versionId === null ? 's3:GetObjectTagging' : 's3:GetObjectVersionTagging';
 }

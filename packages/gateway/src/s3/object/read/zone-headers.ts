@@ -19,9 +19,9 @@ export function mayBeInOneZone({ head }: Pick<FoundVersion, 'head'>, { view }: V
 }
 
 /**
- * The `x-azimuth-zone` header: the zone without which the object is not readable (S-4). It is a
- * list when the parts of the object are in several zones. Null when the object is inline or in
- * groups that span zones, or when its group is newer than this gateway's map.
+ * Returns the `x-azimuth-zone` header: the zones that a one-zone object's parts depend on (S-4).
+ * Null if the object is inline, or its placement groups span zones or are not yet in this gateway's
+ * cluster map.
  */
 export function zoneHeaders(
   version: FoundVersion,

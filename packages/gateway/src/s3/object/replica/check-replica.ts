@@ -28,9 +28,8 @@ const grant = z.strictObject({
 const aclSchema = jsonOf(z.strictObject({ grants: z.array(grant).max(GRANTS_MAX) }));
 
 /**
- * Names an attribute of a replica that no request of a client could have given to a version; null
- * when there is none. Any tenant can send replicas, and background jobs that all tenants share read
- * them later.
+ * Returns the name of a replica attribute that no ordinary request could have produced, or null.
+ * Replicas are untrusted: any tenant can send them, and shared background jobs read them later.
  *
  * @throws S3Error as `checkedTags`
  */
@@ -41,7 +40,7 @@ export function invalidAttributeOf(
 ): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  // The horizon excuses no recovery point: one in the future would vouch for unwritten versions.
+  // `horizonMs` does not apply to recovery points: a future one would cover unwritten versions.
   const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
   const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);

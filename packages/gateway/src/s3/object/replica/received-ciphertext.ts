@@ -1,10 +1,9 @@
 /**
- * R-25: a replica with SSE-C arrives as the ciphertext of its source, because only clients have its
- * key.
+ * Receives SSE-C replicas, which arrive as ciphertext because only clients have the key (R-25).
  *
- * Any tenant can send one, and nobody here can check what it says of the plain bytes. So all that
- * it says must have the form of our own writes, and its size must match the bytes that arrive. Only
- * a key that a reader brings ever opens the wrapped key.
+ * Any tenant can send one, and its claims about the plaintext cannot be verified. So they must have
+ * the same format as our own writes, and the size must match the received bytes. The data key is
+ * only ever unwrapped with a key that a reader supplies.
  */
 import { jsonOf } from '@azimuth/common';
 import type { ContentSource } from '@azimuth/objects';
@@ -35,8 +34,7 @@ const hex = (length: number): z.ZodString => z.string().regex(new RegExp(`^[0-9a
 
 const keySchema = jsonOf(
   z.strictObject({
-    // A nonce, a data key, the key of the ETag and a tag. Another length would give the cipher a
-    // key that it refuses.
+    // Nonce, data key, ETag key and authentication tag. Other lengths yield an invalid cipher key.
     wrappedKey: z.string().regex(/^[A-Za-z0-9+/]{102}==$/),
     sourceBucketId: hex(32),
   }),
@@ -71,7 +69,7 @@ export function receivedEncryption(
 ): VersionEncryption | undefined {
   if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return undefined;
   if (!headers.has(REPLICA_HEADER)) throw invalidRequest('Only a replica arrives as ciphertext.');
-  // Policies tell the kind of encryption by these headers, so they must say the truth.
+  // Policies infer the encryption type from the SSE headers, so these must indicate SSE-C.
   refuseEncryptionChoice(headers);
   if (headers.get(`${CUSTOMER}algorithm`) !== 'AES256' || headers.has(`${CUSTOMER}key`)) {
     throw invalidRequest('A ciphertext comes with the algorithm of SSE-C, and without its key.');
@@ -81,7 +79,7 @@ export function receivedEncryption(
 }
 
 /**
- * What the request tells about a version without parts; null when it tells nothing.
+ * Parses the ciphertext header of a non-multipart SSE-C replica. Null if it is absent.
  *
  * @throws S3Error InvalidArgument
  */
@@ -111,7 +109,7 @@ export function ciphertextOfRequest(
   ];
   return {
     sizeBytes,
-    told: { etag, checksum },
+    declared: { etag, checksum },
     async write(dataPath, options) {
       const written = await dataPath.write(body.source, {
         ...options,
@@ -124,7 +122,7 @@ export function ciphertextOfRequest(
   };
 }
 
-/** A part is one stream with its number. The streams of a version without parts count from 0. */
+/** Parses the ciphertext header. A part has one stream with its number; others count from 0. */
 function parseCiphertext(headers: Headers, partNumber: number | null): Ciphertext {
   const { etag, checksum, streams } = parseHeader(headers, CIPHERTEXT_HEADER, factsSchema);
   const sizeBytes = streams.reduce((sum, each) => sum + each.sizeBytes, 0);
@@ -141,7 +139,7 @@ function parseHeader<Value>(headers: Headers, name: string, schema: z.ZodType<Va
   return data;
 }
 
-/** It does not repeat the value, which can be a wrapped key. */
+/** Builds an invalid-header error that omits the value, which may be a wrapped key. */
 function invalidHeader(name: string): Error {
   return invalidArgument('The description of the ciphertext is not valid', name, 'null');
 }

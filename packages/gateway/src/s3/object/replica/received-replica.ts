@@ -33,13 +33,11 @@ import { refuseLockHeaders, requireLockBucket } from '../lock/version-lock';
 import { invalidAttributeOf } from './check-replica';
 
 /**
- * The attributes of a replica that another region sends; null for an ordinary request. A replica
- * says itself which id, time and owner it has. So a permission is not enough: `s3:*` is common in
- * policies, and nobody who has it may forge these. The sender must be a replication user of the
- * bucket's owner.
+ * Authorizes and parses an incoming replica's attributes, or returns null for an ordinary request.
+ * A replica declares its own version id, time and owner, which the common `s3:*` permission must
+ * not allow to be forged. So the sender must also be a replication user of the bucket owner.
  *
- * @throws S3Error AccessDenied; InvalidBucketState for a bucket without versioning (R-1);
- *   InvalidArgument
+ * @throws S3Error AccessDenied; InvalidBucketState without versioning (R-1); InvalidArgument
  */
 export async function receivedReplica(
   { headers, principal, access }: S3Request,
@@ -88,7 +86,7 @@ export async function receivedReplica(
   return isOwnedByBucket ? { ...attributes, owner: bucket.owner, acl: null } : attributes;
 }
 
-/** O-20, O-25: a replica gets a lock under the same conditions as any other version. */
+/** Applies the usual Object Lock bucket and permission checks to a replica (O-20, O-25). */
 async function requireLocking(
   lock: VersionLock,
   location: ObjectLocation,
@@ -105,7 +103,7 @@ async function requireLocking(
 }
 
 /**
- * Nobody else may add bytes to the upload of a replica, because its ETag is known before (R-20).
+ * Restricts a replica's multipart upload to replication users, as its ETag is preset (R-20).
  *
  * @throws S3Error AccessDenied
  */
@@ -118,8 +116,7 @@ export function requireUploader(
 }
 
 /**
- * True when another region asks for all attributes of the listed versions, to compare them with its
- * own.
+ * True if another region requests full version attributes in a listing, to compare with its own.
  *
  * @throws S3Error AccessDenied
  */
@@ -132,7 +129,7 @@ export function isReplicaListing(
   return true;
 }
 
-/** Describes a listed version as the header of its copy would. */
+/** Encodes a listed version in the replica header format, for comparison between regions. */
 export function describeReplica(head: VersionHead, bucket: BucketRecord, region: string): string {
   const isOwnedByBucket = ownershipOf(bucket) === 'BucketOwnerEnforced';
   const shown = isOwnedByBucket ? { ...head, owner: BUCKET_OWNER, acl: null } : head;

@@ -29,13 +29,13 @@ import { requireBucketNamed } from '../../bucket-access';
 import { parseCustomerKey, SOURCE_CUSTOMER } from '../../headers/encryption-headers';
 import { evaluateReadConditions, parseReadConditions } from '../../headers/precondition';
 import type { OperationContext } from '../../operation';
-import { atTime, pastOf, requirePast } from '../../past-time';
+import { atTime, parsePointInTime, requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 import { readTagsAction } from '../read/version-response';
 
 export interface CopiedVersion {
   readonly source: CopySource;
-  /** Reads the plain bytes of the version. */
+  /** Reads a range of the version's plaintext. */
   readonly read: RangeReader;
   readonly version: FoundVersion;
   readonly location: ObjectLocation;
@@ -58,15 +58,15 @@ export async function requireCopySource(
   const expectedOwner = headers.get('x-amz-source-expected-bucket-owner');
   const bucket = await requireBucketNamed(source.bucket, expectedOwner, request, context);
   const { versionId } = source;
-  // For the log of the source bucket, also when the copy is refused.
+  // Note the source for its bucket's access log, even if the copy is rejected.
   request.notes.others = [{ bucket: bucket.name, key: source.key, versionId }];
-  const past = pastOf(bucket, request, COPY_SOURCE_AT_HEADER);
-  const location = atTime(locateObject(bucket, source.key, context), past);
+  const asOf = parsePointInTime(bucket, request, COPY_SOURCE_AT_HEADER);
+  const location = atTime(locateObject(bucket, source.key, context), asOf);
   const version = await findReadable(location, versionId, request, context);
   const found =
     copyable(location, version) ?? (await findSpaced(location, source, request, context));
   if (found === null) {
-    const isCurrent = versionId === null && past === undefined;
+    const isCurrent = versionId === null && asOf === undefined;
     const listing = isCurrent ? 's3:ListBucket' : 's3:ListBucketVersions';
     await access.require(listing, bucketTarget(location));
     throw notCopyable(source, version !== null);
@@ -98,7 +98,7 @@ function copyable(location: ObjectLocation, version: FoundVersion | null): Locat
   return version === null || version.head.isDeleteMarker ? null : { version, location };
 }
 
-/** @throws S3Error AccessDenied. */
+/** Authorizes and looks up a copy's source version. @throws S3Error AccessDenied */
 async function findReadable(
   location: ObjectLocation,
   versionId: string | null,
@@ -110,21 +110,24 @@ async function findReadable(
   await requireReading(location, versionId, { access, decision });
   const find = () =>
     findVersion(location, { versionId, withBody: true }, { access, decision, signal }, context);
-  if (location.past === undefined) return find();
-  requirePast(location.bucket, request, { header: COPY_SOURCE_AT_HEADER, versionId }, context);
+  if (location.asOf === undefined) return find();
+  requirePointInTime(
+    location.bucket,
+    request,
+    { header: COPY_SOURCE_AT_HEADER, versionId },
+    context,
+  );
   return find().catch(async (error: unknown) => {
-    // P-3.
+    // Only a caller who may list versions may learn that this one is gone (P-3).
     if (error instanceof S3Error && error.code === 'NoSuchVersion')
       await access.require('s3:ListBucketVersions', bucketTarget(location));
     throw error;
   });
 }
 
-/**
- * Some clients write a space as `+`. When no key with the `+` exists, we try the key with spaces.
- */
+/** Retries a missing copy source with each `+` read as a space, as some clients encode it. */
 async function findSpaced(
-  { bucket, past }: ObjectLocation,
+  { bucket, asOf }: ObjectLocation,
   { spacedKey, versionId }: CopySource,
   request: S3Request,
   context: OperationContext,
@@ -137,7 +140,7 @@ async function findSpaced(
   await decision.require((object) =>
     access.require('s3:PutObject', objectTarget(target, null, object), conditions),
   );
-  const location = atTime(locateObject(bucket, spacedKey, context), past);
+  const location = atTime(locateObject(bucket, spacedKey, context), asOf);
   return copyable(location, await findReadable(location, versionId, request, context));
 }
 
@@ -149,14 +152,13 @@ function notCopyable({ key, versionId }: CopySource, isDeleteMarker: boolean): S
   );
 }
 
-/** The bytes of the source as the content of another version or part. */
+/** Wraps a byte range of the copy source as the content of a new version or part. */
 export function copiedContent({ read }: CopiedVersion, range: ByteRange): ContentSource {
   return contentOf({ readInto: (sink) => read(range, sink) }, range.to - range.from);
 }
 
 /**
- * The tags of the source, for a copy that takes them. This needs the permission to read them and
- * the permission to write them.
+ * Returns the source's tags for a copy, which needs permission to both read and write them.
  *
  * @throws S3Error AccessDenied.
  */
@@ -168,7 +170,7 @@ export async function copiedTags(
   const { head } = version;
   const { tags } = head;
   if (Object.keys(tags).length === 0) return tags;
-  const versionId = location.past === undefined ? source.versionId : head.versionId;
+  const versionId = location.asOf === undefined ? source.versionId : head.versionId;
   const from = objectTarget(location, versionId, () => Promise.resolve(head));
   await access.require(readTagsAction(versionId), from, IMPLIED);
   const to = newObjectTarget(destination);
@@ -176,5 +178,5 @@ export async function copiedTags(
   return tags;
 }
 
-/** A copy that takes longer starts its response early (G-22). */
+/** Delay after which a running copy sends its 200 status and keep-alive whitespace (G-22). */
 export const COPY_KEEP_ALIVE_MS = 10_000;

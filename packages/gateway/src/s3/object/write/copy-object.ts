@@ -30,8 +30,8 @@ import type { CopiedVersion } from './copied-version';
 import { newVersionOf } from './new-object';
 
 /**
- * An early response cannot name the new version, because the commit assigns its id. So a copy into
- * a versioned bucket waits as long as an idle timeout of 30 s allows.
+ * Keep-alive delay for a copy into a versioned bucket: as long as a 30 s idle timeout allows,
+ * because an early response cannot carry the version id, which is assigned at commit.
  */
 const VERSIONED_KEEP_ALIVE_MS = 25_000;
 
@@ -97,9 +97,7 @@ export const copyObject: Operation = {
   },
 };
 
-/**
- * V-20. A copy from an older version to the same key is allowed: clients restore versions this way.
- */
+/** Rejects a no-op copy onto itself (V-20). Copying an older version is allowed, as a restore. */
 async function refuseCopyToItself(
   { source, location, version }: CopiedVersion,
   target: ObjectLocation,
@@ -112,9 +110,9 @@ async function refuseCopyToItself(
   const mode = version.head.encryption?.mode ?? 'SSE-S3';
   if (choosesEncryption(request.headers, target.bucket) || mode !== 'SSE-S3') return;
   if (given.headers[REDIRECT_HEADER] !== undefined) return;
-  // A storage class in the request counts as a change, even when the object has this class already.
+  // An explicit storage class counts as a change, even if the object already has it.
   if (given.storageClass !== null) return;
-  if (source.versionId !== null || location.past !== undefined) {
+  if (source.versionId !== null || location.asOf !== undefined) {
     const current = await findVersion(target, { versionId: null }, request, context);
     if (current?.head.sequence !== version.head.sequence) return;
   }

@@ -12,7 +12,7 @@ import { lockOfNewObject } from '../lock/version-lock';
 import { receivedEncryption } from '../replica/received-ciphertext';
 
 /**
- * Adds what the headers say about the ACL, the lock and the encryption of a new version or upload.
+ * Adds the ACL, Object Lock and encryption from the request headers to a new version or upload.
  *
  * @throws S3Error as `requestedEncryption`, `aclOfNewObject`, `lockOfNewObject` and
  *   `receivedEncryption`.
@@ -34,7 +34,7 @@ export function newVersionOf(
   };
 }
 
-/** As `newVersionOf`, for a replica. It brings all its attributes. */
+/** Builds a new version from a replica's own attributes and the request's encryption headers. */
 export function newReplicaOf(
   attributes: ReplicaAttributes,
   { bucket }: ObjectLocation,

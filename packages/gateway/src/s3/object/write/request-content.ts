@@ -10,15 +10,14 @@ import { requireLength } from '../../request-document';
 
 /** Size limit of a single PUT and of a single part. */
 export const UPLOAD_SIZE_BYTES_MAX = 5 * 1024 ** 3;
-/** The same with the tags of its chunks. */
+/** Size limit of a ciphertext upload: the plaintext limit plus authentication tags. */
 const CIPHERTEXT_BYTES_MAX = encryptedSize([{ sizeBytes: UPLOAD_SIZE_BYTES_MAX }]);
 
 /**
- * The length of the body that follows.
+ * Returns the declared size of an upload's body.
  *
- * @throws S3Error MissingContentLength; EntityTooLarge (M-14); NotImplemented, as in AWS, for the
- *   chunked transfer coding of HTTP, which does not tell the length. The chunks of S3 itself are
- *   accepted, because they come with the length (G-5).
+ * @throws S3Error MissingContentLength; EntityTooLarge (M-14); NotImplemented, as in AWS, for HTTP
+ *   chunked transfer coding. `aws-chunked` is accepted, because it declares a length (G-5).
  */
 export function requireUploadSize(request: Pick<S3Request, 'body' | 'headers'>): number {
   requireLength(request);
@@ -34,7 +33,7 @@ export function requireUploadSize(request: Pick<S3Request, 'body' | 'headers'>):
   return sizeBytes;
 }
 
-/** The body of the request, which must have the digests that the client sent. */
+/** Wraps the request body as object content that is verified against the client's digests. */
 export function contentOfRequest(
   { body }: S3Request,
   sizeBytes: number,

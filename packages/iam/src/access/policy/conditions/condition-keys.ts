@@ -47,7 +47,7 @@ const PRINCIPAL_TYPES = {
   'assumed-role': 'AssumedRole',
 } as const;
 
-/** Keys about the caller and the connection. */
+/** Condition keys about the caller and the connection. */
 const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
   ['aws:SourceIp', ({ request }) => normalizedIp(request.facts.sourceIp) || null],
   ['aws:SecureTransport', ({ request }) => String(request.facts.isSecure)],
@@ -63,7 +63,7 @@ const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
   ['aws:TokenIssueTime', ({ request }) => issueTime(request)],
   ['aws:SourceIdentity', ({ request }) => request.principal.session?.claims['sts:SourceIdentity']],
   ['aws:FederatedProvider', ({ request }) => federatedProvider(request)],
-  // This server has no second factor. AWS sets this key only for temporary credentials.
+  // Azimuth has no MFA. AWS sets this key only for temporary credentials.
   ['aws:MultiFactorAuthPresent', ({ request }) => request.principal.session && 'false'],
   ['aws:RequestedRegion', ({ region }) => region],
   ['aws:ViaAWSService', () => 'false'],
@@ -106,9 +106,7 @@ const LIST_ACTIONS: ReadonlySet<string> = new Set([
   's3:ListBucketMultipartUploads',
 ]);
 
-/**
- * P-11: keys about the request. Without a prefix, a listing has the prefix '' and lists everything.
- */
+/** Condition keys about the request (P-11). A listing without a prefix has the prefix ''. */
 const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:prefix', ({ request }) => prefixOf(request)],
   ['s3:delimiter', ({ request }) => listed(request, 'delimiter')],
@@ -116,7 +114,7 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
   [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
   ['iam:PermissionsBoundary', currentBoundary],
-  // The operations that only prepare an object override it.
+  // Multipart operations that only prepare an object override this key with `false`.
   [
     's3:ObjectCreationOperation',
     ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
@@ -146,7 +144,7 @@ const READERS: ReadonlyMap<string, Read> = new Map(
 const PRINCIPAL_TAG = 'aws:principaltag/';
 const COPY_SOURCE = 's3:x-amz-copy-source';
 const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
-/** The actions for which AWS supplies the boundary that their user or role has now. */
+/** Actions for which `iam:PermissionsBoundary` is the target's current boundary, as on AWS. */
 const BOUNDED_ACTION =
   /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
 
@@ -254,7 +252,7 @@ function signatureAge({ facts }: AccessRequest): string | null {
   return facts.signature === null ? null : String(Math.max(0, facts.signature.ageMs));
 }
 
-/** In a write only `*` protects an object, so nothing else satisfies a policy that demands it. */
+/** The `s3:if-none-match` value. In a write only `*` counts, since only it prevents overwrites. */
 function ifNoneMatchOf({ action, facts }: AccessRequest): string | null {
   const value = facts.headers.get('if-none-match') ?? '';
   return value === '*' || (value !== '' && action !== 's3:PutObject') ? value : null;
@@ -264,7 +262,7 @@ function isList({ action }: AccessRequest): boolean {
   return LIST_ACTIONS.has(action);
 }
 
-/** A listener obeys the prefix too, but neither a delimiter nor a number of keys. */
+/** The `s3:prefix` value of a listing or of ListenBucketNotification, which also filters by it. */
 function prefixOf(request: AccessRequest): string | null {
   const hasPrefix = isList(request) || request.action === 's3:ListenBucketNotification';
   return hasPrefix ? (request.facts.query.get('prefix') ?? '') : null;
@@ -300,16 +298,14 @@ function daysUntil(untilMs: number, nowMs: number): string {
   return String(Math.ceil((untilMs - nowMs) / DAY_MS));
 }
 
-/** Undefined also for a period that the operation will refuse. */
+/** The requested event hold period in days; undefined if absent or out of range. */
 function holdDays({ facts }: AccessRequest): number | undefined {
   const [period] = periodsIn((unit) => facts.headers.get(EVENT_HOLD_PERIOD[unit]));
   const days = period === undefined ? NaN : periodMsOf(period) / DAY_MS;
   return days >= 1 && days <= PERIOD_DAYS_MAX ? days : undefined;
 }
 
-/**
- * O-33: an event hold counts as if it were released now. Else it would get around a limit on dates.
- */
+/** The retain-until date. An event hold counts as released now, or it would evade limits (O-33). */
 function retainUntil(request: AccessRequest): string | undefined {
   const { headers, nowMs } = request.facts;
   const [date, days] = [headers.get(LOCK_UNTIL), holdDays(request)];

@@ -7,10 +7,10 @@ export type ConditionTest = (value: string, variables: VariableSource) => boolea
 
 export interface ConditionOperator {
   readonly kind: 'comparison' | 'null';
-  /** `StringNotEquals` accepts the values that `StringEquals` does not match. */
+  /** True for an operator such as `StringNotEquals`, which inverts the match. */
   readonly isNegated: boolean;
   readonly hasWildcards: boolean;
-  /** Returns null when a value of the policy is malformed. */
+  /** Compiles the policy's values into a test. Returns null if one is malformed. */
   compile(values: readonly PolicyPattern[]): ConditionTest | null;
 }
 
@@ -50,7 +50,7 @@ function arnComponents(text: string): string[] | null {
   return [...head, pieces.slice(ARN_COMPONENTS - 1).join(':')];
 }
 
-/** Splits the pattern before its variables are replaced, so that no value can move the borders. */
+/** Splits an ARN pattern into components before substitution, so variables cannot shift them. */
 function arnPatterns(pattern: PolicyPattern): PolicyPattern[] | null {
   // The colons in `${aws:username}` do not separate parts of the ARN.
   // A `${` that never closes matches too, or each of them would search the rest of the text.
@@ -77,7 +77,7 @@ const binaryEquals: Compile = (values) => {
 const ipAddress: Compile = (values) => {
   const texts = values.map(({ source }) => source);
   if (texts.some((text) => parseIpRange(text) === null)) return null;
-  // Most policies are compiled only to be checked, and a set takes native memory.
+  // Build the set lazily: it takes native memory, and most policies are only validated.
   let ranges: IpRanges | undefined;
   return (value) => (ranges ??= new IpRanges(texts)).has(value);
 };

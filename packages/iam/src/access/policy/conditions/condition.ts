@@ -16,7 +16,7 @@ export interface Condition {
   readonly operator: ConditionOperator;
   readonly quantifier: Quantifier;
   readonly ifExists: boolean;
-  /** In lower case, because letter case does not matter in condition keys. */
+  /** The condition key, in lower case because keys are case-insensitive. */
   readonly key: string;
   readonly values: readonly PolicyPattern[];
   /** Compares a value of the request with the compiled `values`. */
@@ -97,7 +97,7 @@ const QUANTIFIERS: ReadonlyMap<string, Quantifier> = new Map([
 ]);
 const IF_EXISTS = 'ifexists';
 
-/** @throws S3Error MalformedPolicy */
+/** Parses a statement's Condition block. @throws S3Error MalformedPolicy */
 export function parseConditions(block: unknown, hasVariables: boolean): Condition[] {
   if (!isDictionary(block)) throw malformedPolicy('The policy contains an invalid Condition.');
   const conditions: Condition[] = [];
@@ -105,7 +105,7 @@ export function parseConditions(block: unknown, hasVariables: boolean): Conditio
     const head = parseOperator(name);
     if (!isDictionary(keys)) throw malformedPolicy(`Invalid Condition type : ${name}`);
     for (const [keyName, value] of Object.entries(keys)) {
-      // `s3:prefix`, or a key of an identity provider such as `idp.example.com/realm:sub`.
+      // A key looks like `s3:prefix` or, for an identity provider, `idp.example.com/realm:sub`.
       if (!/^[a-zA-Z0-9][\w.:/-]*:./.test(keyName)) {
         throw malformedPolicy('Policy has an invalid condition key');
       }

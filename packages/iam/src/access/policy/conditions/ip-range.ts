@@ -25,7 +25,7 @@ export function parseIpRange(text: string): IpRange | null {
 
 /** A set of address ranges. */
 export class IpRanges {
-  /** One list for both families would count every IPv4 address as a part of `::/0`. */
+  /** Ranges by address family. A shared list would match every IPv4 address against `::/0`. */
   readonly #lists = new Map<Family, BlockList>();
 
   /** Leaves out malformed ranges: check them with {@link parseIpRange} first. */
@@ -37,7 +37,7 @@ export class IpRanges {
     }
   }
 
-  /** False also for a text that is not an address. */
+  /** True if the address is in one of the ranges. False for a malformed address. */
   has(text: string): boolean {
     if (this.#lists.size === 0) return false;
     const address = socketAddressOf(text);
@@ -45,7 +45,7 @@ export class IpRanges {
   }
 }
 
-/** The same few clients and proxies come again and again, and parsing costs more than a check. */
+/** Cache of parsed addresses. The same clients recur, and parsing costs more than a lookup. */
 const parsed = new Map<string, SocketAddress>();
 const PARSED_MAX = 1_024;
 

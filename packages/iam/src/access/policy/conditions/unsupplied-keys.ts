@@ -4,7 +4,7 @@ import type { PolicyDocument, Statement } from '../policy-document';
 import { conditionsHold } from './condition';
 import { isRequestKey } from './condition-keys';
 
-/** Keys that single operations supply. One that ends with `/` or `:` is a prefix. */
+/** Condition keys that individual operations supply. A trailing `/` or `:` marks a prefix. */
 const OPERATION_KEYS = [
   ...['aws:RequestTag/', 'aws:TagKeys', 'aws:SourceArn', 'aws:SourceAccount'],
   ...['s3:RequestObjectTag/', 's3:RequestObjectTagKeys'],
@@ -14,8 +14,8 @@ const OPERATION_KEYS = [
 ].map((key) => key.toLowerCase());
 
 /**
- * Keys whose absence is the truth, as on AWS: no request comes through a VPC or an access point,
- * from an organization or another service of AWS, or with a second factor.
+ * Condition keys that are correctly absent, as on AWS: no request comes through a VPC or access
+ * point, from an organization or another AWS service, or with MFA.
  */
 const ABSENT_KEY =
   /^(?:(?:ec2|lambda):.*|aws:(?:calledvia(?:first|last)?|sourcevpce?|vpcsourceip|(?:principal|resource|source)org(?:id|paths)|multifactorauthage)|s3:(?:dataaccesspoint(?:account|arn)|accesspointnetworkorigin|accessgrantsinstancearn))$/;

@@ -1,13 +1,13 @@
 /**
  * Reads of entities that cannot exist here. The AWS provider of Terraform and OpenTofu (6.46) looks
- * for them before it deletes a role, or a user with `force_destroy`. They get the answers of an AWS
+ * for them before it deletes a role, or a user with `force_destroy`. They get the results of an AWS
  * account that has none. The actions that create them are refused.
  */
 import { textElement } from '@azimuth/s3-protocol';
 
 import { memberList } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { answer } from '../iam-action';
+import { response } from '../iam-action';
 import type { IamAction, IamActions, IamCall } from '../iam-action';
 import { ROLES } from '../policy-holder';
 import { ownResource, userOrRoot } from './user-actions';
@@ -24,7 +24,7 @@ export const ABSENT_ENTITY_ACTIONS: IamActions = {
   DeleteLoginProfile: { resource: ownResource, run: refuseLoginProfile },
 };
 
-/** @param findOwner throws when the owner of the list does not exist. */
+/** An action that returns an empty list. `findOwner` throws if the list's owner does not exist. */
 function emptyList(
   name: string,
   resource: IamAction['resource'],
@@ -34,7 +34,7 @@ function emptyList(
     resource,
     run(call) {
       findOwner?.(call);
-      return answer([memberList(name, []), textElement('IsTruncated', false)]);
+      return response([memberList(name, []), textElement('IsTruncated', false)]);
     },
   };
 }

@@ -1,4 +1,4 @@
-import { sealText } from '@azimuth/common';
+import { encryptText } from '@azimuth/common';
 import { accessKeyPurpose } from '@azimuth/records';
 import type { AccessKeyRecord } from '@azimuth/records';
 import { element, optionalElement, textElement } from '@azimuth/s3-protocol';
@@ -9,9 +9,9 @@ import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
-import { answer, derivedBy, done, newCredentials } from '../iam-action';
+import { response, derivedBy, done, newCredentials } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
-import { requireRoom } from '../iam-input';
+import { requireQuota } from '../iam-input';
 import { ACCESS_KEY_ID, ACCESS_KEYS_PER_USER_MAX } from '../iam-limits';
 import { ROLES, USERS } from '../policy-holder';
 import { keptIdentity, namedRole, webIdentityOf } from '../web-identity-keys';
@@ -23,12 +23,12 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
     run(call) {
       const { account, random, rootKey, nowMs } = call;
       const userName = holderOf(call);
-      requireRoom(account.keysOf(userName).length, ACCESS_KEYS_PER_USER_MAX, 'AccessKeysPerUser');
+      requireQuota(account.keysOf(userName).length, ACCESS_KEYS_PER_USER_MAX, 'AccessKeysPerUser');
       const { accessKeyId, secretKey } = newCredentials('AKIA', random);
       const holder = { accessKeyId, accountId: account.accountId, userName };
       const key: AccessKeyRecord = {
         ...holder,
-        sealedSecretKey: sealText(rootKey.sealing(), accessKeyPurpose(holder), secretKey),
+        sealedSecretKey: encryptText(rootKey.encryptionKeys(), accessKeyPurpose(holder), secretKey),
         isActive: true,
         createdMs: nowMs,
         isDeclared: false,
@@ -37,7 +37,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
       };
       if (account.hasAccessKey(accessKeyId)) throw new QueryError('ServiceFailure');
       // The secret is shown only here, and never again.
-      return answer([element('AccessKey', keyElements(key, secretKey))], account.put(key));
+      return response([element('AccessKey', keyElements(key, secretKey))], account.put(key));
     },
   },
   ListAccessKeys: {
@@ -49,7 +49,10 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
       );
       const page = pageOf(call.parameters, keys, (key) => key.accessKeyId, render);
       const isOfUser = (webIdentityOf(call) ?? namedRole(call)) === null;
-      return answer([optionalElement('UserName', isOfUser ? userNameOrOwn(call) : null), ...page]);
+      return response([
+        optionalElement('UserName', isOfUser ? userNameOrOwn(call) : null),
+        ...page,
+      ]);
     },
   },
   UpdateAccessKey: {
@@ -60,7 +63,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
       const isActive =
         call.parameters.optionalChoice('Status', ['Active', 'Inactive']) === 'Active';
       const key = modifiableKey(call, accessKeyId);
-      // An administrator may have disabled it.
+      // A web identity may not reactivate its key: an administrator may have disabled it.
       if (isActive && !key.isActive && webIdentityOf(call) !== null)
         throw new QueryError('AccessDenied', 'Delete this key, and create a new one.');
       return done(call.account.put({ ...key, isActive }));
@@ -83,7 +86,10 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
         throw new QueryError('AccessDenied', message);
       }
       const use = [textElement('ServiceName', 'N/A'), textElement('Region', 'N/A')];
-      return answer([optionalElement('UserName', key.userName), element('AccessKeyLastUsed', use)]);
+      return response([
+        optionalElement('UserName', key.userName),
+        element('AccessKeyLastUsed', use),
+      ]);
     },
   },
 };
@@ -94,13 +100,13 @@ function keyResource(call: IamCall): string {
   return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
 }
 
-/** Null unless the call names a role. @throws QueryError NoSuchEntity */
+/** The keys of the role named as `role:NAME`, or null. @throws QueryError NoSuchEntity */
 function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
   const role = namedRole(call);
   return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
 }
 
-/** The name of the stored user, so that a key has the same spelling. Null for the root. */
+/** The key holder that a call is about, in its stored spelling. Null for the root. */
 function holderOf(call: IamCall): string | null {
   return webIdentityOf(call) ?? userOrRoot(call)?.userName ?? null;
 }

@@ -8,7 +8,7 @@ import { memberList, textList } from '../../query/query-document';
 import type { Children } from '../../query/query-document';
 import { pageOf } from '../../query/query-page';
 import type { AccountIdentities } from '../account-identities';
-import { answer } from '../iam-action';
+import { response } from '../iam-action';
 import type { IamActions } from '../iam-action';
 import {
   attachmentElements,
@@ -29,8 +29,8 @@ import {
   POLICY_VERSIONS_MAX,
   TRUST_POLICY_LENGTH_MAX,
 } from '../iam-limits';
-import { describeHolder } from '../identity-place';
-import type { HolderRecord } from '../identity-place';
+import { describeHolder } from '../identity-address';
+import type { HolderRecord } from '../identity-address';
 
 export const ACCOUNT_ACTIONS: IamActions = {
   GetAccountSummary: {
@@ -39,7 +39,7 @@ export const ACCOUNT_ACTIONS: IamActions = {
       const entries = Object.entries(summaryOf(account)).map(([key, value]) =>
         element('entry', [textElement('key', key), textElement('value', value)]),
       );
-      return answer([element('SummaryMap', entries)]);
+      return response([element('SummaryMap', entries)]);
     },
   },
   GetAccountAuthorizationDetails: {
@@ -56,7 +56,7 @@ export const ACCOUNT_ACTIONS: IamActions = {
           const members = items.filter((each) => each.list === list).map((each) => each.elements);
           return memberList(list, members);
         });
-      return answer(pageOf(parameters, details, nameOf, render));
+      return response(pageOf(parameters, details, nameOf, render));
     },
   },
 };
@@ -104,12 +104,12 @@ const DETAIL_LISTS = ['UserDetailList', 'GroupDetailList', 'RoleDetailList', 'Po
 
 interface Detail {
   readonly list: (typeof DETAIL_LISTS)[number];
-  /** Sorts the details of a list. A marker contains this name. */
+  /** Sort key within the list, also used in pagination markers. */
   readonly name: string;
   readonly elements: Children;
 }
 
-/** By the values of `Filter`. */
+/** The sections of GetAccountAuthorizationDetails, by `Filter` value. */
 const DETAILS: Readonly<Record<string, (account: AccountIdentities) => Detail[]>> = {
   User: (account) =>
     account

@@ -1,11 +1,11 @@
 import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
-import { answer, done } from '../iam-action';
+import { done, response } from '../iam-action';
 import type { IamAction, IamActions } from '../iam-action';
 import { attachmentElements } from '../iam-elements';
-import { boundaryOf, conditionOf, pathPrefixOf, policyArnOf, requireRoom } from '../iam-input';
+import { boundaryOf, conditionOf, pathPrefixOf, policyArnOf, requireQuota } from '../iam-input';
 import { ATTACHED_POLICIES_MAX } from '../iam-limits';
-import type { HolderName } from '../identity-place';
+import type { HolderName } from '../identity-address';
 import { GROUPS, ROLES, USERS } from '../policy-holder';
 import type { HolderKind } from '../policy-holder';
 
@@ -23,7 +23,7 @@ function attachmentActions(holders: HolderKind<HolderName>): IamActions {
         call.account.requirePolicy(arn);
         const attached = holder.attachedPolicyArns;
         if (attached.includes(arn)) return done();
-        requireRoom(attached.length, ATTACHED_POLICIES_MAX, `PoliciesPer${entity}`);
+        requireQuota(attached.length, ATTACHED_POLICIES_MAX, `PoliciesPer${entity}`);
         return done(call.account.put({ ...holder, attachedPolicyArns: [...attached, arn] }));
       },
     },
@@ -50,7 +50,7 @@ function attachmentActions(holders: HolderKind<HolderName>): IamActions {
         const render = asMembers('AttachedPolicies', (arn: string) =>
           attachmentElements(arn, account),
         );
-        return answer(
+        return response(
           pageOf(parameters, arns, (arn) => account.requirePolicy(arn).policyName, render),
         );
       },

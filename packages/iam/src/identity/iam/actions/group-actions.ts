@@ -4,10 +4,10 @@ import { element } from '@azimuth/s3-protocol';
 import { QueryError } from '../../query/query-error';
 import { isSameName } from '../account-identities';
 import type { AccountIdentities } from '../account-identities';
-import { answer, done, newId } from '../iam-action';
+import { response, done, newId } from '../iam-action';
 import type { IamActions } from '../iam-action';
 import { holderElements } from '../iam-elements';
-import { requireRoom } from '../iam-input';
+import { requireQuota } from '../iam-input';
 import { GROUP_NAME, GROUPS_PER_USER_MAX, PATH } from '../iam-limits';
 import { deleteConflict, deleteHolder, GROUPS, USERS } from '../policy-holder';
 
@@ -17,7 +17,7 @@ export const GROUP_ACTIONS: IamActions = {
     run(call) {
       const [groupName, fields] = GROUPS.prepare(call);
       const group: GroupRecord = { ...fields, groupName, groupId: newId('AGPA', call.random) };
-      return answer([element('Group', holderElements(group))], call.account.put(group));
+      return response([element('Group', holderElements(group))], call.account.put(group));
     },
   },
   GetGroup: {
@@ -25,7 +25,7 @@ export const GROUP_ACTIONS: IamActions = {
     run(call) {
       const group = GROUPS.find(call);
       const users = USERS.page(call, membersOf(call.account, group), holderElements);
-      return answer([element('Group', holderElements(group)), ...users]);
+      return response([element('Group', holderElements(group)), ...users]);
     },
   },
   ListGroups: GROUPS.listAction(holderElements),
@@ -61,7 +61,7 @@ export const GROUP_ACTIONS: IamActions = {
     run(call) {
       const [group, user] = [GROUPS.find(call), USERS.findModifiable(call)];
       if (isMember(user, group)) return done();
-      requireRoom(user.groups.length, GROUPS_PER_USER_MAX, 'GroupsPerUser');
+      requireQuota(user.groups.length, GROUPS_PER_USER_MAX, 'GroupsPerUser');
       return done(call.account.put({ ...user, groups: [...user.groups, group.groupName] }));
     },
   },
@@ -81,7 +81,7 @@ export const GROUP_ACTIONS: IamActions = {
     run(call) {
       const user = USERS.find(call);
       const groups = call.account.list('group').filter((group) => isMember(user, group));
-      return answer(GROUPS.page(call, groups, holderElements));
+      return response(GROUPS.page(call, groups, holderElements));
     },
   },
 };

@@ -5,12 +5,12 @@ import { textList } from '../../query/query-document';
 import type { Children } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { pageOf } from '../../query/query-page';
-import { answer, done } from '../iam-action';
+import { done, response } from '../iam-action';
 import type { IamActions } from '../iam-action';
 import { documentElement } from '../iam-elements';
 import { documentOf, policyNameOf, requireDocumentLength } from '../iam-input';
-import { describeHolder } from '../identity-place';
-import type { HolderName, HolderRecord } from '../identity-place';
+import { describeHolder } from '../identity-address';
+import type { HolderName, HolderRecord } from '../identity-address';
 import { GROUPS, ROLES, USERS } from '../policy-holder';
 import type { HolderKind } from '../policy-holder';
 
@@ -31,7 +31,7 @@ function actionsOf(holders: HolderKind<HolderName>): IamActions {
       resource,
       run(call) {
         const [holder, name] = [holders.find(call), policyNameOf(call)];
-        return answer([
+        return response([
           textElement(`${entity}Name`, describeHolder(holder).name),
           textElement('PolicyName', name),
           documentElement('PolicyDocument', requirePolicy(holder, name)),
@@ -43,7 +43,7 @@ function actionsOf(holders: HolderKind<HolderName>): IamActions {
       run(call) {
         const names = Object.keys(holders.find(call).inlinePolicies);
         const render = (items: readonly string[]): Children => [textList('PolicyNames', items)];
-        return answer(pageOf(call.parameters, names, (name) => name, render));
+        return response(pageOf(call.parameters, names, (name) => name, render));
       },
     },
     [`Delete${entity}Policy`]: {

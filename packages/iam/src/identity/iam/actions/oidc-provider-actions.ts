@@ -4,13 +4,13 @@ import { textElement } from '@azimuth/s3-protocol';
 import { oidcProviderArn, parseIamArn } from '../../../access/principals/arn';
 import { dateElement, memberList, textList } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
-import { answer, done } from '../iam-action';
+import { response, done } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { tagsElement } from '../iam-elements';
-import { requireRoom, tagConditions, tagsOf } from '../iam-input';
+import { requireQuota, tagConditions, tagsOf } from '../iam-input';
 import { ARN, CLIENT_IDS_MAX, OIDC_PROVIDERS_MAX, THUMBPRINTS_MAX } from '../iam-limits';
 
-/** Rules for the OpenID Connect providers of an account. Their tokens can assume its roles. */
+/** Validation rule for an OpenID Connect provider's URL. */
 const URL_RULE = { lengthMax: 255, pattern: /^https:\/\/[A-Za-z0-9._~:/-]+$/ };
 const HTTP_URL_RULE = { lengthMax: 255, pattern: /^https?:\/\/[A-Za-z0-9._~:/-]+$/ };
 const CLIENT_ID = { lengthMax: 255 };
@@ -30,7 +30,7 @@ export const OIDC_PROVIDER_ACTIONS: IamActions = {
         const message = `Provider with url https://${url} already exists.`;
         throw new QueryError('EntityAlreadyExists', message);
       }
-      requireRoom(
+      requireQuota(
         account.list('oidc-provider').length,
         OIDC_PROVIDERS_MAX,
         'OpenIdConnectProviders',
@@ -44,14 +44,14 @@ export const OIDC_PROVIDER_ACTIONS: IamActions = {
         tags: tagsOf(parameters),
       };
       const arn = textElement('OpenIDConnectProviderArn', oidcProviderArn(provider));
-      return answer([arn, tagsElement(provider.tags)], account.put(provider));
+      return response([arn, tagsElement(provider.tags)], account.put(provider));
     },
   },
   GetOpenIDConnectProvider: {
     resource: providerArnOf,
     run(call) {
       const { url, clientIds, thumbprints, createdMs, tags } = requireProvider(call);
-      return answer([
+      return response([
         textElement('Url', url),
         textList('ClientIDList', clientIds),
         textList('ThumbprintList', thumbprints),
@@ -66,7 +66,7 @@ export const OIDC_PROVIDER_ACTIONS: IamActions = {
       const members = account
         .list('oidc-provider')
         .map((provider) => [textElement('Arn', oidcProviderArn(provider))]);
-      return answer([memberList('OpenIDConnectProviderList', members)]);
+      return response([memberList('OpenIDConnectProviderList', members)]);
     },
   },
   DeleteOpenIDConnectProvider: {
@@ -79,7 +79,7 @@ export const OIDC_PROVIDER_ACTIONS: IamActions = {
       const provider = requireProvider(call);
       const clientId = call.parameters.requiredText('ClientID', CLIENT_ID);
       if (provider.clientIds.includes(clientId)) return done();
-      requireRoom(provider.clientIds.length, CLIENT_IDS_MAX, 'ClientIdsPerOpenIdConnectProvider');
+      requireQuota(provider.clientIds.length, CLIENT_IDS_MAX, 'ClientIdsPerOpenIdConnectProvider');
       return done(call.account.put({ ...provider, clientIds: [...provider.clientIds, clientId] }));
     },
   },
@@ -122,7 +122,7 @@ function urlOf({ parameters, allowsHttpProviders }: IamCall): string {
 function clientIdsOf(parameters: IamCall['parameters']): readonly string[] {
   const clientIds = parameters.list('ClientIDList');
   if (clientIds.length > CLIENT_IDS_MAX) {
-    requireRoom(clientIds.length, CLIENT_IDS_MAX, 'ClientIdsPerOpenIdConnectProvider');
+    requireQuota(clientIds.length, CLIENT_IDS_MAX, 'ClientIdsPerOpenIdConnectProvider');
   }
   if (clientIds.some((id) => id === '' || id.length > CLIENT_ID.lengthMax)) {
     throw new QueryError('InvalidInput', 'A client id has 1 to 255 characters.');

@@ -10,7 +10,7 @@ import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
 import type { AccountIdentities } from '../account-identities';
-import { answer, done, newId } from '../iam-action';
+import { done, newId, response } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { policyElements, policyVersionElements, tagsElement } from '../iam-elements';
 import {
@@ -20,7 +20,7 @@ import {
   pathPrefixOf,
   policyArnOf,
   policyNameOf,
-  requireRoom,
+  requireQuota,
   tagsOf,
 } from '../iam-input';
 import {
@@ -30,8 +30,8 @@ import {
   POLICY_VERSIONS_MAX,
   VERSION_ID,
 } from '../iam-limits';
-import { describeHolder } from '../identity-place';
-import type { HolderRecord } from '../identity-place';
+import { describeHolder } from '../identity-address';
+import type { HolderRecord } from '../identity-address';
 
 type PolicyVersion = PolicyRecord['versions'][number];
 type Usage = (typeof USAGES)[number];
@@ -51,7 +51,7 @@ export const POLICY_ACTIONS: IamActions = {
         const message = `A policy called ${policyName} already exists. Duplicate names are not allowed.`;
         throw new QueryError('EntityAlreadyExists', message);
       }
-      requireRoom(account.list('policy').length, POLICIES_MAX, 'PoliciesPerAccount');
+      requireQuota(account.list('policy').length, POLICIES_MAX, 'PoliciesPerAccount');
       const policy: PolicyRecord = {
         accountId: account.accountId,
         policyName,
@@ -65,12 +65,12 @@ export const POLICY_ACTIONS: IamActions = {
         versions: [newVersion(call, [])],
         tags: tagsOf(parameters),
       };
-      return answer([policyElement(policy, account)], account.put(policy));
+      return response([policyElement(policy, account)], account.put(policy));
     },
   },
   GetPolicy: {
     resource: policyArnOf,
-    run: (call) => answer([policyElement(findPolicy(call), call.account)]),
+    run: (call) => response([policyElement(findPolicy(call), call.account)]),
   },
   ListPolicies: {
     resource: ({ account }) => iamArn(account.accountId, 'policy', '/', ''),
@@ -88,7 +88,7 @@ export const POLICY_ACTIONS: IamActions = {
           (each) => (!onlyAttached && usage === null) || usersOf(each, account, usage).length > 0,
         );
       const render = asMembers('Policies', (each: PolicyRecord) => policyElements(each, account));
-      return answer(pageOf(parameters, policies, policyArn, render));
+      return response(pageOf(parameters, policies, policyArn, render));
     },
   },
   DeletePolicy: {
@@ -128,7 +128,7 @@ export const POLICY_ACTIONS: IamActions = {
         defaultVersionId: isDefault ? version.versionId : policy.defaultVersionId,
       };
       const elements = policyVersionElements(changed, version, false);
-      return answer([element('PolicyVersion', elements)], call.account.put(changed));
+      return response([element('PolicyVersion', elements)], call.account.put(changed));
     },
   },
   GetPolicyVersion: {
@@ -136,19 +136,19 @@ export const POLICY_ACTIONS: IamActions = {
     run(call) {
       const policy = findPolicy(call);
       const version = findVersion(call, policy);
-      return answer([element('PolicyVersion', policyVersionElements(policy, version, true))]);
+      return response([element('PolicyVersion', policyVersionElements(policy, version, true))]);
     },
   },
   ListPolicyVersions: {
     resource: policyArnOf,
     run(call) {
       const policy = findPolicy(call);
-      // Newest first. Pages have their names in ascending order, so these numbers count down.
+      // List the newest first. `pageOf` sorts ascending, so the sort keys count down.
       const orderOf = (version: PolicyVersion): string => String(999_999_999 - numberOf(version));
       const render = asMembers('Versions', (each: PolicyVersion) =>
         policyVersionElements(policy, each, true),
       );
-      return answer(pageOf(call.parameters, policy.versions, orderOf, render));
+      return response(pageOf(call.parameters, policy.versions, orderOf, render));
     },
   },
   DeletePolicyVersion: {
@@ -192,7 +192,9 @@ export const POLICY_ACTIONS: IamActions = {
             ]);
           return memberList(`Policy${entity}s`, members);
         });
-      return answer(pageOf(parameters, holders, ({ entity, name }) => `${entity}/${name}`, render));
+      return response(
+        pageOf(parameters, holders, ({ entity, name }) => `${entity}/${name}`, render),
+      );
     },
   },
 };
@@ -212,7 +214,7 @@ function findOwnPolicy(call: IamCall): PolicyRecord {
   return policy;
 }
 
-/** The holders that use a policy in this way, or with null in any way. */
+/** The users, IAM groups and roles that use a policy as `usage`, or with null in any way. */
 function usersOf(
   policy: PolicyRecord,
   account: AccountIdentities,
@@ -233,7 +235,7 @@ function findVersion({ parameters }: IamCall, policy: PolicyRecord): PolicyVersi
   );
 }
 
-/** Its number is one above all existing ones, so the numbers of deleted versions may come again. */
+/** Creates a policy version numbered above all existing ones. A deleted number may recur. */
 function newVersion(
   { parameters, nowMs }: IamCall,
   existing: readonly PolicyVersion[],

@@ -7,7 +7,7 @@ import { requireSuppliedKeys } from '../../../access/policy/conditions/unsupplie
 import { malformedPolicy } from '../../../access/policy/malformed-policy';
 import { parsePolicyDocument } from '../../../access/policy/parse-policy';
 import type { AccountIdentities } from '../account-identities';
-import { answer, derivedBy, done, newId } from '../iam-action';
+import { response, derivedBy, done, newId } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { detailElements, roleElements } from '../iam-elements';
 import { boundaryOf, creationConditions, requireDocumentLength, tagsOf } from '../iam-input';
@@ -38,12 +38,12 @@ export const ROLE_ACTIONS: IamActions = {
         tags: tagsOf(parameters),
         ...derivedBy(call, call.nowMs),
       };
-      return answer([roleElement(role, account)], account.put(role));
+      return response([roleElement(role, account)], account.put(role));
     },
   },
   GetRole: {
     resource: ROLES.resource,
-    run: (call) => answer([roleElement(ROLES.find(call), call.account)]),
+    run: (call) => response([roleElement(ROLES.find(call), call.account)]),
   },
   ListRoles: ROLES.listAction(roleElements),
   UpdateRole: {
@@ -53,7 +53,7 @@ export const ROLE_ACTIONS: IamActions = {
       const description =
         call.parameters.optionalText('Description', ROLE_DESCRIPTION) ?? role.description;
       const maxSessionSeconds = sessionSecondsOf(call) ?? role.maxSessionSeconds;
-      return answer([], call.account.put({ ...role, description, maxSessionSeconds }));
+      return response([], call.account.put({ ...role, description, maxSessionSeconds }));
     },
   },
   UpdateRoleDescription: {
@@ -62,7 +62,7 @@ export const ROLE_ACTIONS: IamActions = {
       const role = ROLES.findModifiable(call);
       const description = call.parameters.requiredText('Description', ROLE_DESCRIPTION);
       const changed = { ...role, description };
-      return answer([roleElement(changed, call.account)], call.account.put(changed));
+      return response([roleElement(changed, call.account)], call.account.put(changed));
     },
   },
   UpdateAssumeRolePolicy: {

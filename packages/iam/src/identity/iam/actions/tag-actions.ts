@@ -3,7 +3,7 @@ import type { OidcProviderRecord, PolicyRecord, RoleRecord, UserRecord } from '@
 import { QueryError } from '../../query/query-error';
 import { asMembers, pageOf } from '../../query/query-page';
 import { requireModifiable } from '../account-identities';
-import { answer, done } from '../iam-action';
+import { response, done } from '../iam-action';
 import type { IamAction, IamActions, IamCall } from '../iam-action';
 import { tagElements } from '../iam-elements';
 import { policyArnOf, requireTagCount, tagConditions, tagsOf } from '../iam-input';
@@ -50,7 +50,7 @@ function actionsOf(
       run(call) {
         const tags = Object.entries(find(call).tags);
 
-        return answer(
+        return response(
           pageOf(call.parameters, tags, ([key]) => key, asMembers('Tags', tagElements)),
         );
       },

@@ -6,7 +6,7 @@ import { rootArn } from '../../../access/principals/arn';
 import { dateElement } from '../../query/query-document';
 import { QueryError } from '../../query/query-error';
 import { isSameName } from '../account-identities';
-import { answer, done, newId } from '../iam-action';
+import { response, done, newId } from '../iam-action';
 import type { IamActions, IamCall } from '../iam-action';
 import { detailElements, holderElements } from '../iam-elements';
 import { boundaryOf, creationConditions, tagsOf } from '../iam-input';
@@ -28,14 +28,14 @@ export const USER_ACTIONS: IamActions = {
         permissionsBoundaryArn: boundaryOf(parameters, account),
         tags: tagsOf(parameters),
       };
-      return answer([userElement(user)], account.put(user));
+      return response([userElement(user)], account.put(user));
     },
   },
   GetUser: {
     resource: ownResource,
     run(call) {
       const user = userOrRoot(call);
-      return answer([user === null ? rootElement(call) : userElement(user)]);
+      return response([user === null ? rootElement(call) : userElement(user)]);
     },
   },
   ListUsers: USERS.listAction(holderElements),

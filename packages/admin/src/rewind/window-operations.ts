@@ -1,0 +1,205 @@
+/** Recovery windows. See docs/operations/rewind.md. */
+import { Documents, overIndexGroups, readUsage } from '@azimuth/cluster-client';
+import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
+import { readAccounts } from '@azimuth/jobs';
+import {
+  DEFAULT_WINDOW,
+  hasApplyVersion,
+  indexGroupOfKey,
+  PENDING_WINDOW,
+  RECOVERY_WINDOW,
+  sumAmounts,
+  WINDOW_DAYS_MAX,
+} from '@azimuth/records';
+import type { IndexQueries, PendingWindow, RootCommands } from '@azimuth/records';
+import { isBucketName, windowDaysOf, windowMsOf } from '@azimuth/s3-protocol';
+import * as z from 'zod';
+
+import { bucketNamed, listBuckets } from '../buckets/bucket-records';
+import { PARALLEL_MAX } from '../cluster-access';
+import { flag, reads, text, writes } from '../operation';
+import type { Call, Fields } from '../operation';
+import {
+  BUCKET_OR_DELETED,
+  bucketOrDeleted,
+  deletedBucket,
+  deletedBucketsNamed,
+  keyText,
+} from './rewind-inputs';
+
+type Listing = IndexQueries['ListKeptOfKey'];
+
+const DELAY_APPLY_VERSION = 28;
+
+const days = z.int().min(0).max(WINDOW_DAYS_MAX);
+const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
+const PURGE = { ...BUCKET_OR_DELETED, key: keyText.min(1) };
+
+export const WINDOW_OPERATIONS = {
+  /** Sets a bucket's window: 0 days disables it, null selects the default. Shorter needs `yes`. */
+  SetRecoveryWindow: writes(
+    { ...BUCKET_OR_DELETED, days: days.nullable(), yes: flag },
+    async (call, input) => {
+      const bucket = await bucketOrDeleted(call, input);
+      const usual = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
+      const { name, bucketId, windowDays: before = usual } = bucket;
+      const change = { ...input, scope: bucketId, before, after: input.days ?? usual };
+      return changeWindow(call, change, () =>
+        call.metadata.root('SetRecoveryWindow', { name, bucketId, days: input.days }),
+      );
+    },
+  ),
+  /** Sets the recovery window for all buckets that have none of their own. */
+  SetDefaultRecoveryWindow: writes({ days, yes: flag }, async (call, input) => {
+    const before = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
+    return changeWindow(call, { ...input, scope: DEFAULT_WINDOW, before, after: input.days }, () =>
+      defaultWindow(call).update(DEFAULT_WINDOW, () => input.days || null),
+    );
+  }),
+  /** Cancels the pending shortening of one bucket's window. Default: of all windows. */
+  CancelRecoveryWindowChanges: writes(
+    { ...BUCKET_OR_DELETED, bucket: text.optional() },
+    async (call, { bucket, id }) => {
+      const only =
+        bucket === undefined ? id : (await bucketOrDeleted(call, { bucket, id })).bucketId;
+      const pending = pendingWindows(call);
+      const scopes = [...pending.all().keys()].filter((scope) => scope === (only ?? scope));
+      await mapLimited(scopes, PARALLEL_MAX, (scope) => pending.update(scope, () => null));
+      return { cancelled: scopes.length };
+    },
+  ),
+  ListRecoveryWindows: reads({}, listWindows),
+  /** Restores a deleted bucket's settings. It is empty until a rewind restores its objects. */
+  UndeleteBucket: writes(UNDELETE, undelete),
+  /** Erases the versions of a key that the recovery window retains. Live versions stay. */
+  PurgeKey: { ...writes(PURGE, purge), needsLocalCaller: true },
+};
+
+function defaultWindow(call: Call): Documents<number> {
+  return new Documents(call, RECOVERY_WINDOW);
+}
+
+/** The requests to shorten a recovery window that are not due yet. */
+export function pendingWindows(call: Call): Documents<PendingWindow> {
+  return new Documents(call, PENDING_WINDOW);
+}
+
+/** A recovery window change. `before` and `after` are in days, with the default resolved. */
+type WindowChange = RootCommands['RequestRecoveryWindow']['args'] & {
+  readonly before: number;
+  readonly after: number;
+  readonly yes: boolean;
+};
+
+/** Changes a recovery window. Without the cluster secret, shortening is delayed until `dueMs`. */
+async function changeWindow(call: Call, change: WindowChange, setNow: () => Promise<unknown>) {
+  const { scope, before, after } = change;
+  if (after < before && !change.yes)
+    throw invalidArgument(
+      `this shortens the window from ${before} to ${after} days, and destroys what was removed earlier`,
+      'pass --yes to do it',
+    );
+  if (call.isRemote && hasApplyVersion(call.view.map().settings, DELAY_APPLY_VERSION)) {
+    const args = { scope, days: change.days };
+    return { days: after, ...(await call.metadata.root('RequestRecoveryWindow', args)) };
+  }
+  if (call.isRemote && after < before)
+    throw new StoreError('PRECONDITION_FAILED', {
+      reason: 'a metadata node may still run an older release, which cannot delay this change',
+      hint: 'finish the upgrade, or run it on a server, with --data',
+    });
+  await pendingWindows(call).update(scope, () => null);
+  await setNow();
+  return { days: after, dueMs: null };
+}
+
+/** The buckets that have a window or still keep versions, and the deleted ones. */
+async function listWindows(call: Call) {
+  const { accounts } = await readAccounts(call);
+  const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
+  const all = [...(await listBuckets(call)), ...deleted];
+  const usages = await readUsage(call, all, call.clock.wallMs());
+  const documents = call.view.documents();
+  const defaultDays = windowDaysOf({}, documents);
+  const requests = pendingWindows(call).all();
+  const pendingOf = (scope: string, windowMs: number) => {
+    const request = requests.get(scope);
+    if (request === undefined) return null;
+    return { days: request.days ?? defaultDays, dueMs: request.requestedMs + windowMs };
+  };
+  const buckets = all.map((bucket, index) => {
+    const deletedMs = 'deletedMs' in bucket ? bucket.deletedMs : null;
+    return {
+      bucket: bucket.name,
+      id: bucket.bucketId,
+      accountId: accounts.byCanonicalId(bucket.owner)?.accountId ?? bucket.owner,
+      days: windowDaysOf(bucket, documents),
+      isDefault: bucket.windowDays === undefined,
+      pending: pendingOf(bucket.bucketId, windowMsOf(bucket, call.view)),
+      kept: required(usages[index], 'usage').kept,
+      deletedMs,
+      /** The end of the window of a deleted bucket. Versions that were removed earlier go earlier. */
+      untilMs: deletedMs && deletedMs + windowMsOf(bucket, call.view),
+    };
+  });
+  return {
+    defaultDays,
+    defaultPending: pendingOf(DEFAULT_WINDOW, windowMsOf({}, call.view)),
+    buckets: buckets.filter((each) => !each.isDefault || each.days + each.kept.versions > 0),
+  };
+}
+
+async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
+  const { bucketId, deletionMark: mark, deletedMs, isStripped } = await deletedBucket(call, input);
+  const name = input.as ?? input.bucket;
+  if (!isBucketName(name)) throw invalidArgument('the new name is not a valid bucket name');
+  const taken = new StoreError('ALREADY_EXISTS', {
+    reason: `another bucket has the name ${name} now`,
+    hint: 'give it a free name; the command takes that with --as',
+  });
+  if ((await call.metadata.queryRoot('GetBucket', { name })) !== null) throw taken;
+  // Unfence the bucket first, so that an interrupted call can be retried.
+  await overIndexGroups(call.view, (groups) =>
+    mapLimited(groups, PARALLEL_MAX, (group) =>
+      call.metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }),
+    ),
+  );
+  await call.metadata.root('UndeleteBucket', { name, bucketId }).catch((error: unknown) => {
+    throw hasCode(error, 'BUCKET_EXISTS') ? taken : error;
+  });
+  const { configurations } = await bucketNamed(call, name);
+  return {
+    bucket: name,
+    deletedMs,
+    isStripped,
+    configurations: Object.keys(configurations).sort(),
+  };
+}
+
+async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
+  const { metadata, view, signal } = call;
+  const { bucketId } = await bucketOrDeleted(call, named);
+  const address = { bucketId, key };
+  const group = indexGroupOfKey(address, view.map().settings.indexGroups);
+  let purged = sumAmounts([]);
+  for (let from: Uint8Array | null = null; ;) {
+    const query: Listing['args'] = { ...address, from };
+    const page = await metadata.queryIndex(group, 'ListKeptOfKey', query, { signal });
+    const versions = page.versions.map(({ sequence, serial }) => ({ sequence, serial }));
+    // PurgeVersions may stop early, so read a page again until it is empty.
+    if (versions.length > 0) {
+      const args = { ...address, versions };
+      purged = sumAmounts([purged, await metadata.index(group, 'PurgeVersions', args)]);
+    } else if (page.next === null) break;
+    else from = page.next;
+  }
+  const query = { ...address, versionId: null, withBody: false };
+  const others = await deletedBucketsNamed(call, { bucket: named.bucket });
+  return {
+    ...purged,
+    /** True when S3 still shows versions or delete markers of the key. */
+    hasVersions: (await metadata.queryIndex(group, 'GetVersion', query)) !== null,
+    /** Other deleted buckets with this name. They may keep the key too. */
+    otherIds: others.map((each) => each.bucketId).filter((id) => id !== bucketId),
+  };
+}

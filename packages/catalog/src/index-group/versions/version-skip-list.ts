@@ -1,0 +1,90 @@
+import { hash } from 'node:crypto';
+
+import type { CheckedStore } from '../../engine/checked-store';
+import { invertedSequence, recordKey } from '../record-keys';
+
+/** Log2 of the skip list's fan-out: each level has about 1/16 of the level below. */
+const LEVEL_BITS = 4;
+const LEVELS = 5;
+/** The sentinel sequence at the head of each skip list level. */
+const START = Number.MAX_SAFE_INTEGER;
+const END = 0;
+
+/** An object key. `address` is the common part of all its record keys. */
+interface AddressedKey {
+  readonly address: Buffer;
+}
+
+/**
+ * The upper levels of a skip list over a key's versions (Pugh, CACM 33(6), 1990). It finds the
+ * position of a late replica below thousands of newer versions.
+ *
+ * Only one write in 16 adds a node and touches these records. A key with one version has none.
+ */
+export class VersionSkipList {
+  readonly #records: CheckedStore;
+
+  constructor(records: CheckedStore) {
+    this.#records = records;
+  }
+
+  /** Returns the closest indexed sequence above `sequence`, or `START` if there is none. */
+  above(at: AddressedKey, sequence: number): number {
+    return this.#path(at, sequence)[0] ?? START;
+  }
+
+  add(at: AddressedKey, sequence: number): void {
+    for (const [level, newer] of this.#neighbours(at, sequence).entries()) {
+      this.#link(at, level, sequence, this.#next(at, level, newer));
+      this.#link(at, level, newer, sequence);
+    }
+  }
+
+  remove(at: AddressedKey, sequence: number): void {
+    for (const [level, newer] of this.#neighbours(at, sequence).entries()) {
+      if (this.#next(at, level, newer) !== sequence) return;
+      this.#link(at, level, newer, this.#next(at, level, sequence));
+      this.#link(at, level, sequence, END);
+    }
+  }
+
+  /** Returns the next newer skip list node on each level to which this version belongs. */
+  #neighbours(at: AddressedKey, sequence: number): readonly number[] {
+    const height = heightOf(at, sequence);
+    return height === 0 ? [] : this.#path(at, sequence).slice(0, height);
+  }
+
+  /** Returns the next newer skip list node on each level, lowest level first. */
+  #path(at: AddressedKey, sequence: number): readonly number[] {
+    const path: number[] = [];
+    let newer = START;
+    for (let level = LEVELS - 1; level >= 0; level -= 1) {
+      let next = this.#next(at, level, newer);
+      while (next > sequence) [newer, next] = [next, this.#next(at, level, next)];
+      path.unshift(newer);
+    }
+    return path;
+  }
+
+  #next(at: AddressedKey, level: number, sequence: number): number {
+    return (this.#records.getRecord(linkKey(at, level, sequence)) ?? END) as number;
+  }
+
+  #link(at: AddressedKey, level: number, sequence: number, next: number): void {
+    if (next === END) this.#records.delete(linkKey(at, level, sequence));
+    else this.#records.putRecord(linkKey(at, level, sequence), next);
+  }
+}
+
+function linkKey({ address }: AddressedKey, level: number, sequence: number): Buffer {
+  return recordKey('l', address, Buffer.concat([Buffer.of(level), invertedSequence(sequence)]));
+}
+
+/**
+ * Returns a version's skip list height. Tenants choose their replicas' sequences, but cannot choose
+ * the heights, because the hash includes the random bucket id.
+ */
+function heightOf(at: AddressedKey, sequence: number): number {
+  const bits = hash('sha256', linkKey(at, 0, sequence), 'buffer').readUInt32BE();
+  return Math.floor(Math.clz32(bits) / LEVEL_BITS);
+}

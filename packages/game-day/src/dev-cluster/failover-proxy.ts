@@ -1,0 +1,80 @@
+import type { Clock } from '@azimuth/common';
+import type { Address } from '@azimuth/rpc';
+
+import { forward, TcpProxy } from './tcp-proxy';
+
+const PROBE_INTERVAL_MS = 1_000;
+/**
+ * Consecutive probes without a ready gateway before failing over to another region. A leader
+ * election takes fewer, and must not move clients, whose writes may not have replicated yet.
+ */
+const FAILED_PROBES_MAX = 8;
+
+/** A region behind the failover proxy, at the address of its load balancer. */
+export interface FailoverTarget extends Address {
+  /** Base URLs of the admin ports of the region's gateways. */
+  readonly gateways: () => readonly string[];
+}
+
+/** A region's mode, as its gateways report it. `unresponsive`: no gateway is ready. */
+export type RegionHealth = 'active' | 'passive' | 'unresponsive';
+
+/** Decides which of several regions clients should use. Pure. */
+export class RegionChoice {
+  #current = 0;
+  #failedProbes = 0;
+
+  /** Index of the region that clients should use now. */
+  get current(): number {
+    return this.#current;
+  }
+
+  /** Takes the health of each region. Returns true when the choice changes. */
+  note(seen: readonly RegionHealth[]): boolean {
+    const own = seen[this.#current];
+    this.#failedProbes = own === 'unresponsive' ? this.#failedProbes + 1 : 0;
+    if (own === 'active' || (own === 'unresponsive' && this.#failedProbes < FAILED_PROBES_MAX)) {
+      return false;
+    }
+    const next = seen.indexOf('active');
+    if (next < 0) return false;
+    this.#current = next;
+    this.#failedProbes = 0;
+    return true;
+  }
+}
+
+/**
+ * Opens the failover endpoint: a TCP proxy to the load balancer of the region that takes writes,
+ * found by probing `/active`. A failover closes the connections to the old region, to prevent stale
+ * reads.
+ *
+ * @throws StoreError UNAVAILABLE when the port is taken.
+ */
+export async function openFailoverProxy(
+  address: Address,
+  regions: readonly FailoverTarget[],
+  clock: Clock,
+): Promise<TcpProxy> {
+  const choice = new RegionChoice();
+  const proxy = new TcpProxy(async (client) => {
+    const region = regions[choice.current];
+    if (region === undefined || (await forward(client, region)) === null) client.destroy();
+  });
+  const check = async (): Promise<void> => {
+    const seen = await Promise.all(regions.map((region) => healthOf(region, proxy)));
+    if (choice.note(seen)) proxy.cutConnections();
+  };
+  // Probe before listening: a failover may have happened before this startup.
+  await check();
+  await proxy.listen(address);
+  proxy.checkEvery(PROBE_INTERVAL_MS, clock, check);
+  return proxy;
+}
+
+async function healthOf({ gateways }: FailoverTarget, proxy: TcpProxy): Promise<RegionHealth> {
+  const isAny = async (path: string): Promise<boolean> =>
+    (await Promise.all(gateways().map((url) => proxy.statusOf(`${url}${path}`)))).includes(200);
+  if (await isAny('/active')) return 'active';
+  return (await isAny('/readyz')) ? 'passive' : 'unresponsive';
+}

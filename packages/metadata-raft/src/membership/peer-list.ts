@@ -1,0 +1,116 @@
+import { join } from 'node:path';
+
+import { SettingsPrecedence } from '@azimuth/cluster-client';
+import {
+  decodeStateRecord,
+  encodeStateRecord,
+  isResourceExhaustion,
+  writeDurably,
+} from '@azimuth/common';
+import type { FileSystem } from '@azimuth/common';
+import type { RaftPeer } from '@azimuth/raft';
+import type { MetadataNodeEntry } from '@azimuth/records';
+
+export const PEERS_FILE_NAME = 'peers.json';
+
+interface Kept {
+  /** The log index of the change in `root` that named the peers; 0 means the settings. */
+  readonly index: number;
+  readonly peers: readonly RaftPeer[];
+}
+
+/**
+ * The addresses of the other metadata nodes. At first they come from the settings, then from
+ * `root`. A file keeps the list from `root` over a restart. The state of `root` may then have to be
+ * rebuilt with the help of nodes that are not in the settings. If the file is lost, only the
+ * settings remain.
+ *
+ * After a power cut, `root` starts with the state of an old snapshot. That state may name nodes
+ * that are gone, but not the present leaders. If this node followed it, it would refuse the only
+ * nodes from which it can learn the rest. So the newer list counts until `root` has caught up.
+ *
+ * For a node in the settings, the address in the settings counts until `root` reports another
+ * address than at startup. The log may hold several addresses from earlier startups. While `root`
+ * replays them, they say nothing new.
+ */
+export class PeerList {
+  readonly #files: FileSystem;
+  readonly #directory: string;
+  readonly #settings: ReadonlyMap<string, RaftPeer>;
+  readonly #precedence = new SettingsPrecedence();
+  #index: number;
+  #peers: readonly RaftPeer[];
+
+  constructor(files: FileSystem, directory: string, settings: readonly RaftPeer[]) {
+    this.#files = files;
+    this.#directory = directory;
+    this.#settings = byNodeId(settings);
+    const kept = readKept(files, join(directory, PEERS_FILE_NAME));
+    this.#index = kept.index;
+    this.#peers = [...byNodeId([...kept.peers, ...settings]).values()];
+  }
+
+  get peers(): readonly RaftPeer[] {
+    return this.#peers;
+  }
+
+  /** True when `root`, whose last change is at `index`, is older than the known list. */
+  isAheadOf(index: number): boolean {
+    return index < this.#index;
+  }
+
+  /**
+   * Adopts the nodes that `root` names. Its last change is at `index`. Returns false when it names
+   * no nodes, is out of date, or changes nothing.
+   *
+   * @param isReplayed true when the change may be from before this node's startup.
+   */
+  follow(nodes: readonly RaftPeer[], index: number, isReplayed: boolean): boolean {
+    const peers = nodes.map((node) => this.#addressOf(node, isReplayed));
+    if (nodes.length === 0 || this.isAheadOf(index)) return false;
+    if (JSON.stringify(peers) === JSON.stringify(this.#peers)) return false;
+    this.#peers = peers;
+    this.#index = index;
+    writeDurably(
+      this.#files,
+      join(this.#directory, PEERS_FILE_NAME),
+      encodeStateRecord({ index, peers } satisfies Kept),
+    );
+    return true;
+  }
+
+  /**
+   * Adopts a peer's node list like `follow`, but keeps our own `voters`. The peer may be on an
+   * undetected fork, and without those voters we would never get a leader.
+   */
+  learn(nodes: readonly RaftPeer[], index: number, voters: readonly string[]): boolean {
+    const kept = this.#peers.filter(({ nodeId }) => voters.includes(nodeId));
+    return this.follow([...byNodeId([...kept, ...nodes]).values()], index, true);
+  }
+
+  /** Returns `node` with its address replaced by the one in this peer list. */
+  located(node: MetadataNodeEntry): MetadataNodeEntry {
+    return { ...node, ...this.#peers.find(({ nodeId }) => nodeId === node.nodeId) };
+  }
+
+  #addressOf(node: RaftPeer, isReplayed: boolean): RaftPeer {
+    const isOlder = this.#precedence.isOlderThanSettings(node, isReplayed);
+    const { nodeId, host, port } = node;
+    return (isOlder ? this.#settings.get(nodeId) : undefined) ?? { nodeId, host, port };
+  }
+}
+
+function byNodeId(peers: readonly RaftPeer[]): ReadonlyMap<string, RaftPeer> {
+  return new Map(peers.map(({ nodeId, host, port }) => [nodeId, { nodeId, host, port }]));
+}
+
+function readKept(files: FileSystem, path: string): Kept {
+  try {
+    const bytes = files.readFileSync(path);
+    const kept = decodeStateRecord(bytes, { isChecksumOptional: true }) as Kept | null;
+    if (kept !== null) return { index: kept.index, peers: [...kept.peers] };
+  } catch (error) {
+    if (isResourceExhaustion(error)) throw error;
+  }
+  return { index: 0, peers: [] };
+}

@@ -1,7 +1,0 @@
-import { encodeRecord } from '@azimuth/records';
-import type { SessionResponse } from '@azimuth/records';
-
-/** Encodes the response to a request that has succeeded. Its last bytes are those of `result`. */
-export function encodeAnswer(result: unknown): Buffer {
-  return encodeRecord({ ok: true, result } satisfies SessionResponse);
-}

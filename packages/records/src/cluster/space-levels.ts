@@ -1,0 +1,139 @@
+import type { Command } from '../commands/command';
+import type { IndexCommandName, IndexCommands } from '../commands/index-commands';
+import type { RootCommandName, RootCommands } from '../commands/root-commands';
+
+/**
+ * The free space on the volume of a metadata node. `ample`: enough for everything. `short`: only a
+ * reserve is left, which growing data may not use. `scarce`: less than half of the reserve is left.
+ * `exhausted`: the node can only store votes. Nodes exchange the position in this list as a number
+ * from 0, so keep the order.
+ */
+export const SPACE_LEVELS = ['ample', 'short', 'scarce', 'exhausted'] as const;
+export type SpaceLevel = (typeof SPACE_LEVELS)[number];
+
+/** What a metadata node reports about its volume. */
+export interface VolumeStatus {
+  readonly room: SpaceLevel;
+  readonly capacityBytes: number;
+  /** Free space on the volume, including the reserve. */
+  readonly freeBytes: number;
+  /** The free space below which the volume's level is `short`. */
+  readonly neededBytes: number;
+}
+
+type Commands = RootCommands & IndexCommands;
+type MinSpaceLevel<Args> = SpaceLevel | ((args: Args) => SpaceLevel);
+
+/**
+ * The lowest free space level at which each command is accepted.
+ *
+ * - `ample`: it adds data that is not removed automatically.
+ * - `short`: it adds little data and is important: protection, access rights, completed uploads.
+ * - `scarce`: it frees space, or replaces a record by another of the same size.
+ */
+const MIN_SPACE_LEVELS: {
+  readonly [Name in keyof Commands]: MinSpaceLevel<Commands[Name]['args']>;
+} = {
+  InitializeCluster: 'scarce',
+  CreateBucket: 'ample',
+  // Blocking public access must work on low space. The configurations' total size is bounded.
+  SetBucketConfiguration: ({ document }) => (document === null ? 'scarce' : 'short'),
+  // Revoking an access key must work on low space.
+  CommitIdentities: 'short',
+  SetBucketVersioning: 'scarce',
+  MarkBucketDeleting: 'scarce',
+  RemoveBucket: 'scarce',
+  UndeleteBucket: 'scarce',
+  ForgetBucket: 'scarce',
+  // Shortening the recovery window frees space.
+  SetRecoveryWindow: 'scarce',
+  RequestRecoveryWindow: 'scarce',
+  ApplyPendingWindow: 'scarce',
+  BeginRewind: 'ample',
+  RegisterNode: 'scarce',
+  SetNodeState: 'scarce',
+  SetDiskState: 'scarce',
+  OpenGroups: 'short',
+  SealGroup: 'scarce',
+  BeginBackfill: 'scarce',
+  FinishBackfill: 'scarce',
+  RemoveGroup: 'scarce',
+  SetIntent: 'scarce',
+  SetRegionMode: 'scarce',
+  AcceptGroupLoss: 'scarce',
+  ConfirmEmptied: 'scarce',
+  ConfirmDrained: 'scarce',
+  ConfirmConverted: 'scarce',
+  ReportUsage: 'scarce',
+  RemoveDisk: 'scarce',
+  RemoveNode: 'scarce',
+  AddZone: 'scarce',
+  RemoveZone: 'scarce',
+  ChangeMetadataNodes: 'scarce',
+  RegisterMetadataNode: 'scarce',
+  AcquireLease: 'scarce',
+  ReportRepair: 'scarce',
+  SaveGroupCheck: 'scarce',
+  MarkHistory: 'scarce',
+  AcceptClock: 'scarce',
+  RequestVerification: 'scarce',
+  // Lifecycle scans free space.
+  BeginBucketScan: ({ purpose }) => (purpose.startsWith('lifecycle') ? 'scarce' : 'ample'),
+  SetStorageClass: 'short',
+  SetErasureProfile: 'short',
+  SaveBucketScan: 'scarce',
+  RaiseApplyVersion: 'scarce',
+  WantIndexGroups: 'short',
+  RecordSplit: 'scarce',
+  SetDocument: 'short',
+  Reseal: 'short',
+  StartMeter: 'short',
+  CorrectMeter: 'scarce',
+  ReserveRoom: 'short',
+  SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
+
+  CommitVersion: 'ample',
+  // Without `versionId` the command may create a delete marker, which is one more record.
+  DeleteVersion: ({ versioning, versionId }) =>
+    versioning === 'unversioned' || versionId !== null ? 'scarce' : 'short',
+  UpdateVersion: 'short',
+  ApplyLifecycle: ({ effect }) => (effect.kind === 'delete' ? 'scarce' : 'short'),
+  RestoreVersion: 'short',
+  MoveBody: 'scarce',
+  RewindKeys: 'ample',
+  ExpireVersions: 'scarce',
+  PurgeVersions: 'scarce',
+  OpenImport: 'ample',
+  CloseImport: 'scarce',
+  FollowSource: 'short',
+  ReportImportedKey: ({ report }) => (report === null ? 'scarce' : 'ample'),
+  SettleRestore: 'scarce',
+  NoteAccess: 'short',
+  CreateUpload: 'ample',
+  CommitPart: 'ample',
+  // The new version takes over the space of its parts.
+  CompleteUpload: 'short',
+  AbortUpload: 'scarce',
+  FenceBucket: 'scarce',
+  MarkBlobsLost: 'scarce',
+  MarkBlobsFound: 'scarce',
+  FenceGroup: 'scarce',
+  FenceRegion: 'scarce',
+  SetEventConsumer: ({ isActive }) => (isActive ? 'ample' : 'scarce'),
+  AdvanceEventConsumer: 'scarce',
+  AcknowledgeOutbox: 'scarce',
+  ReportMissingShards: 'short',
+  ReplaceBlob: 'short',
+  SplitGroup: 'ample',
+  SweepGroup: 'short',
+};
+
+/** True when a validated command is accepted at this free space level. */
+export function isAcceptedAt(level: SpaceLevel, { name, args }: Command): boolean {
+  if (level === 'ample') return true;
+  const least = MIN_SPACE_LEVELS[
+    name as RootCommandName | IndexCommandName
+  ] as MinSpaceLevel<unknown>;
+  const minLevel = typeof least === 'function' ? least(args) : least;
+  return SPACE_LEVELS.indexOf(level) <= SPACE_LEVELS.indexOf(minLevel);
+}

@@ -1,0 +1,49 @@
+import type { Random } from '@azimuth/common';
+import { nullIfMissing } from '@azimuth/common';
+
+import type { Disk } from './disk';
+import type { DiskSpace } from './disk-space';
+
+export const RESERVATION_PATH = 'copy-room';
+/** Compaction skips the reservation file when spare space is this multiple of its copy size. */
+const AMPLE_SPACE_FACTOR = 32;
+const STEP_BYTES = 1024 * 1024;
+
+/**
+ * Runs a compaction `copy` with `sizeBytes` of disk space reserved. It must call `take` before each
+ * write.
+ *
+ * Disks that share a file system could otherwise each begin a copy that none can finish. So when
+ * space is short, a placeholder file reserves it first. Unlike half a copy, it can be released.
+ *
+ * @throws StoreError DISK_FULL, or ENOSPC, before `copy` begins
+ */
+export async function withSpaceReservation<T>(
+  { disk, space, random }: { disk: Disk; space: DiskSpace; random: Random },
+  sizeBytes: number,
+  copy: (take: (bytes: number) => Promise<void>) => Promise<T>,
+): Promise<T> {
+  if (AMPLE_SPACE_FACTOR * sizeBytes <= Math.max(0, space.spareBytes))
+    return copy(() => Promise.resolve());
+  await disk.unlink(RESERVATION_PATH).catch(nullIfMissing);
+  const file = await disk.open(RESERVATION_PATH, 'create');
+  try {
+    // Fill with random bytes, because a file system may compress zeros.
+    const chunk = random.bytes(Math.min(STEP_BYTES, sizeBytes));
+    let [heldBytes, neededBytes] = [0, sizeBytes];
+    while (heldBytes < sizeBytes) {
+      const part = chunk.subarray(0, sizeBytes - heldBytes);
+      await space.takeSpare(part.byteLength);
+      await file.write([part], heldBytes);
+      heldBytes += part.byteLength;
+    }
+    return await copy(async (bytes) => {
+      neededBytes = Math.max(0, neededBytes - bytes);
+      if (heldBytes <= neededBytes) return;
+      heldBytes = neededBytes - (neededBytes % STEP_BYTES);
+      await file.truncate(heldBytes);
+    });
+  } finally {
+    await file.close().finally(() => disk.unlink(RESERVATION_PATH));
+  }
+}
