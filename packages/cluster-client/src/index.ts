@@ -33,7 +33,7 @@ export {
 export type { Resolution } from './buckets/blob-references';
 export { readUsage, recountUsage, startMeters } from './buckets/bucket-usage';
 export { EventConsumer, EventCursor, listEventConsumers } from './buckets/event-consumer';
-export type { EventHandler } from './buckets/event-consumer';
+export type { EventHandler, EventLag } from './buckets/event-consumer';
 export { EventTails } from './buckets/event-tails';
 export { findScan, findScans } from './buckets/find-scan';
 export { readEventLogs } from './buckets/read-event-logs';
@@ -127,3 +127,4 @@ export {
 } from './view/index-groups';
 export { SettingsPrecedence } from './view/settings-precedence';
 export { createClusterView } from './view/watched-cluster-view';
+export type { ClosableClusterView } from './view/watched-cluster-view';

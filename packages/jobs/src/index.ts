@@ -43,6 +43,7 @@ export {
   requestInventory,
 } from './reports/inventory/inventory-schedule';
 export { writeInventory } from './reports/inventory/write-inventory';
+export type { WrittenInventory } from './reports/inventory/write-inventory';
 export { entryOfRequest } from './reports/logs/access-log-line';
 export { AccessLogs } from './reports/logs/access-logs';
 export type { ReportContext } from './reports/report-context';

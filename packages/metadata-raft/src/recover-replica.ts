@@ -71,7 +71,7 @@ export interface GroupEnd {
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
   readonly isDamaged: boolean;
   /** True if the newest snapshot has a corrupt file. */
-  readonly isCorrupt?: boolean;
+  readonly isRotten?: boolean;
 }
 
 interface OpenGroup extends GroupEnd {
@@ -200,16 +200,16 @@ async function newestEnds(
     // Without a log, a restore has just written and verified the snapshots.
     const isRead = verifiesSnapshots && each.wal !== null;
     for (const end of await endsIn(each, replica))
-      ends.push({ ...end, isCorrupt: isRead && (await hasCorruption(end.snapshots)) });
+      ends.push({ ...end, isRotten: isRead && (await hasCorruption(end.snapshots)) });
   }
-  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isCorrupt);
+  const harm = (end: GroupEnd): number => Number(end.isDamaged) + Number(end.isRotten);
   const counts = all.map(({ directory }) => requireGroupCount(replica.files, directory));
   const names = indexGroupNames(Math.max(replica.indexGroups, ...counts));
   const best = ends.toSorted((a, b) => b.term - a.term || b.index - a.index || harm(a) - harm(b));
   const groups = [...new Set(['root', ...names, ...ends.map(({ group }) => group)])];
   const found = groups.map((group) => best.find((end) => end.group === group && end.index > 0));
   const corrupt = found.find(
-    (end) => end?.isCorrupt === true && end.directory !== replica.directory,
+    (end) => end?.isRotten === true && end.directory !== replica.directory,
   );
   if (corrupt !== undefined) {
     const reason = `the snapshot of ${corrupt.group} in ${corrupt.directory} is corrupt`;

@@ -240,10 +240,10 @@ it.each<[string, (path: string) => void, boolean]>([
     const other = mkdtempSync(join(tmpdir(), 'azimuth-recover-'));
     cpSync(replica.directory, other, { recursive: true });
     spoil(join(snapshotDirectory(replica.directory, 'root'), file.id));
-    expect((await inspectReplica(replica))[0]).toMatchObject({ isCorrupt });
+    expect((await inspectReplica(replica))[0]).toMatchObject({ isRotten: isCorrupt });
     const [chosen] = await inspectReplica({ ...replica, others: [other] });
     expect(chosen).toMatchObject({
-      isCorrupt: false,
+      isRotten: false,
       directory: isCorrupt ? other : replica.directory,
     });
 

@@ -103,7 +103,7 @@ export async function planRecovery(
     asked: survivor.responses.asked,
     rivals: ends.filter(({ longerIn }) => longerIn !== undefined),
     copied: ends.filter(({ directory }) => others.includes(directory)),
-    damagedGroups: ends.filter((end) => end.isDamaged || end.isCorrupt).map(({ group }) => group),
+    damagedGroups: ends.filter((end) => end.isDamaged || end.isRotten).map(({ group }) => group),
     oldGroups: ends.flatMap(({ group, heardMs }) =>
       heardMs != null && heardMs < rootMs - UNHEARD_MS_MAX ? [{ group, heardMs }] : [],
     ),

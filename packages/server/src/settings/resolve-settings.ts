@@ -41,7 +41,7 @@ interface Setting extends SettingDefinition {
 }
 
 /** A setting that the operator should change, although the server starts with it. */
-interface SettingWarning {
+export interface SettingWarning {
   readonly kind: 'unsafe' | 'ignored' | 'ambiguous' | 'invalid';
   readonly setting: string;
   readonly reason: string;
