@@ -13,7 +13,8 @@ import { parseArgs } from 'node:util';
 const root = resolve(__dirname, '..');
 const { values } = parseArgs({ options: { out: { type: 'string' } } });
 const out = resolve(root, values.out ?? 'packages/rpc/src/gen');
-const protos = ['metadata', 'raft', 'storage'].map((name) => `azimuth/${name}/v1/${name}.proto`);
+const names = ['metadata', 'raft', 'storage'];
+const protos = names.map((name) => `azimuth/${name}/v1/${name}.proto`);
 
 rmSync(out, { recursive: true, force: true });
 execFileSync(
@@ -31,3 +32,6 @@ execFileSync(
   ],
   { stdio: 'inherit', cwd: root },
 );
+
+// These files describe the result of `loadPackageDefinition`, which packages/rpc does not call.
+for (const name of names) rmSync(join(out, `${name}.ts`));

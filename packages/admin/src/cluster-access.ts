@@ -5,7 +5,7 @@ import type {
   MetadataAdministration,
 } from '@azimuth/cluster-client';
 import { StoreError } from '@azimuth/common';
-import type { Clock, MetadataPeer, Network, Random } from '@azimuth/common';
+import type { MetadataPeer, NetworkContext, Random } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
 import type { StorageInspector } from './storage-inspector';
@@ -18,13 +18,11 @@ export const IN_TIME = { timeoutMs: RESPONSE_TIMEOUT_MS };
 export const PARALLEL_MAX = 8;
 
 /** Access to the cluster with the `admin` identity. */
-export interface ClusterAccess {
+export interface ClusterAccess extends NetworkContext {
   readonly metadata: MetadataAdministration;
   readonly view: ClusterView;
   /** Returns the view's cached identities, if it has them, so that operations need no copy. */
   readonly identities?: () => IdentitySnapshot;
-  readonly network: Network;
-  readonly clock: Clock;
   readonly random: Random;
   readonly storage: StorageInspector;
   readonly metadataPeers: readonly MetadataPeer[];

@@ -101,7 +101,7 @@ describe('what status says of repair', () => {
       { scope: 'zone', name: 'a', reason: 'maintenance' },
     ],
     [
-      'zone a answers, but stays down until 2023-11-14T22:13:51.000Z (31 s): it went down 6 times ' +
+      'zone a responds, but stays down until 2023-11-14T22:13:51.000Z (31 s): it went down 6 times ' +
         'in a short time',
       { scope: 'zone', name: 'a', reason: 'hold-down', leftMs: 31_000, downs: 6 },
     ],

@@ -19,11 +19,6 @@ export function isBug(error: unknown): error is Error {
   );
 }
 
-/** Marks the end of an exhaustive switch; the type checker refuses a forgotten case. */
-export function unreachable(value: never): never {
-  throw new AssertionError(`unreachable: ${JSON.stringify(value)}`);
-}
-
 /** Returns `value`, or crashes when it is null or undefined. */
 export function required<T>(value: T | null | undefined, what: string): T {
   if (value == null) throw new AssertionError(`${what} is missing`);

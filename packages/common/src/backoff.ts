@@ -1,4 +1,9 @@
+import type { Clock } from './clock';
 import type { Random } from './random';
+import { hasCode } from './store-error';
+
+const OVERLOADED_RETRIES_MAX = 6;
+const OVERLOADED_PAUSE_MS = 250;
 
 export interface BackoffOptions {
   readonly baseMs: number;
@@ -9,4 +14,20 @@ export interface BackoffOptions {
 export function backoffMs(attempt: number, options: BackoffOptions, random: Random): number {
   const ceilingMs = Math.min(options.maxMs, options.baseMs * 2 ** Math.min(attempt, 30));
   return random.next() * ceilingMs;
+}
+
+/** Retries on OVERLOADED with growing pauses: a node that prioritises clients has not failed. */
+export async function retryOverloaded<Result>(
+  clock: Clock,
+  signal: AbortSignal,
+  read: () => Promise<Result>,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!hasCode(error, 'OVERLOADED') || attempt > OVERLOADED_RETRIES_MAX) throw error;
+      await clock.sleep(attempt * OVERLOADED_PAUSE_MS, signal);
+    }
+  }
 }

@@ -10,9 +10,8 @@ export { systemRandom } from './adapters/system-random';
 export { trustedAuthorities } from './adapters/trusted-authorities';
 export { clientNetworkOf, formatAddress, normalizedIp, parseAddress } from './address';
 export type { HostPort } from './address';
-export { assert, AssertionError, isBug, required, unreachable } from './assert';
-export { backoffMs } from './backoff';
-export type { BackoffOptions } from './backoff';
+export { assert, AssertionError, isBug, required } from './assert';
+export { backoffMs, retryOverloaded } from './backoff';
 export { firstBytes } from './byte-source';
 export type { ByteSink, ByteSource } from './byte-source';
 export { BEAT_MS, scheduleTimeout, sleepOn, untilBeatMs } from './clock';
@@ -22,6 +21,7 @@ export {
   environmentName,
   findSetting,
   parseConfig,
+  parseJson,
   parseSetting,
   readSecret,
   readSettings,

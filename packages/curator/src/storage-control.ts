@@ -3,7 +3,7 @@ import type { DiskUsage, ShardAddress, ShardAttributes } from '@azimuth/cluster-
 import { lookUp } from '@azimuth/common';
 import { currentHostOf } from '@azimuth/placement';
 import type { DiskId, StorageNodeEntry } from '@azimuth/placement';
-import type { RpcAccess } from '@azimuth/rpc';
+import type { DigestShardsRequest, RpcAccess } from '@azimuth/rpc';
 
 export interface ShardName {
   readonly blobId: string;
@@ -25,14 +25,7 @@ export interface RebuildOutcome {
 }
 
 /** Selects up to about `limit` shards of one shard slot, created in [fromMs, untilMs). */
-export interface DigestQuery {
-  readonly diskId: DiskId;
-  readonly pgId: number;
-  readonly shardIndex: number;
-  readonly fromMs: number;
-  readonly untilMs: number;
-  readonly limit: number;
-}
+export type DigestQuery = Readonly<DigestShardsRequest>;
 
 export interface ShardDigest {
   /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */

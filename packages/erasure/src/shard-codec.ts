@@ -1,5 +1,5 @@
-import type { Codec } from './codec';
 import { VECTOR_BYTES } from './codec';
+import type { Codec } from './codec';
 import type { ErasureProfile } from './encoding-matrix';
 
 /** Bytes of each shard that are in the arena at the same time. */
@@ -37,7 +37,7 @@ export function reconstructShards(
     throw new RangeError('shards differ in length');
   }
   const rebuilt = targets.map(() => new Uint8Array(sizeBytes));
-  const chunkBytes = Math.min(CHUNK_BYTES, roundUp(sizeBytes));
+  const chunkBytes = Math.min(CHUNK_BYTES, roundUpToVector(sizeBytes));
   if (chunkBytes === 0) return rebuilt;
   const base = codec.arena.allocate(chunkBytes * shards.length);
   if (base === null) throw new RangeError('the arena is full');
@@ -56,7 +56,7 @@ export function reconstructShards(
         const chunk = shards[index]?.subarray(from, from + lengthBytes) as Uint8Array;
         codec.memory.set(chunk, offset);
       });
-      codec.reconstruct(profile, blocks, destinations, roundUp(lengthBytes));
+      codec.reconstruct(profile, blocks, destinations, roundUpToVector(lengthBytes));
       destinations.forEach(({ offset }, index) => {
         rebuilt[index]?.set(codec.memory.subarray(offset, offset + lengthBytes), from);
       });
@@ -67,6 +67,7 @@ export function reconstructShards(
   return rebuilt;
 }
 
-function roundUp(sizeBytes: number): number {
+/** Rounds a size up to a block length that the codec accepts. */
+export function roundUpToVector(sizeBytes: number): number {
   return Math.ceil(sizeBytes / VECTOR_BYTES) * VECTOR_BYTES;
 }

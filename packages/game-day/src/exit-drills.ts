@@ -1,5 +1,5 @@
 /** Drills for failures that need an operator. Each follows the advice of `azimuth status`. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 import { invalidArgument, required, StoreError, sumOf, systemNetwork } from '@azimuth/common';
 import { elementsOf, S3Session } from '@azimuth/s3-protocol';
@@ -153,7 +153,7 @@ class Drill {
   async put(key: string, sizeBytes: number): Promise<boolean> {
     const body = Buffer.alloc(sizeBytes, this.#options.random.bytes(1_021));
     const response = await this.#send('PUT', key, body).catch(() => null);
-    if (response?.status === 200) this.#hashes.set(key, hashOf(body));
+    if (response?.status === 200) this.#hashes.set(key, hash('sha256', body));
     return response?.status === 200;
   }
 
@@ -161,7 +161,8 @@ class Drill {
   async read(key: string): Promise<'intact bytes' | 'wrong bytes' | number> {
     const { status, body } = await this.#send('GET', key);
     if (status !== 200) return status;
-    return hashOf(body) === required(this.#hashes.get(key), key) ? 'intact bytes' : 'wrong bytes';
+    const expected = required(this.#hashes.get(key), key);
+    return hash('sha256', body) === expected ? 'intact bytes' : 'wrong bytes';
   }
 
   async remove(key: string): Promise<void> {
@@ -214,8 +215,4 @@ class Drill {
     const path = `/${this.#options.bucket}/${key}`;
     return this.#session.send({ method, path, ...(body && { body }) });
   }
-}
-
-function hashOf(bytes: Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
 }

@@ -1,7 +1,7 @@
 import { Documents, ObjectKeys, watchRootKey } from '@azimuth/cluster-client';
 import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { requireStrongCredentials } from '@azimuth/common';
-import type { Clock, FileSystem, Logger, Network, Random, Siblings } from '@azimuth/common';
+import type { FileSystem, Logger, NetworkContext, Random, Siblings } from '@azimuth/common';
 import {
   accountDirectory,
   Authenticator,
@@ -22,12 +22,10 @@ import { REVOCATION } from '@azimuth/records';
 
 import type { GatewayConfig } from './gateway-config';
 
-export interface IdentityParts {
-  readonly network: Network;
+export interface IdentityParts extends NetworkContext {
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
   readonly files: FileSystem;
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly siblings: Siblings;

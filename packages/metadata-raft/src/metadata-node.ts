@@ -5,7 +5,7 @@ import type { CommandSet, GroupStateMachine } from '@azimuth/catalog';
 import { createMetadataClient, NO_HISTORY } from '@azimuth/cluster-client';
 import type { MetadataAdministration } from '@azimuth/cluster-client';
 import { CrashLoopDetector, required, startService, ThreadLoad } from '@azimuth/common';
-import type { MetadataPeer, OnClose, StoreError } from '@azimuth/common';
+import type { HostPort, MetadataPeer, OnClose, StoreError } from '@azimuth/common';
 import { currentHostOf, indexGroupNames } from '@azimuth/placement';
 import type { ClusterSettings } from '@azimuth/placement';
 import { createRpcTransport, MetadataDriver, QUIESCE_AFTER_MS } from '@azimuth/raft';
@@ -27,7 +27,7 @@ import {
   serveSession,
   startRpcServer,
 } from '@azimuth/rpc';
-import type { Address, Registration, RpcServer } from '@azimuth/rpc';
+import type { Registration, RpcServer } from '@azimuth/rpc';
 import type { NodeRuntime } from '@azimuth/runtime';
 
 import { ClusterClock } from './cluster-clock';
@@ -283,7 +283,7 @@ export class MetadataNode {
     onFailure(() => (node === null ? root.close().catch(() => undefined) : node.#closeState()));
     const peerList = new PeerList(options.files, dataDirectory, options.peers);
     const gate = gateOf(() => required(node, 'node').#history);
-    const onUnreachable = (peer: Address): void => options.local.nodes.onUnreachable(peer);
+    const onUnreachable = (peer: HostPort): void => options.local.nodes.onUnreachable(peer);
     const transport = createRpcTransport({
       ...options,
       gate,

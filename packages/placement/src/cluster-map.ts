@@ -269,6 +269,10 @@ export function shardCount(profile: Profile): number {
   return profile.k + profile.m;
 }
 
+export function isSameProfile(a: Profile, b: Profile): boolean {
+  return a.k === b.k && a.m === b.m;
+}
+
 /**
  * The address at which to reach a storage node. Prefers its IP: a restarted pod gets a new address,
  * and DNS may return the old one for up to half a minute.

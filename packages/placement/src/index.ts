@@ -6,6 +6,7 @@ export {
   isDiskReadable,
   isDiskWritable,
   isGroupWritable,
+  isSameProfile,
   leavingIntent,
   regionStateOf,
   shardCount,
@@ -24,7 +25,6 @@ export type {
   Intent,
   IntentKind,
   IntentScope,
-  NodeId,
   NodeState,
   PlacementGroup,
   Profile,
@@ -85,7 +85,6 @@ export {
   pastGrace,
   reasonToLeave,
 } from './plan-moves';
-export type { MoveOptions } from './plan-moves';
 export type { SlotMove } from './move-draft';
 export {
   conversionObstacle,

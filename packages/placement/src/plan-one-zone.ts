@@ -5,6 +5,7 @@ import {
   countSlots,
   isDiskReadable,
   isGroupWritable,
+  isSameProfile,
   leavingIntent,
   shardCount,
   zonesInService,
@@ -107,7 +108,7 @@ function reasonToEmpty(
     (other) =>
       other.zone === zone &&
       other.state === 'active' &&
-      isSame(other.profile, allowed) &&
+      isSameProfile(other.profile, allowed) &&
       isGroupWritable(map, other),
   );
   return hasSuccessor ? `zone ${zone} allows ${allowed.k}+${allowed.m} now` : null;
@@ -132,10 +133,6 @@ function isMember(map: ClusterMap): (disk: DiskEntry) => boolean {
 /** Compares by more parity first, then by less overhead. */
 function isBetter(profile: Profile, than: Profile): boolean {
   return profile.m > than.m || (profile.m === than.m && profile.k > than.k);
-}
-
-function isSame(a: Profile, b: Profile): boolean {
-  return a.k === b.k && a.m === b.m;
 }
 
 /** Returns the desired number of one-zone placement groups per kind, for this many disks. */

@@ -1,4 +1,5 @@
 import { formatAddress, parseAddress, required } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 
 /**
  * Maps the `host:port` in the cluster map to the `host:port` to connect to. For nodes that reach
@@ -7,13 +8,8 @@ import { formatAddress, parseAddress, required } from '@azimuth/common';
  */
 export type AddressMap = Readonly<Record<string, string>>;
 
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
 /** The address to connect to for `address`. Returns `address` when the map has no entry for it. */
-export function dialedAddress(map: AddressMap | undefined, address: Address): Address {
+export function dialedAddress(map: AddressMap | undefined, address: HostPort): HostPort {
   const { host, port } = address;
   const dialed = map?.[formatAddress(address)];
   return dialed === undefined ? { host, port } : required(parseAddress(dialed), 'mapped address');

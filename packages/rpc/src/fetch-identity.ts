@@ -1,6 +1,6 @@
 import { StoreError } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 
-import type { Address } from './address-map';
 import { identityOfCertificate } from './identity';
 import type { PeerIdentity } from './identity';
 import type { RpcAccess } from './rpc-client';
@@ -12,7 +12,7 @@ import type { RpcAccess } from './rpc-client';
  *   UNAUTHENTICATED when our CA did not issue the certificate
  */
 export async function fetchIdentity(
-  address: Address,
+  address: HostPort,
   { rpc, tls }: Pick<RpcAccess, 'rpc' | 'tls'>,
 ): Promise<PeerIdentity> {
   const identity = identityOfCertificate(await rpc.fetchCertificate(address, tls));

@@ -6,7 +6,6 @@ export {
 export { secureContextOf } from './adapters/credentials';
 export { systemRpc } from './adapters/system-rpc';
 export { dialedAddress } from './address-map';
-export type { Address } from './address-map';
 export { fetchIdentity } from './fetch-identity';
 export { FRAMES_BYTES_MAX } from './frame-writer';
 export type { Frames__Output as Frames } from './gen/azimuth/metadata/v1/Frames';
@@ -14,6 +13,7 @@ export type { Message__Output as WireMessage } from './gen/azimuth/raft/v1/Messa
 export type { MessageBatch__Output as MessageBatch } from './gen/azimuth/raft/v1/MessageBatch';
 export type { SnapshotResult__Output as SnapshotResult } from './gen/azimuth/raft/v1/SnapshotResult';
 export type { SnapshotStep__Output as SnapshotStep } from './gen/azimuth/raft/v1/SnapshotStep';
+export type { DigestShardsRequest__Output as DigestShardsRequest } from './gen/azimuth/storage/v1/DigestShardsRequest';
 export type { ListGroupsResponse__Output as ListGroupsResponse } from './gen/azimuth/storage/v1/ListGroupsResponse';
 export type { ListShardsResponse__Output as ListShardsResponse } from './gen/azimuth/storage/v1/ListShardsResponse';
 export type { RebuildShardRequest__Output as RebuildShardMessage } from './gen/azimuth/storage/v1/RebuildShardRequest';

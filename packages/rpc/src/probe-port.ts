@@ -1,6 +1,4 @@
-import type { NetworkContext } from '@azimuth/common';
-
-import type { Address } from './address-map';
+import type { HostPort, NetworkContext } from '@azimuth/common';
 
 /**
  * The result of a TCP probe. `refuses`: nothing listens, which proves that the process has exited;
@@ -17,7 +15,7 @@ const WAIT_STEPS = 5;
  * for a frozen process, but only the process can end them. Never rejects.
  */
 export function probePort(
-  address: Address,
+  address: HostPort,
   timeoutMs: number,
   { network, clock }: NetworkContext,
 ): Promise<PortState> {

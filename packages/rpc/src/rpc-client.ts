@@ -1,7 +1,7 @@
 import { offAbort, onAbort, StoreError } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 
 import { dialedAddress } from './address-map';
-import type { Address } from './address-map';
 import { checkPeerIdentity } from './identity';
 import type { ExpectedPeer, TlsMaterial } from './identity';
 import { CHANNEL_TIMEOUT_MS, KEEPALIVE_INTERVAL_MS } from './limits';
@@ -17,7 +17,7 @@ export interface RpcAccess {
 }
 
 /** The address and expected identity of a peer, and our own transport and certificate. */
-export interface PeerAddress extends Address, ExpectedPeer, RpcAccess {}
+export interface PeerAddress extends HostPort, ExpectedPeer, RpcAccess {}
 
 export interface UnaryOptions {
   readonly timeoutMs: number;

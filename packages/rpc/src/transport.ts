@@ -1,6 +1,5 @@
-import type { Clock } from '@azimuth/common';
+import type { Clock, HostPort } from '@azimuth/common';
 
-import type { Address } from './address-map';
 import type { HandshakeTimer } from './handshake-timer';
 import type { Certificate, PeerIdentity, TlsMaterial } from './identity';
 
@@ -14,7 +13,7 @@ export interface RpcTransport {
   createChannel(options: ChannelOptions): Channel;
   /** Accepts the peers whose certificates `tls.caPem` verifies. Rejects if the port is in use. */
   listen(
-    options: Address & { readonly tls: TlsMaterial },
+    options: HostPort & { readonly tls: TlsMaterial },
     handlersByPath: ReadonlyMap<string, TransportHandler>,
   ): Promise<RpcServer>;
   /**
@@ -23,7 +22,7 @@ export interface RpcTransport {
    * @throws StoreError UNAVAILABLE, with `isFrozen` when the port is open but the handshake times
    *   out; UNAUTHENTICATED when `tls.caPem` does not verify the certificate
    */
-  fetchCertificate(address: Address, tls: TlsMaterial): Promise<Certificate>;
+  fetchCertificate(address: HostPort, tls: TlsMaterial): Promise<Certificate>;
   /** Creates a CA from 32 secret bytes. All CAs from one seed verify each other's certificates. */
   deriveAuthority(seed: Buffer, clock: Clock): Promise<AuthorityMaterial>;
   /** Issues a node's certificate, for both client and server use. */
@@ -46,7 +45,7 @@ export interface CertificateRequest {
   readonly addresses: readonly string[];
 }
 
-export interface ChannelOptions extends Address {
+export interface ChannelOptions extends HostPort {
   readonly tls: TlsMaterial;
   /** Checks the server's verified certificate. An error fails the connection attempt. */
   readonly checkPeer: (certificate: Certificate) => Error | undefined;

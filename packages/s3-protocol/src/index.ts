@@ -223,6 +223,7 @@ export {
   exactDate,
   httpDate,
   isoDate,
+  isoSeconds,
   parseHttpDate,
   parseIsoDate,
   wholeSeconds,

@@ -14,6 +14,7 @@ import {
   StoreError,
   tryDecryptText,
 } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 import type { Job } from '@azimuth/runtime';
 
 import type { ClusterAccess } from '../cluster-access';
@@ -30,26 +31,20 @@ const QUERY_AGE_MS_MAX = 15 * 60_000;
 const FORGET_AFTER_MS = 10 * 60_000;
 const RETRY_PAUSE_MS = 3_000;
 
-interface GatewayAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
 interface Envelope {
   readonly question: PeerQuery;
   readonly nonce: string;
   readonly timeMs: number;
 }
 
-function directoryOf(access: DocumentAccess): Documents<GatewayAddress> {
+function directoryOf(access: DocumentAccess): Documents<HostPort> {
   return new Documents(access, 'gateway');
 }
 
 /** The job that keeps a gateway's address registered. It writes only when the entry is wrong. */
-export function listGatewayJob(access: DocumentAccess, nodeId: string, own: GatewayAddress): Job {
+export function listGatewayJob(access: DocumentAccess, nodeId: string, own: HostPort): Job {
   const directory = directoryOf(access);
-  const isOwn = (other?: GatewayAddress): boolean =>
-    other?.host === own.host && other.port === own.port;
+  const isOwn = (other?: HostPort): boolean => other?.host === own.host && other.port === own.port;
   return {
     name: 'gateway-address',
     intervalMs: 60_000,
@@ -107,7 +102,7 @@ export function queryGateways<Kind extends PeerQuery['kind']>(
 
 async function queryPeer(
   { rootKey, network, clock }: ClusterAccess,
-  { host, port }: GatewayAddress,
+  { host, port }: HostPort,
   query: PeerQuery,
 ): Promise<unknown> {
   if (rootKey === null) return null;

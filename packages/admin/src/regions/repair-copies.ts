@@ -1,5 +1,5 @@
 import { findScan } from '@azimuth/cluster-client';
-import { hasCode, invalidArgument, lookUp, mapLimited } from '@azimuth/common';
+import { getOrAdd, hasCode, invalidArgument, lookUp, mapLimited } from '@azimuth/common';
 import { indexGroupOfKey } from '@azimuth/records';
 import type { BucketRecord, ReplicationState } from '@azimuth/records';
 
@@ -42,9 +42,7 @@ export class CopyRepair {
     if (!this.#hasGap) await this.#record(true);
     this.#hasGap = true;
     if (this.#batchVersions === BATCH_VERSIONS) await this.#requestBatch();
-    const versionIds = this.#batch.get(key) ?? [];
-    versionIds.push(versionId);
-    this.#batch.set(key, versionIds);
+    getOrAdd(this.#batch, key, () => []).push(versionId);
     this.#batchVersions += 1;
   }
 

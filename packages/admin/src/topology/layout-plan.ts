@@ -1,4 +1,4 @@
-import { invalidArgument, StoreError } from '@azimuth/common';
+import { getOrAdd, invalidArgument, StoreError } from '@azimuth/common';
 import {
   forecastInOneZone,
   forecastLayout,
@@ -100,8 +100,7 @@ function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }:
   for (const normal of profiles) {
     const profile = profileInOneZone(normal, hardware);
     if (profile === null) continue;
-    const known = found.get(nameOf(profile)) ?? { profile, beside: [] };
-    found.set(nameOf(profile), known);
+    const known = getOrAdd(found, nameOf(profile), () => ({ profile, beside: [] }));
     known.beside.push(nameOf(normal));
   }
   return [...found.values()]

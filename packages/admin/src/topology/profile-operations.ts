@@ -3,7 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { measureUsage } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
-import { conversionObstacle, forecastProfile, unconvertedGroups } from '@azimuth/placement';
+import {
+  conversionObstacle,
+  forecastProfile,
+  isSameProfile,
+  unconvertedGroups,
+} from '@azimuth/placement';
 import type { ClusterMap, Profile } from '@azimuth/placement';
 import { isPaused } from '@azimuth/runtime';
 import * as z from 'zod';
@@ -48,7 +53,7 @@ async function preview({ view, storage }: Pick<Call, 'view' | 'storage'>, to: Pr
 /** @throws StoreError INVALID_ARGUMENT with `detail.reason` when the change is refused */
 async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CHANGE>) {
   const forecast = await preview(call, input.profile);
-  const isNew = !isSame(forecast.from, forecast.to);
+  const isNew = !isSameProfile(forecast.from, forecast.to);
   if (isNew && forecast.problems.length > 0) throw invalidArgument(forecast.problems.join('; '));
   await call.metadata.root('SetErasureProfile', { profile: input.profile });
   if (input.wait) await followConversion(call, input.profile);
@@ -61,7 +66,7 @@ async function followConversion(call: Call<ConversionStep>, to: Profile): Promis
   let last: ConversionStep | null = null;
   for (;;) {
     const map = call.view.map();
-    if (isSame(map.settings.erasureProfile, to)) {
+    if (isSameProfile(map.settings.erasureProfile, to)) {
       const step = stepOf(map);
       if (!isDeepStrictEqual(step, last)) await call.report(step);
       if (step.groupsLeft === 0) return;
@@ -76,8 +81,4 @@ async function followConversion(call: Call<ConversionStep>, to: Profile): Promis
 function stepOf(map: ClusterMap): ConversionStep {
   const groupsLeft = unconvertedGroups(map).length;
   return { groupsLeft, obstacle: groupsLeft === 0 ? null : conversionObstacle(map) };
-}
-
-function isSame(a: Profile, b: Profile): boolean {
-  return a.k === b.k && a.m === b.m;
 }

@@ -1,4 +1,4 @@
-import { required, StoreError } from '@azimuth/common';
+import { invalidArgument, required } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 import { deletePod } from './kubernetes-api';
@@ -51,9 +51,7 @@ export class PodFaults {
     const chosen =
       others.find(({ metadata }) => leader.startsWith(`${metadata.name}-`)) ?? others[0];
     if (chosen?.spec.shareProcessNamespace !== true) {
-      throw new StoreError('INVALID_ARGUMENT', {
-        reason: 'the release needs the value gameDay.enabled=true',
-      });
+      throw invalidArgument('the release needs the value gameDay.enabled=true');
     }
     this.#victims = pods.filter((pod) => zoneOf(pod) === zoneOf(chosen));
     await this.#run(fault);

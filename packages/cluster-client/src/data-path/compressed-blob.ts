@@ -6,8 +6,7 @@
 
 import { gunzip, gzip, StoreError } from '@azimuth/common';
 import type { ByteSink, ByteSource } from '@azimuth/common';
-
-import type { ByteRange } from './data-path';
+import type { ByteRange } from '@azimuth/s3-protocol';
 
 const FRAME_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 4;

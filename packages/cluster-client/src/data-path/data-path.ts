@@ -1,12 +1,7 @@
 import type { ByteSink, ByteSource, QueueTimeout } from '@azimuth/common';
 import type { OutagePolicy, Spread } from '@azimuth/placement';
 import type { BlobRef, ChecksumAlgorithm, CommittedData, VersionBody } from '@azimuth/records';
-
-/** A half-open range of bytes. */
-export interface ByteRange {
-  readonly from: number;
-  readonly to: number;
-}
+import type { ByteRange } from '@azimuth/s3-protocol';
 
 export interface StoredRange extends ByteRange {
   /**

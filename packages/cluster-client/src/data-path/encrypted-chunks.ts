@@ -12,11 +12,12 @@ import { firstBytes, StoreError } from '@azimuth/common';
 import type { ByteSink } from '@azimuth/common';
 import { CHUNK_PLAIN_BYTES, CHUNK_TAG_BYTES, encryptedSize } from '@azimuth/records';
 import type { EncryptedStream } from '@azimuth/records';
+import type { ByteRange } from '@azimuth/s3-protocol';
 
 import { freeBuffer } from '../adapters/free-buffer';
 import { wrongLength } from './body-length';
 import type { RangeReader } from './compressed-blob';
-import type { ByteRange, StoredRange } from './data-path';
+import type { StoredRange } from './data-path';
 
 const STORED_CHUNK_BYTES = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
 /** Decrypted bytes per push to the sink. Batching amortizes the cost of a socket write. */

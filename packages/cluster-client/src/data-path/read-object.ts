@@ -3,11 +3,12 @@ import type { ByteSink } from '@azimuth/common';
 import { stripeLayout } from '@azimuth/placement';
 import type { PlacementGroup, StripeLayout } from '@azimuth/placement';
 import type { BlobRef, VersionBody } from '@azimuth/records';
+import type { ByteRange } from '@azimuth/s3-protocol';
 
 import { freeBuffer } from '../adapters/free-buffer';
 import { PAGE_BYTES } from '../storage/storage-client';
 import { decompressingReader } from './compressed-blob';
-import type { ByteRange, StoredRange } from './data-path';
+import type { StoredRange } from './data-path';
 import type { DataPathContext } from './data-path-context';
 import { StripeReader } from './stripe-reader';
 import type { ShardWindow } from './stripe-reader';

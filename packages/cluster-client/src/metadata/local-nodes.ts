@@ -1,7 +1,7 @@
 import { hasCode, LinkedList, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, HostPort } from '@azimuth/common';
 import type { Handshake } from '@azimuth/records';
-import type { Address, PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
+import type { PeerIdentity, Role, SessionClient, SessionHandler } from '@azimuth/rpc';
 
 import type { StorageClient } from '../storage/storage-client';
 import { UnresponsivePeers } from '../storage/unresponsive-peers';
@@ -34,7 +34,7 @@ export class LocalNodes {
   /** Called when a metadata node finds itself stale. Set by a supervisor that can recover it. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */
-  onUnreachable: (address: Address) => void = () => undefined;
+  onUnreachable: (address: HostPort) => void = () => undefined;
 
   /** Pairs the local nodes with the identity under which a role calls them. */
   accessFor(role: Role, { clusterId, zone, nodeId }: Omit<PeerIdentity, 'role'>): LocalAccess {

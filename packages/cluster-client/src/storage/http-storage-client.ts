@@ -8,7 +8,7 @@ import {
   unlessAborted,
   untilBeatMs,
 } from '@azimuth/common';
-import type { BulkMode, Clock, Logger, Network } from '@azimuth/common';
+import type { BulkMode, Logger, NetworkContext } from '@azimuth/common';
 import { currentHostOf } from '@azimuth/placement';
 import type { StorageNodeEntry } from '@azimuth/placement';
 import { isBlobId } from '@azimuth/records';
@@ -40,11 +40,9 @@ import type {
   StorageClient,
 } from './storage-client';
 
-export interface StorageClientOptions extends RpcAccess {
+export interface StorageClientOptions extends RpcAccess, NetworkContext {
   readonly local?: LocalAccess | undefined;
   readonly bulkMode: BulkMode;
-  readonly network: Network;
-  readonly clock: Clock;
   readonly logger: Logger;
   /** A node has failed when it accepts and sends no byte for this long; default 3 s. */
   readonly progressTimeoutMs?: number | undefined;

@@ -1,4 +1,4 @@
-import { lowerBound } from '@azimuth/common';
+import { getOrAdd, lowerBound } from '@azimuth/common';
 import { IDENTITY_KINDS } from '@azimuth/records';
 import type {
   ClusterMapDelta,
@@ -56,8 +56,7 @@ export class IdentityTable implements IdentitySnapshot {
     const tables: Record<IdentityKind, Table> = { ...this.#tables };
     const copies = new Map<IdentityKind, Map<string, IdentityRecords[IdentityKind]>>();
     const tableOf = (kind: IdentityKind): Map<string, IdentityRecords[IdentityKind]> => {
-      const copy = copies.get(kind) ?? new Map(tables[kind]);
-      copies.set(kind, copy);
+      const copy = getOrAdd(copies, kind, () => new Map(tables[kind]));
       tables[kind] = copy;
       return copy;
     };
@@ -67,11 +66,9 @@ export class IdentityTable implements IdentitySnapshot {
   }
 
   #names(kind: IdentityKind): readonly string[] {
-    const known = this.#sortedNames.get(kind);
-    if (known !== undefined) return known;
-    const names = [...this.#tables[kind].keys()].sort((a, b) => (a < b ? -1 : 1));
-    this.#sortedNames.set(kind, names);
-    return names;
+    return getOrAdd(this.#sortedNames, kind, () =>
+      [...this.#tables[kind].keys()].sort((a, b) => (a < b ? -1 : 1)),
+    );
   }
 }
 

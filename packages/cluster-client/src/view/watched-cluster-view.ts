@@ -1,5 +1,6 @@
 import {
   backoffMs,
+  getOrAdd,
   hasCode,
   noQuorum,
   offAbort,
@@ -78,14 +79,12 @@ export class WatchedClusterView implements ClosableClusterView {
     const known = this.#buckets.get(name);
     if (known !== undefined) return known;
     if (signal?.aborted === true) throw new StoreError('CANCELLED');
-    const running = this.#lookups.get(name);
-    if (running !== undefined) return running;
     // All callers share one lookup, so the signal of the first caller must not end it.
-    const lookup = this.#options.metadata
-      .queryRoot('GetBucket', { name })
-      .finally(() => this.#lookups.delete(name));
-    this.#lookups.set(name, lookup);
-    return lookup;
+    return getOrAdd(this.#lookups, name, () =>
+      this.#options.metadata
+        .queryRoot('GetBucket', { name })
+        .finally(() => this.#lookups.delete(name)),
+    );
   }
 
   knownBucket(name: string): BucketRecord | null {

@@ -1,3 +1,5 @@
+import { getOrAdd } from '@azimuth/common';
+
 /**
  * A queue that returns the items with the lowest risk level first, and within a level the oldest
  * first. The size is limited: when it is full, the newest item of the highest level is dropped, and
@@ -23,9 +25,7 @@ export class RiskQueue<Item> {
 
   /** Add the items of each level roughly in order of age, oldest first. */
   add(item: Item, level: number): void {
-    const items = this.#levels.get(level);
-    if (items === undefined) this.#levels.set(level, [item]);
-    else items.push(item);
+    getOrAdd(this.#levels, level, () => []).push(item);
     this.#size += 1;
     if (this.#size > this.#itemsMax) this.#forgetOne();
   }

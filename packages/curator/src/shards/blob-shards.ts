@@ -1,6 +1,6 @@
 import { PAGE_BYTES } from '@azimuth/cluster-client';
 import type { ShardAddress, ShardAttributes, ShardWriter } from '@azimuth/cluster-client';
-import { hasCode, StoreError } from '@azimuth/common';
+import { hasCode, retryOverloaded, StoreError } from '@azimuth/common';
 import { chooseReaders, isDiskReadable, shardCount, stripeLayout } from '@azimuth/placement';
 import type {
   BlobId,
@@ -15,8 +15,6 @@ import type { CuratorContext } from '../curator-context';
 
 /** Size of each shard's window in the codec's memory; a multiple of the page size. */
 export const WINDOW_BYTES = 256 * 1024;
-const OVERLOADED_RETRIES_MAX = 6;
-const OVERLOADED_PAUSE_MS = 250;
 
 /** The attributes of a blob that are needed to read and write its shards. */
 export type BlobShape = Pick<BlobRef, 'blobId' | 'pgId' | 'sizeBytes' | 'profile' | 'blockBytes'>;
@@ -54,25 +52,11 @@ export async function readRange(
   const from = Math.floor(range.from / PAGE_BYTES) * PAGE_BYTES;
   const to = Math.min(shardSizeBytes, Math.ceil(range.to / PAGE_BYTES) * PAGE_BYTES);
   const pages = { offsetBytes: from, lengthBytes: to - from };
-  const bytes = await readWithRetry(context, address, pages);
+  const { storage, clock, signal } = context;
+  const read = () => storage.readShard(address, pages, { signal });
+  const bytes = await retryOverloaded(clock, signal, read);
   countZoneBytes(context, address.node.zone, context.zone, to - from);
   return bytes.subarray(range.from - from, range.to - from);
-}
-
-/** Reads a shard range, retrying on OVERLOADED: a node that prioritises clients has not failed. */
-async function readWithRetry(
-  { storage, clock, signal }: CuratorContext,
-  address: ShardAddress,
-  range: { readonly offsetBytes: number; readonly lengthBytes: number },
-): Promise<Uint8Array> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await storage.readShard(address, range, { signal });
-    } catch (error) {
-      if (!hasCode(error, 'OVERLOADED') || attempt > OVERLOADED_RETRIES_MAX) throw error;
-      await clock.sleep(attempt * OVERLOADED_PAUSE_MS, signal);
-    }
-  }
 }
 
 /** Counts bytes that pass through this curator. */

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { isOutOfSpace, StoreError } from '@azimuth/common';
 
 import { isSameProcess } from './process-start';
+import type { RootCredentials } from './root-credentials';
 
 /**
  * The content of `DIR/cluster.json`: a running development cluster, described for other programs.
@@ -26,7 +27,7 @@ export interface ClusterDocument {
   readonly activeEndpoint?: string;
 }
 
-export interface RegionDocument {
+export interface RegionDocument extends RootCredentials {
   readonly name: string;
   /** The S3 URL of the region's load balancer, which skips dead gateways. */
   readonly endpoint: string;
@@ -44,8 +45,6 @@ export interface RegionDocument {
   readonly hasFaults: boolean;
   /** False when the metadata node and the storage nodes of a zone can only fail together. */
   readonly hasStorageServers: boolean;
-  readonly accessKey: string;
-  readonly secretKey: string;
   readonly processes: readonly ProcessDocument[];
 }
 

@@ -4,6 +4,8 @@ import { invalidArgument } from '@azimuth/common';
 import { SHARDS_PER_BLOB_MAX } from '@azimuth/placement';
 import type { Role } from '@azimuth/rpc';
 
+import type { RootCredentials } from './root-credentials';
+
 /** The roles that run in a development cluster. `admin` is the command line itself. */
 export type DevRole = Exclude<Role, 'admin'>;
 
@@ -132,7 +134,7 @@ export interface DevGatewaySettings {
 }
 
 /** The input for all configuration files of one region. */
-export interface DevRegionPlan {
+export interface DevRegionPlan extends RootCredentials {
   readonly name: string;
   /** The other regions of the development cluster. */
   readonly otherRegions: readonly string[];
@@ -141,8 +143,6 @@ export interface DevRegionPlan {
   readonly clusterSecret: string;
   readonly shape: DevShape;
   readonly nodes: readonly DevNode[];
-  readonly accessKey: string;
-  readonly secretKey: string;
   /** The key that encrypts the secrets in the metadata, in base64. */
   readonly rootKey: string;
   readonly bulkMode: 'crc' | 'secure';

@@ -1,5 +1,4 @@
-import type { Clock } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { Clock, HostPort } from '@azimuth/common';
 
 import { forward, TcpProxy } from './tcp-proxy';
 
@@ -11,7 +10,7 @@ const PROBE_INTERVAL_MS = 1_000;
 const FAILED_PROBES_MAX = 8;
 
 /** A region behind the failover proxy, at the address of its load balancer. */
-export interface FailoverTarget extends Address {
+export interface FailoverTarget extends HostPort {
   /** Base URLs of the admin ports of the region's gateways. */
   readonly gateways: () => readonly string[];
 }
@@ -52,7 +51,7 @@ export class RegionChoice {
  * @throws StoreError UNAVAILABLE when the port is taken.
  */
 export async function openFailoverProxy(
-  address: Address,
+  address: HostPort,
   regions: readonly FailoverTarget[],
   clock: Clock,
 ): Promise<TcpProxy> {

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 
-import type { Clock } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { Clock, HostPort } from '@azimuth/common';
 
 import { forward, TcpProxy } from './tcp-proxy';
 
@@ -15,7 +14,7 @@ const REFUSAL =
   'HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/xml\r\nconnection: close\r\n' +
   `content-length: ${REFUSAL_BODY.length}\r\n\r\n${REFUSAL_BODY}`;
 
-export interface GatewayTarget extends Address {
+export interface GatewayTarget extends HostPort {
   readonly readyUrl: () => string;
 }
 
@@ -36,7 +35,7 @@ interface Target extends GatewayTarget {
  * @throws StoreError UNAVAILABLE when the port is taken.
  */
 export async function openLoadBalancer(
-  address: Address,
+  address: HostPort,
   gateways: readonly GatewayTarget[],
   clock: Clock,
 ): Promise<TcpProxy> {

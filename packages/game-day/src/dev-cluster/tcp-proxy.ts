@@ -3,8 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 
 import { listenOn, portOf, StoreError } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { Clock, HostPort } from '@azimuth/common';
 
 import { probe } from './dev-process';
 
@@ -42,7 +41,7 @@ export class TcpProxy {
   }
 
   /** Starts accepting connections. @throws StoreError UNAVAILABLE when the port is taken */
-  async listen(address: Address): Promise<void> {
+  async listen(address: HostPort): Promise<void> {
     await listenOn(this.#server, address).catch((error: unknown) => {
       throw new StoreError('UNAVAILABLE', { reason: 'the port is in use', ...address }, error);
     });
@@ -79,7 +78,7 @@ export class TcpProxy {
  * Connects `client` to `target` in both directions, and returns the upstream socket. Returns null
  * when the target refuses or times out, or the client has disconnected.
  */
-export async function forward(client: Socket, target: Address): Promise<Socket | null> {
+export async function forward(client: Socket, target: HostPort): Promise<Socket | null> {
   const upstream = await connectTo(target);
   if (upstream === null || client.destroyed) {
     upstream?.destroy();
@@ -93,7 +92,7 @@ export async function forward(client: Socket, target: Address): Promise<Socket |
   return upstream;
 }
 
-function connectTo({ host, port }: Address): Promise<Socket | null> {
+function connectTo({ host, port }: HostPort): Promise<Socket | null> {
   return new Promise((resolve) => {
     const options = { allowHalfOpen: true, noDelay: true, timeout: CONNECT_TIMEOUT_MS };
     const socket = connect({ host, port, ...options });

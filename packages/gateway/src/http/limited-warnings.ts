@@ -1,3 +1,4 @@
+import { getOrAdd } from '@azimuth/common';
 import type { Clock, LogFields, Logger } from '@azimuth/common';
 
 /** Rate limit for each distinct warning message. */
@@ -18,8 +19,7 @@ export function limitedWarnings(logger: Logger, clock: Clock): Logger {
   const counts = new Map<string, Count>();
   const warn = (fields: LogFields, message: string): void => {
     const second = Math.floor(clock.monotonicMs() / 1000);
-    const count = counts.get(message) ?? { second, warnings: 0, omitted: 0 };
-    counts.set(message, count);
+    const count = getOrAdd(counts, message, () => ({ second, warnings: 0, omitted: 0 }));
     if (count.second !== second) Object.assign(count, { second, warnings: 0 });
     count.warnings += 1;
     if (count.warnings > WARNINGS_PER_SECOND_MAX) {

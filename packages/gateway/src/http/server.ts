@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 
 import { dropHttpConnection, lookUp, PreAuthQueue } from '@azimuth/common';
-import type { Clock, Listen, Logger, Network } from '@azimuth/common';
+import type { Listen, Logger, NetworkContext } from '@azimuth/common';
 import { errorDocument, S3Error } from '@azimuth/s3-protocol';
 import type { S3ErrorCode } from '@azimuth/s3-protocol';
 
@@ -19,14 +19,13 @@ import type { ParserError } from './connections/raw-target';
 import type { ErrorBoundary } from './error-boundary';
 import type { RequestIds } from './request-id';
 
-export interface ServerOptions {
+export interface ServerOptions extends NetworkContext {
   /** The connection limiter. All servers in a process share it, as they share file descriptors. */
   readonly connections: OpenConnections;
   readonly logger: Logger;
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
-  readonly network: Network;
   /** Binds the server to its port. Defaults to `network.listen`. */
   readonly listen?: Listen;
   /** Time limit for the whole header section of a request, from its first byte. */
@@ -36,7 +35,6 @@ export interface ServerOptions {
   readonly drainMs: number;
   readonly hostId: string;
   readonly requestIds: RequestIds;
-  readonly clock: Clock;
   readonly boundary: ErrorBoundary;
   /** The server uses HTTPS with this certificate, and plain HTTP without one. */
   readonly certificate?: ServerCertificate;

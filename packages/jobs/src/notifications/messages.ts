@@ -12,6 +12,7 @@ import {
   EVENT_BRIDGE,
   hasEvent,
   isArchived,
+  isoSeconds,
   matchesEvent,
   notificationOf,
   retainUntilMs,
@@ -279,7 +280,7 @@ function bridgeEvent(occurrence: Occurrence): object | null {
     'detail-type': type,
     source: 'aws.s3',
     account: occurrence.accountId,
-    time: `${new Date(occurrence.timeMs).toISOString().slice(0, 19)}Z`,
+    time: isoSeconds(occurrence.timeMs),
     region: occurrence.region,
     resources: [`arn:aws:s3:::${bucket.name}`],
     detail: {

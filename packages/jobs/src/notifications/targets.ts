@@ -1,7 +1,7 @@
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
-import { decryptText, withTimeout } from '@azimuth/common';
-import type { Clock, Network } from '@azimuth/common';
+import { decryptText, getOrAdd, withTimeout } from '@azimuth/common';
+import type { NetworkContext } from '@azimuth/common';
 
 import { BROKER_TIMEOUT_MS } from './brokers/broker';
 import type { Broker, Message } from './brokers/broker';
@@ -26,10 +26,8 @@ export function targetPurpose(name: string): string {
   return `notification-target:${name}`;
 }
 
-interface TargetsOptions extends DocumentAccess {
+interface TargetsOptions extends DocumentAccess, NetworkContext {
   readonly rootKey?: Buffer | null | undefined;
-  readonly network: Network;
-  readonly clock: Clock;
   readonly connect?: typeof connectBroker;
 }
 
@@ -67,11 +65,10 @@ export class Targets extends TargetRegistry {
   async publish(name: string, target: TargetRecord, message: Message): Promise<void> {
     const { sealedUrl } = target;
     if (this.#connections.get(name)?.sealedUrl !== sealedUrl) this.#disconnect(name);
-    const connection = this.#connections.get(name) ?? {
+    const connection = getOrAdd(this.#connections, name, () => ({
       sealedUrl,
       broker: this.#connect(name, target),
-    };
-    this.#connections.set(name, connection);
+    }));
     try {
       const { clock } = this.#options;
       const broker = await withTimeout(connection.broker, BROKER_TIMEOUT_MS, clock);

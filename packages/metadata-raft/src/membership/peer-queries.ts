@@ -1,5 +1,5 @@
 /** The requests that a starting metadata node sends to its peers, over dedicated sessions. */
-import { StoreError } from '@azimuth/common';
+import { getOrAdd, StoreError } from '@azimuth/common';
 import { addressOfPeer } from '@azimuth/raft';
 import type { LogDisk, LogPosition, RaftPeer } from '@azimuth/raft';
 import { decodeRecord, encodeRecord, handshakeSchema } from '@azimuth/records';
@@ -99,9 +99,7 @@ export class HandshakeClient {
 
   #sessionsTo(peer: RaftPeer): readonly SessionClient[] {
     const key = `${peer.nodeId} ${peer.host}:${peer.port}`;
-    const sessions = this.#sessions.get(key) ?? openPeerSessions(this.#options, [peer], 'any');
-    this.#sessions.set(key, sessions);
-    return sessions;
+    return getOrAdd(this.#sessions, key, () => openPeerSessions(this.#options, [peer], 'any'));
   }
 }
 

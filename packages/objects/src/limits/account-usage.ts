@@ -3,7 +3,7 @@ import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { sumUsages } from '@azimuth/records';
 import type { BucketRecord, DeletedBucket, MeteredUsage } from '@azimuth/records';
 
-interface UsageAccess {
+export interface UsageAccess {
   readonly metadata: MetadataClient;
   readonly view: ClusterView;
 }

@@ -1,11 +1,12 @@
 import { readUsage } from '@azimuth/cluster-client';
-import type { ClusterView, MetadataClient } from '@azimuth/cluster-client';
 import { getOrAdd, StoreError } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import { indexGroupOfKey, RESERVATION_MS, sumAmounts, sumUsages } from '@azimuth/records';
 import type { Amount, MeteredUsage } from '@azimuth/records';
 import { exceedsQuota, metadataLoadOf } from '@azimuth/s3-protocol';
 import type { Quota } from '@azimuth/s3-protocol';
+
+import type { UsageAccess } from './account-usage';
 
 /** Fewest index groups for which allowances are used. Below it, each write can query them all. */
 const INDEX_GROUPS_MIN = 4;
@@ -31,9 +32,7 @@ export interface Limit {
   readonly usage: (nowMs: number) => Promise<MeteredUsage>;
 }
 
-interface Parts {
-  readonly metadata: MetadataClient;
-  readonly view: ClusterView;
+interface Parts extends UsageAccess {
   readonly clock: Clock;
   readonly random: Random;
 }

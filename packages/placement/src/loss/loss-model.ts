@@ -1,4 +1,4 @@
-import { addTo, invalidArgument } from '@azimuth/common';
+import { addTo, getOrAdd, invalidArgument } from '@azimuth/common';
 
 import { absorptionOf } from './absorbing-chain';
 import type { AbsorbingChain } from './absorbing-chain';
@@ -98,8 +98,7 @@ function lossChain(
         continue;
       }
       const key = keyOf(to);
-      const number = numberOf.get(key) ?? states.push(to) - 1;
-      numberOf.set(key, number);
+      const number = getOrAdd(numberOf, key, () => states.push(to) - 1);
       addTo(row, number, rate);
     }
     if (states.length > STATES_MAX) {

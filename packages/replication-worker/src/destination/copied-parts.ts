@@ -1,6 +1,6 @@
 import { required } from '@azimuth/common';
 import { encryptedSize } from '@azimuth/records';
-import type { EncryptedStream, VersionHead } from '@azimuth/records';
+import type { EncryptedStream, VersionHead, VersionPart } from '@azimuth/records';
 import { elementsOf, textOf, unquoted } from '@azimuth/s3-protocol';
 
 import type { VersionContent } from './destination';
@@ -18,11 +18,7 @@ export interface CopiedPart {
 }
 
 /** A part that the destination has. */
-export interface StoredPart {
-  readonly partNumber: number;
-  readonly sizeBytes: number;
-  readonly etag: string;
-}
+export type StoredPart = Pick<VersionPart, 'partNumber' | 'sizeBytes' | 'etag'>;
 
 /**
  * Returns the parts of the copy: those of the source, if it has any, so that the ETag is the same;

@@ -1,15 +1,14 @@
 import { connect } from 'node:tls';
 
 import { StoreError } from '@azimuth/common';
-import type { StoreErrorCode } from '@azimuth/common';
+import type { HostPort, StoreErrorCode } from '@azimuth/common';
 
-import type { Address } from '../address-map';
 import type { Certificate, TlsMaterial } from '../identity';
 import { CONNECT_TIMEOUT_MS } from '../limits';
 import { secureContextOf } from './credentials';
 
 /** Implements `RpcTransport.fetchCertificate` with a TLS handshake. */
-export function fetchCertificate(address: Address, tls: TlsMaterial): Promise<Certificate> {
+export function fetchCertificate(address: HostPort, tls: TlsMaterial): Promise<Certificate> {
   return new Promise((resolve, reject) => {
     const socket = connect({
       ...address,

@@ -8,10 +8,10 @@ import {
   systemNetwork,
   systemProcess,
 } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 import { Server } from '@grpc/grpc-js';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 
-import type { Address } from '../address-map';
 import type { TlsMaterial } from '../identity';
 import { CLOSE_GRACE_MS } from '../limits';
 import { STATUS } from '../status';
@@ -28,7 +28,7 @@ const unchanged = (bytes: Buffer): Buffer => bytes;
 
 /** Implements `RpcTransport.listen` with a grpc-js server. */
 export async function listen(
-  options: Address & { readonly tls: TlsMaterial },
+  options: HostPort & { readonly tls: TlsMaterial },
   handlersByPath: ReadonlyMap<string, TransportHandler>,
 ): Promise<RpcServer> {
   const server = new Server(SERVER_CHANNEL_OPTIONS);

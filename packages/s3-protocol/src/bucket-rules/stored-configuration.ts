@@ -1,4 +1,4 @@
-import { lookUp } from '@azimuth/common';
+import { getOrAdd, lookUp } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
 const parsed = new WeakMap<BucketRecord, Map<string, unknown>>();
@@ -10,11 +10,7 @@ const parsed = new WeakMap<BucketRecord, Map<string, unknown>>();
 export function storedConfiguration(bucket: BucketRecord, name: string): unknown {
   const document = lookUp(bucket.configurations, name);
   if (document === undefined) return null;
-  let byName = parsed.get(bucket);
-  if (byName === undefined) {
-    byName = new Map<string, unknown>();
-    parsed.set(bucket, byName);
-  }
+  const byName = getOrAdd(parsed, bucket, () => new Map<string, unknown>());
   if (!byName.has(name)) byName.set(name, JSON.parse(document));
   return byName.get(name);
 }

@@ -55,3 +55,8 @@ export function parseIsoDate(text: string): number | null {
   const day = text.slice(0, 'YYYY-MM-DD'.length);
   return new Date(day).toISOString().startsWith(day) ? timeMs : null;
 }
+
+/** ISO 8601 in whole seconds, without a fraction. */
+export function isoSeconds(timeMs: number): string {
+  return `${new Date(timeMs).toISOString().slice(0, 19)}Z`;
+}

@@ -1,9 +1,9 @@
 import { createMetadataClient } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, invalidArgument, StoreError } from '@azimuth/common';
-import type { MetadataPeer } from '@azimuth/common';
+import type { HostPort, MetadataPeer } from '@azimuth/common';
 import type { ClusterMapDocument } from '@azimuth/records';
 import { fetchIdentity, probePort, startRpcServer } from '@azimuth/rpc';
-import type { Address, RpcAccess } from '@azimuth/rpc';
+import type { RpcAccess } from '@azimuth/rpc';
 
 import { openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
@@ -41,7 +41,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
   const listen = { host: config.listenHost, port: self.port };
   const listener = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
-    let unresponsive: readonly Address[] = [];
+    let unresponsive: readonly HostPort[] = [];
     for (let round = 0; state.current.cluster === null; round += 1) {
       if (round > 0) await pause(context, round < PROBING_ROUNDS ? unresponsive : []);
       const handshakes = await Promise.all(
@@ -65,7 +65,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
 }
 
 /** Waits for the next join round. Returns early once all unreachable servers open their ports. */
-async function pause(context: ServerContext, unresponsive: readonly Address[]): Promise<void> {
+async function pause(context: ServerContext, unresponsive: readonly HostPort[]): Promise<void> {
   const { clock } = context;
   const endMs = clock.monotonicMs() + RETRY_MS;
   while (clock.monotonicMs() < endMs) {
@@ -79,7 +79,7 @@ async function pause(context: ServerContext, unresponsive: readonly Address[]): 
   }
 }
 
-async function handshakeWith(server: Address, access: RpcAccess): Promise<Handshake | null> {
+async function handshakeWith(server: HostPort, access: RpcAccess): Promise<Handshake | null> {
   const address = { host: server.host, port: server.port + PORT_OFFSETS.metadata };
   try {
     return { ...(await fetchIdentity(address, access)), ...address };

@@ -6,8 +6,7 @@
 import { createHmac } from 'node:crypto';
 
 import { formatAddress, sendHttp } from '@azimuth/common';
-import type { AdminEndpoints } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { AdminEndpoints, HostPort } from '@azimuth/common';
 
 import { PORT_OFFSETS } from '../server-config';
 import type { ServerContext } from '../server-context';
@@ -30,7 +29,7 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
 /** Tells a server with another cluster secret that this cluster expects it. Never rejects. */
 export async function notifyForeignServer(
   context: ServerContext,
-  { host, port }: Address,
+  { host, port }: HostPort,
 ): Promise<void> {
   if (context.config.secretKey === undefined) return;
   const adminPort = port - PORT_OFFSETS.metadata + PORT_OFFSETS.admin;

@@ -1,10 +1,9 @@
 import { createMetadataClient, RootDocuments } from '@azimuth/cluster-client';
 import type { MetadataAdministration } from '@azimuth/cluster-client';
 import { hasCode } from '@azimuth/common';
-import type { MetadataPeer } from '@azimuth/common';
+import type { HostPort, MetadataPeer } from '@azimuth/common';
 import { isIndexHost, RECOVERY, surplusVoter, withLostHistory } from '@azimuth/records';
 import type { ClusterMapDelta, ClusterMapDocument, MetadataNodeEntry } from '@azimuth/records';
-import type { Address } from '@azimuth/rpc';
 
 import { identityOf, tlsOfRole } from '../server-certificates';
 import { PORT_OFFSETS } from '../server-config';
@@ -209,7 +208,7 @@ async function reportLostHistory(
 }
 
 /** Updates `down` with the metadata addresses of the servers that the map reports as down. */
-function noteDown(map: ClusterMapDocument | ClusterMapDelta, down: Map<string, Address>): void {
+function noteDown(map: ClusterMapDocument | ClusterMapDelta, down: Map<string, HostPort>): void {
   for (const nodeId of 'removedGroups' in map ? map.removedNodes : [...down.keys()]) {
     down.delete(nodeId);
   }

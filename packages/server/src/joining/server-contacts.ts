@@ -1,10 +1,10 @@
 import { createMetadataClient } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, mapLimited, StoreError, untilBeatMs } from '@azimuth/common';
-import type { MetadataPeer } from '@azimuth/common';
+import type { HostPort, MetadataPeer } from '@azimuth/common';
 import { decodeRecord, encodeRecord, serverNameOf } from '@azimuth/records';
 import type { Handshake, SessionRequest } from '@azimuth/records';
 import { fetchIdentity, SessionClient } from '@azimuth/rpc';
-import type { Address, PeerIdentity, TlsMaterial } from '@azimuth/rpc';
+import type { PeerIdentity, TlsMaterial } from '@azimuth/rpc';
 
 import { identityOf, openIssuer } from '../server-certificates';
 import type { Issue } from '../server-certificates';
@@ -25,7 +25,7 @@ const IDENTITY_CACHE_TTL_MS = 5_000;
 /** Probes peer addresses during trouble, to detect moved, cloned, wiped or rolled-back servers. */
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
-  readonly down = new Map<string, Address>();
+  readonly down = new Map<string, HostPort>();
   /** True while the watch of `root` fails. A server without roles has no other sign of trouble. */
   isDisconnected = false;
   readonly #context: ServerContext;
@@ -34,7 +34,7 @@ export class ServerContacts {
   readonly #moved = new Map<string, MetadataPeer>();
   readonly #identities = new Map<string, { identity: PeerIdentity; fetchedMs: number }>();
   /** The metadata nodes that Raft has failed to reach since the last round, by address. */
-  readonly #unreachable = new Map<string, Address>();
+  readonly #unreachable = new Map<string, HostPort>();
   readonly #warnings = new Set<string>();
   #issuer: Promise<Issue> | null = null;
 
@@ -187,7 +187,7 @@ export class ServerContacts {
    * learn that they are stale. Also detects that this server has missed a restore, which changes
    * all ids.
    */
-  async #visit({ host, port }: Address, signal: AbortSignal): Promise<void> {
+  async #visit({ host, port }: HostPort, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
     const { clusterId } = state.cluster;
     if (signal.aborted) return;
@@ -213,7 +213,7 @@ export class ServerContacts {
 
   /** Handshakes with a metadata node. Returns null without a response; a later round retries. */
   async #handshakeWith(
-    address: Address,
+    address: HostPort,
     clusterId: string,
     tls: TlsMaterial,
   ): Promise<Handshake | null> {
@@ -247,7 +247,7 @@ export class ServerContacts {
   }
 
   /** This server's S3 addresses in the cluster map; empty unless the cluster responds at once. */
-  async #recordedAddresses(): Promise<Address[]> {
+  async #recordedAddresses(): Promise<HostPort[]> {
     const { state } = this.#context;
     const { name, metadataId } = state.current;
     const peers = state.cluster.metadataPeers.filter(({ nodeId }) => nodeId !== metadataId);
@@ -278,7 +278,7 @@ export class ServerContacts {
 
   /** The cached TLS identity at an address; null when no peer with our cluster secret responds. */
   async #identityAt(
-    { host, port }: Address,
+    { host, port }: HostPort,
     onForeignSecret?: () => Promise<void>,
   ): Promise<PeerIdentity | null> {
     const [key, fetchedMs] = [formatAddress({ host, port }), this.#context.clock.monotonicMs()];
@@ -298,7 +298,7 @@ export class ServerContacts {
     }
   }
 
-  #warnOnce(problem: string, peer: Address): void {
+  #warnOnce(problem: string, peer: HostPort): void {
     const address = formatAddress(peer);
     if (this.#warnings.has(problem + address)) return;
     this.#warnings.add(problem + address);

@@ -1,8 +1,9 @@
 /** Network checks that precede an offline command on a stopped server's files. */
 import { StorageStubs } from '@azimuth/cluster-client';
 import { formatAddress, hasCode, isPortFree, mapLimited, StoreError } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 import { fetchIdentity } from '@azimuth/rpc';
-import type { Address, PeerIdentity, RpcAccess } from '@azimuth/rpc';
+import type { PeerIdentity, RpcAccess } from '@azimuth/rpc';
 import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
@@ -81,7 +82,7 @@ export async function probeServers(
 
 /** Identifies this cluster's node at a port; null if none responds. A frozen one may resume. */
 async function identityAt(
-  { host, port }: Address,
+  { host, port }: HostPort,
   offset: number,
   caller: RpcAccess,
 ): Promise<PeerIdentity | 'frozen' | null> {
@@ -96,7 +97,7 @@ async function identityAt(
   }
 }
 
-async function recoveryEpochAt(server: Address, caller: RpcAccess): Promise<number> {
+async function recoveryEpochAt(server: HostPort, caller: RpcAccess): Promise<number> {
   // Ignore errors: `azimuth backup serve` listens on the storage port with another CA.
   const identity = await identityAt(server, PORT_OFFSETS.storage, caller).catch(() => null);
   if (identity === null || identity === 'frozen') return 0;

@@ -1,8 +1,7 @@
 import { resolve } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
-import type { ConfigSources } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { ConfigSources, HostPort } from '@azimuth/common';
 import type { Host } from '@azimuth/runtime';
 
 import { requireKeys } from '../cluster-secret';
@@ -25,7 +24,7 @@ export interface RestoreSource {
   readonly cluster: Omit<KnownCluster, 'metadataPeers'>;
   readonly name: string;
   /** The S3 addresses of the servers in the backup, to probe even without a data directory. */
-  readonly servers: readonly Address[];
+  readonly servers: readonly HostPort[];
   /** When the backup's first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
   /** The epoch of an earlier recovery, which the new epoch must exceed. */

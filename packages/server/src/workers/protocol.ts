@@ -1,8 +1,8 @@
 /** The IPC protocol between a server's main process and its workers. Messages are plain data. */
 import type { LocalNodes, Staleness } from '@azimuth/cluster-client';
-import type { ConfigSources } from '@azimuth/common';
+import type { ConfigSources, HostPort } from '@azimuth/common';
 import type { History } from '@azimuth/records';
-import type { Address, PeerIdentity } from '@azimuth/rpc';
+import type { PeerIdentity } from '@azimuth/rpc';
 import type { DiskMethod, DiskReport, SessionSecret } from '@azimuth/storage-node';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 
@@ -49,7 +49,7 @@ export interface WorkerCalls {
 
 export interface MainCalls {
   /** Opens the role's nth listening port, unless a sibling worker has. Returns the port number. */
-  listen(nth: number, address: Address): Promise<number>;
+  listen(nth: number, address: HostPort): Promise<number>;
   unlisten(nth: number): void;
   /** Acknowledges a connection handover. The worker may read the socket once this returns. */
   accept(connectionId: number): void;
@@ -57,7 +57,7 @@ export interface MainCalls {
   noteHistory(history: History, markIndex: number): void;
   noteSilence(nodeId: string, isSilent: boolean): void;
   onStale(staleness: Staleness): void;
-  onUnreachable(address: Address): void;
+  onUnreachable(address: HostPort): void;
   tell(topic: string, message: unknown): void;
   askAll(topic: string, message: unknown): Promise<unknown[]>;
 }

@@ -3,8 +3,7 @@ import type { Server, Socket } from 'node:net';
 
 import type { LocalNodes } from '@azimuth/cluster-client';
 import { clientNetworkOf, getOrAdd, systemNetwork, withTimeout } from '@azimuth/common';
-import type { Clock, Logger } from '@azimuth/common';
-import type { Address } from '@azimuth/rpc';
+import type { Clock, HostPort, Logger } from '@azimuth/common';
 import type { NodeEndpoints } from '@azimuth/runtime';
 
 import type { NodeRole } from '../roles';
@@ -173,7 +172,7 @@ export class WorkerPool implements NodeEndpoints {
     };
   }
 
-  #listen(nth: number, address: Address): { server: Server; port: Promise<number> } {
+  #listen(nth: number, address: HostPort): { server: Server; port: Promise<number> } {
     const { route, logger } = this.#options;
     const server = createServer({ pauseOnConnect: true, noDelay: true }, (socket) => {
       socket.on('error', () => socket.destroy());

@@ -17,10 +17,8 @@ import { diskIdAt, replaceDirectories, untilReady, whileStopped } from './restar
 const FOLLOWER_LAG_MS = 3_000;
 
 /** A backup that the operator has taken. Its state is from between the two times. */
-interface Backup {
+interface Backup extends Period {
   readonly id: string;
-  readonly fromMs: number;
-  readonly toMs: number;
   /** The server whose scratch directory has the backup; null if it is on the storage disks. */
   readonly holder: Server | null;
   readonly disks: ReturnType<typeof disksOf>;

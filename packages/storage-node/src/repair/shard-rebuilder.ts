@@ -1,6 +1,13 @@
 import { PAGE_BYTES, PageChecksums, SUM_RANGE_BYTES_MAX } from '@azimuth/cluster-client';
 import type { ShardAttributes } from '@azimuth/cluster-client';
-import { assert, FairSemaphore, hasCode, invalidArgument, StoreError } from '@azimuth/common';
+import {
+  assert,
+  FairSemaphore,
+  hasCode,
+  invalidArgument,
+  retryOverloaded,
+  StoreError,
+} from '@azimuth/common';
 import type { Clock, Logger, Random, RateLimiter } from '@azimuth/common';
 import { coefficientsOf } from '@azimuth/erasure';
 import type { Codec } from '@azimuth/erasure';
@@ -41,9 +48,6 @@ export interface ShardRebuilderOptions {
 
 const REBUILDS_AT_A_TIME = 4;
 const REBUILDS_WAITING_MAX = 64;
-/** Retries for an overloaded source. The pause grows with each attempt. */
-const OVERLOADED_RETRIES_MAX = 6;
-const OVERLOADED_PAUSE_MS = 250;
 
 /** A source shard could not be read directly. */
 class SourceFailure extends Error {
@@ -210,29 +214,17 @@ export class ShardRebuilder {
     if (stream.kind === 'sum') {
       const { helper, zone, terms } = stream;
       const wanted = termsFor(helper, terms);
-      await this.#retryOverloaded(signal, () =>
+      await retryOverloaded(this.#options.clock, signal, () =>
         reader.readSum({ node: helper, zone }, wanted, range, into, context),
       );
       return;
     }
     try {
-      await this.#retryOverloaded(signal, () => reader.read(stream.term, range, into, context));
+      const read = () => reader.read(stream.term, range, into, context);
+      await retryOverloaded(this.#options.clock, signal, read);
     } catch (error) {
       if (signal.aborted) throw new StoreError('CANCELLED', {}, error);
       throw new SourceFailure(stream.term.shardIndex, error);
-    }
-  }
-
-  /** Retries `read` on OVERLOADED: a node that prioritises its clients has not failed. */
-  async #retryOverloaded(signal: AbortSignal, read: () => Promise<void>): Promise<void> {
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        await read();
-        return;
-      } catch (error) {
-        if (!hasCode(error, 'OVERLOADED') || attempt > OVERLOADED_RETRIES_MAX) throw error;
-        await this.#options.clock.sleep(attempt * OVERLOADED_PAUSE_MS, signal);
-      }
     }
   }
 

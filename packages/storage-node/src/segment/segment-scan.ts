@@ -43,10 +43,7 @@ export interface SegmentContent {
   readonly isSealed: boolean;
 }
 
-interface SegmentOfDisk {
-  readonly diskId: string;
-  readonly segment: number;
-}
+type SegmentOfDisk = Pick<SegmentBinding, 'diskId' | 'segment'>;
 
 type Readable = Pick<OpenFile, 'read'>;
 

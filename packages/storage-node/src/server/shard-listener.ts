@@ -7,7 +7,7 @@ import {
   PreAuthQueue,
   untilBeatMs,
 } from '@azimuth/common';
-import type { BulkMode, Clock, InPlaceReader, Listen, Network, Process } from '@azimuth/common';
+import type { BulkMode, InPlaceReader, Listen, NetworkContext, Process } from '@azimuth/common';
 import type { TlsMaterial } from '@azimuth/rpc';
 
 import { createShardTlsServer } from '../adapters/shard-tls-server';
@@ -16,18 +16,16 @@ import type { OpenedSocket } from './in-place-socket';
 import { RequestConnection } from './request-connection';
 import type { RequestConnectionOptions, ShardExchange } from './request-connection';
 
-export interface ShardListenerOptions {
+export interface ShardListenerOptions extends NetworkContext {
   readonly mode: BulkMode;
   /** The node's TLS identity. Used only in mode `secure`. */
   readonly tls: TlsMaterial;
   readonly host: string;
   /** The TCP port to listen on; 0 selects a free one. */
   readonly port: number;
-  readonly network: Network;
   /** Binds the server to its port. Default: `network.listen`. */
   readonly listen?: Listen;
   readonly process: Process;
-  readonly clock: Clock;
   readonly onExchange: (exchange: ShardExchange) => void;
 }
 

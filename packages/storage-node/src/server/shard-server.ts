@@ -35,12 +35,10 @@ const SUMS = 'sums';
 const TAGS_BYTES_MAX = 1024;
 
 /** Metrics of one request. */
-export interface ShardTraffic {
+export interface ShardTraffic extends Outcome {
   readonly operation: ShardRequest['kind'] | 'invalid';
   readonly code: string;
   readonly seconds: number;
-  readonly receivedBytes: number;
-  readonly sentBytes: number;
 }
 
 export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchange'> {

@@ -4,6 +4,7 @@ import {
   ACCESS_KEY_LENGTH_MIN,
   hasCode,
   invalidArgument,
+  parseJson,
   SECRET_KEY_LENGTH_MIN,
   StoreError,
   systemNetwork,
@@ -371,9 +372,6 @@ function collectOverride(text: string, previous: Overrides = {}): Overrides {
 }
 
 function parseValue(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return text;
-  }
+  const value = parseJson(text);
+  return value === undefined ? text : value;
 }

@@ -1,3 +1,4 @@
+import { getOrAdd } from '@azimuth/common';
 import type { ChecksumAlgorithm } from '@azimuth/records';
 import { createXXHash128, createXXHash3, createXXHash64 } from 'hash-wasm';
 import type { IHasher } from 'hash-wasm';
@@ -25,8 +26,7 @@ export async function openXxHash(algorithm: XxHashAlgorithm): Promise<XxHash> {
   if (hasher === undefined) {
     const created = new SharedHasher(await CREATORS[algorithm]());
     // Another caller may have created the hasher while we waited.
-    hasher = sharedHashers.get(algorithm) ?? created;
-    sharedHashers.set(algorithm, hasher);
+    hasher = getOrAdd(sharedHashers, algorithm, () => created);
   }
   return hasher.open();
 }

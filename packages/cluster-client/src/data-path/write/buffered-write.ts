@@ -1,6 +1,6 @@
 import { hasCode } from '@azimuth/common';
 import type { ByteSource } from '@azimuth/common';
-import { SHARDS_MAX, VECTOR_BYTES } from '@azimuth/erasure';
+import { roundUpToVector, SHARDS_MAX, VECTOR_BYTES } from '@azimuth/erasure';
 import { stripeLayout } from '@azimuth/placement';
 
 import { readExactly } from '../body-length';
@@ -27,7 +27,7 @@ export async function writeBuffered(
 ): Promise<WrittenBlob> {
   const { sizeBytes, bodyDigests } = options;
   const { memory } = context.codec;
-  const buffer = await context.memory.admit(roundUp(sizeBytes) + PADDING_BYTES, options);
+  const buffer = await context.memory.admit(roundUpToVector(sizeBytes) + PADDING_BYTES, options);
   const dataOffset = buffer.offset;
   try {
     await readExactly(source, memory.subarray(dataOffset, dataOffset + sizeBytes), bodyDigests);
@@ -91,8 +91,4 @@ async function attemptOnce(
   } finally {
     parity.free();
   }
-}
-
-function roundUp(sizeBytes: number): number {
-  return Math.ceil(sizeBytes / VECTOR_BYTES) * VECTOR_BYTES;
 }

@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 
 import { assert } from '@azimuth/common';
-import type { Clock, Network, PreAuthQueue } from '@azimuth/common';
+import type { NetworkContext, PreAuthQueue } from '@azimuth/common';
 
 import { isTlsSocket } from '../../adapters/https-server';
 import type { ErrorBoundary } from '../error-boundary';
@@ -58,10 +58,8 @@ interface BodyPhase {
   readonly buffer: Buffer;
 }
 
-export interface WireOptions {
-  readonly network: Network;
+export interface WireOptions extends NetworkContext {
   readonly buffers: BodyBuffers;
-  readonly clock: Clock;
   readonly boundary: ErrorBoundary;
   /** Bounds the connections in lingering close, whose clients may still be sending. */
   readonly lingering: PreAuthQueue;

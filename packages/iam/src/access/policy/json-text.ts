@@ -1,3 +1,5 @@
+import { parseJson } from '@azimuth/common';
+
 import { malformedPolicy } from './malformed-policy';
 
 const NOT_JSON = 'This policy contains invalid Json';
@@ -9,14 +11,10 @@ export const FIRST_BYTE = "Policies must be valid JSON and the first byte must b
  *
  * @throws S3Error MalformedPolicy
  */
-export function parseJson(text: string): unknown {
+export function parsePolicyJson(text: string): unknown {
   if (!text.startsWith('{')) throw malformedPolicy(FIRST_BYTE);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw malformedPolicy(NOT_JSON);
-  }
+  const value = parseJson(text);
+  if (value === undefined) throw malformedPolicy(NOT_JSON);
   requireDistinctNames(text);
   return value;
 }

@@ -1,7 +1,7 @@
 import { isDictionary } from '@azimuth/common';
 
 import { OBJECT_TAG, parseConditions } from './conditions/condition';
-import { FIRST_BYTE, listOf, parseJson } from './json-text';
+import { FIRST_BYTE, listOf, parsePolicyJson } from './json-text';
 import { malformedPolicy } from './malformed-policy';
 import type { PatternElement, PolicyDocument, PolicyKind, Statement } from './policy-document';
 import { parsePattern } from './policy-pattern';
@@ -40,7 +40,7 @@ export function parsePolicyDocument(text: string, kind: PolicyKind): PolicyDocum
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) {
     throw malformedPolicy('Policy exceeds the maximum allowed document size.');
   }
-  const document = requireFields(parseJson(text), DOCUMENT_FIELDS);
+  const document = requireFields(parsePolicyJson(text), DOCUMENT_FIELDS);
   const version = document['Version'] ?? '2008-10-17';
   const known = VERSIONS.find((each) => each === version);
   if (known === undefined) {

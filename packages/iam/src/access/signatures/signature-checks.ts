@@ -1,4 +1,4 @@
-import { S3Error } from '@azimuth/s3-protocol';
+import { isoSeconds, S3Error } from '@azimuth/s3-protocol';
 import type { RequestHead } from '@azimuth/s3-protocol';
 
 import { malformedScope } from './signed-request';
@@ -101,10 +101,6 @@ export function requestExpired(
     },
     { message: 'Request has expired' },
   );
-}
-
-function isoSeconds(milliseconds: number): string {
-  return `${new Date(milliseconds).toISOString().slice(0, 19)}Z`;
 }
 
 /** G-3: `host` and all `x-amz-` headers must be signed. Others could have added unsigned ones. */

@@ -8,6 +8,7 @@ import type { DetailedPeerCertificate, SecureContextOptions } from 'node:tls';
 
 import {
   hasCode,
+  parseJson,
   sendHttp,
   StoreError,
   systemClock,
@@ -108,11 +109,9 @@ async function get(
     clock: systemClock,
   });
   if (status !== 200) throw unusable(`status ${status}`);
-  try {
-    return JSON.parse(body.toString('utf8'));
-  } catch {
-    throw unusable('not JSON');
-  }
+  const document = parseJson(body.toString('utf8'));
+  if (document === undefined) throw unusable('not JSON');
+  return document;
 }
 
 function unusable(reason: string): StoreError {

@@ -1,5 +1,5 @@
 import type { PolicyRecord, RoleRecord, UserRecord } from '@azimuth/records';
-import { element, optionalElement, textElement } from '@azimuth/s3-protocol';
+import { element, encodeValue, optionalElement, textElement } from '@azimuth/s3-protocol';
 import type { XmlFragment } from '@azimuth/s3-protocol';
 
 import { showPrincipals } from '../../access/policy/bound-principals';
@@ -86,11 +86,7 @@ export function attachmentElements(arn: string, account: AccountIdentities): Chi
 
 /** Policy documents are URL-encoded (RFC 3986) inside the XML. */
 export function documentElement(name: string, document: string): XmlFragment {
-  const encoded = encodeURIComponent(document).replace(
-    /[!'()*]/g,
-    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
-  );
-  return textElement(name, encoded);
+  return textElement(name, encodeValue(document));
 }
 
 export function tagsElement(tags: Readonly<Record<string, string>>): XmlFragment | null {

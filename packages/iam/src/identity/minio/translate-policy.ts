@@ -1,5 +1,5 @@
 /** Translates MinIO policy documents. `translate-statement.ts` has the invariants T1 and T2. */
-import { getOrAdd } from '@azimuth/common';
+import { getOrAdd, parseJson } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
@@ -72,7 +72,8 @@ export function translateMinioBucketPolicy(
   const subject = `policy of bucket ${bucket}`;
   const problems = new Set<string>();
   const use = { kind: 'bucket', bucket, report: (each: string) => problems.add(each) } as const;
-  const statements = statementsOf(parseOrNull(text), use);
+  const parsed = text.length > SOURCE_LENGTH_MAX ? null : parseJson(text);
+  const statements = statementsOf(parsed ?? null, use);
   // AWS takes `private` only from the bucket's own account, and so do we (P-8).
   if (statements?.some((each) => each.effect === 'Allow' && each.actions.includes('s3:PutObject')))
     problems.add(
@@ -88,14 +89,6 @@ export function translateMinioBucketPolicy(
   );
   if (policy !== null && refusal === null) return { policy, notes };
   return { policy: undefined, notes: [{ subject, problem: `${refusal}, so it grants nothing` }] };
-}
-
-function parseOrNull(text: string): unknown {
-  try {
-    return text.length > SOURCE_LENGTH_MAX ? null : JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 /** Says why we cannot use these documents; null when we can. */

@@ -1,4 +1,4 @@
-import { element, quotingElement, textElement } from '@azimuth/s3-protocol';
+import { element, isoSeconds, quotingElement, textElement } from '@azimuth/s3-protocol';
 import type { XmlFragment } from '@azimuth/s3-protocol';
 
 import type { QueryError } from './query-error';
@@ -60,5 +60,5 @@ export function textList(name: string, texts: readonly string[]): XmlFragment {
 
 /** Renders a time in whole seconds, such as `2026-01-02T03:04:05Z`. */
 export function dateElement(name: string, milliseconds: number): XmlFragment {
-  return textElement(name, `${new Date(milliseconds).toISOString().slice(0, 19)}Z`);
+  return textElement(name, isoSeconds(milliseconds));
 }

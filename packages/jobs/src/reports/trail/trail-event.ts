@@ -3,6 +3,7 @@
  *
  * @see https://docs.aws.amazon.com/awscloudtrail/latest/userguide/cloudtrail-event-reference-record-contents.html
  */
+import { isoSeconds } from '@azimuth/s3-protocol';
 import type { TouchedObject } from '@azimuth/s3-protocol';
 
 import type { ServedRequest } from '../served-request';
@@ -62,7 +63,7 @@ export function trailEvent(
             userName: principal.userName ?? undefined,
           }),
     },
-    eventTime: eventTimeOf(timeMs),
+    eventTime: isoSeconds(timeMs),
     eventSource: `${notes.service ?? 's3'}.amazonaws.com`,
     eventName: served.operation,
     awsRegion: region,
@@ -104,7 +105,7 @@ export function privilegedEvent(call: PrivilegedCall & Omit<EventContext, 'owner
   return {
     eventVersion: '1.09',
     userIdentity: { type: 'ClusterSecret' },
-    eventTime: eventTimeOf(call.timeMs),
+    eventTime: isoSeconds(call.timeMs),
     eventSource: 'admin.amazonaws.com',
     eventName: call.operation,
     awsRegion: call.region,
@@ -118,10 +119,6 @@ export function privilegedEvent(call: PrivilegedCall & Omit<EventContext, 'owner
     managementEvent: true,
     eventCategory: 'Management',
   };
-}
-
-function eventTimeOf(timeMs: number): string {
-  return `${new Date(timeMs).toISOString().slice(0, 19)}Z`;
 }
 
 /** A request's objects, truncated: an event too large for its receiver would block the trail. */

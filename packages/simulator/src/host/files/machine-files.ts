@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 
-import { assert } from '@azimuth/common';
+import { assert, getOrAdd } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
 import { FileContent } from './file-content';
@@ -108,9 +108,7 @@ export class MachineFiles {
       if (inode.kind === 'directory') {
         return new Map([...inode.entries.keys()].map((name) => [name, visit(join(at, name))]));
       }
-      const content = copies.get(inode) ?? inode.content.copy();
-      copies.set(inode, content);
-      return content;
+      return getOrAdd(copies, inode, () => inode.content.copy());
     };
     return visit(path);
   }

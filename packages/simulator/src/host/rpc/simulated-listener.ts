@@ -1,8 +1,7 @@
 import { required } from '@azimuth/common';
-import type { Clock } from '@azimuth/common';
+import type { Clock, HostPort } from '@azimuth/common';
 import { CLOSE_GRACE_MS, SERVER_KEEPALIVE_INTERVAL_MS, STATUS } from '@azimuth/rpc';
 import type {
-  Address,
   Certificate,
   RequestListener,
   RpcServer,
@@ -30,7 +29,7 @@ export class SimulatedListener implements RpcServer {
 
   constructor(
     tcp: TcpStack,
-    options: Address & { readonly tls: TlsMaterial },
+    options: HostPort & { readonly tls: TlsMaterial },
     handlers: ReadonlyMap<string, TransportHandler>,
   ) {
     this.#clock = tcp.process.clock;

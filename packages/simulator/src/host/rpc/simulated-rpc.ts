@@ -1,6 +1,7 @@
 import { StoreError } from '@azimuth/common';
+import type { HostPort } from '@azimuth/common';
 import { CONNECT_TIMEOUT_MS } from '@azimuth/rpc';
-import type { Address, Certificate, RpcTransport, TlsMaterial } from '@azimuth/rpc';
+import type { Certificate, RpcTransport, TlsMaterial } from '@azimuth/rpc';
 
 import { simulatedIssuer, verifyCertificate } from '../certificates';
 import type { TcpStack } from '../tcp-stack';
@@ -21,7 +22,11 @@ export function simulatedRpc(tcp: TcpStack): RpcTransport {
   };
 }
 
-function fetchCertificate(tcp: TcpStack, address: Address, tls: TlsMaterial): Promise<Certificate> {
+function fetchCertificate(
+  tcp: TcpStack,
+  address: HostPort,
+  tls: TlsMaterial,
+): Promise<Certificate> {
   const { clock } = tcp.process;
   return new Promise((resolve, reject) => {
     const settle = (outcome: Certificate | StoreError): void => {

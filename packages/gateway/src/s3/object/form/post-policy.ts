@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { dictionaryOf } from '@azimuth/common';
+import { dictionaryOf, parseJson } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
 
@@ -44,12 +44,8 @@ const POLICY = z.object({
 export function parsePostPolicy(policy: string) {
   if (policy.length > POLICY_BYTES_MAX) throw invalidPolicy('it is too large.');
   const text = Buffer.from(policy, 'base64').toString('utf8');
-  let content: unknown;
-  try {
-    content = JSON.parse(withoutForeignEscapes(text));
-  } catch {
-    throw invalidPolicy('Invalid JSON.');
-  }
+  const content = parseJson(withoutForeignEscapes(text));
+  if (content === undefined) throw invalidPolicy('Invalid JSON.');
   const parsed = POLICY.safeParse(content);
   if (!parsed.success) {
     const [where] = parsed.error.issues[0]?.path ?? [];
