@@ -435,16 +435,16 @@ export class HttpConnection extends Duplex {
     this.wire.resumeReading();
   }
 
-  // Writes are buffered in the socket, so corking is delegated to it.
+  // The socket buffers the writes. The cork count stays here, where `ServerResponse.end` resets it.
 
   override cork(): void {
-    this.#socket.cork();
+    if (this.writableCorked === 0) this.#socket.cork();
+    super.cork();
   }
 
   override uncork(): void {
-    // `ServerResponse.end` sets this stream's cork count to 1. Reset it, or Node never corks again.
     super.uncork();
-    this.#socket.uncork();
+    if (this.writableCorked === 0) this.#socket.uncork();
   }
 
   override write(

@@ -300,3 +300,21 @@ it('joins the writes of one tick in every response of a connection, not only in 
   socket.destroy();
   expect(isHeldBack).toEqual([true, true, true]);
 });
+
+// Node.js 26.15 corks once for each `write` in a tick, and relies on `end` to uncork fully.
+it('sends a response that ends while it is corked several times', async () => {
+  const subject = await open();
+  const expected = responseOf('/corked', Buffer.alloc(0));
+  subject.server.removeAllListeners('request').on('request', (_, response: ServerResponse) => {
+    response.setHeader('content-length', expected.length);
+    for (const character of expected) {
+      response.cork();
+      response.write(character);
+    }
+    response.end();
+  });
+  const connection = dial(subject);
+  connection.socket.write(head('/corked', {}));
+  expect(await responses(connection, 1)).toEqual([expected]);
+  connection.socket.destroy();
+});
