@@ -27,7 +27,7 @@ const FOLDERS = {
   's3-protocol': { messages: [], 'bucket-rules': [], client: [] },
   'cluster-client': {
     'data-path': ['adapters', 'gen', 'metadata', 'storage', 'view'],
-    encryption: ['data-path', 'metadata', 'view'],
+    encryption: ['adapters', 'data-path', 'metadata', 'view'],
   },
   iam: {
     access: [],

@@ -50,7 +50,7 @@ export async function startCurator(
   parts: CuratorParts,
   nodeHost: NodeHost,
 ): Promise<Service> {
-  const { metadata, view, clock, logger, registry } = parts;
+  const { view, clock, logger, registry } = parts;
   const metrics = createCuratorMetrics(registry);
   const keys = new ObjectKeys(config, parts);
   const { rootKey } = keys.kms.keyring;
