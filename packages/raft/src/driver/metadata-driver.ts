@@ -1,4 +1,4 @@
-import { assert, hasCode, required, StoreError, sumOf } from '@azimuth/common';
+import { assert, getOrAdd, hasCode, required, StoreError, sumOf } from '@azimuth/common';
 import type { Clock, Random } from '@azimuth/common';
 import type { Handshake } from '@azimuth/records';
 
@@ -133,13 +133,11 @@ export class MetadataDriver implements TransportReceiver {
     this.#options = options;
     this.#defer = options.defer ?? ((callback) => options.clock.defer(callback));
     const { silenceMs = SILENCE_MS, tickMs = TICK_MS, quiesceAfterMs = Infinity } = options;
-    this.#failureDetector = new FailureDetector(
-      Math.ceil(silenceMs / tickMs),
-      (peer, isSuspected) => {
-        if (isSuspected) this.#replaceLeader(peer);
-        options.onSuspicion?.(peer, isSuspected);
-      },
-    );
+    const silenceTicks = Math.ceil(silenceMs / tickMs);
+    this.#failureDetector = new FailureDetector(silenceTicks, (peer, isSuspected) => {
+      if (isSuspected) this.#replaceLeader(peer);
+      options.onSuspicion?.(peer, isSuspected);
+    });
     this.#ticker = new Ticker({
       clock: options.clock,
       tickMs,
@@ -667,12 +665,7 @@ export class MetadataDriver implements TransportReceiver {
         group.exchange.send(message);
         continue;
       }
-      let queue = this.#outbox.get(message.to);
-      if (queue === undefined) {
-        queue = [];
-        this.#outbox.set(message.to, queue);
-      }
-      queue.push({ group: group.name, message });
+      getOrAdd(this.#outbox, message.to, () => []).push({ group: group.name, message });
     }
   }
 

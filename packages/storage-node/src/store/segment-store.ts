@@ -616,16 +616,11 @@ export class SegmentStore implements ScrubSource {
   }
 
   #maintenanceAccess(): MaintenanceAccess {
-    const {
-      logger,
-      segmentBytesMax,
-      observer,
-      maintenance: limits = MAINTENANCE_LIMITS,
-    } = this.#options;
+    const { logger, segmentBytesMax, observer, maintenance } = this.#options;
     return {
       logger,
       segmentBytesMax,
-      limits,
+      limits: maintenance ?? MAINTENANCE_LIMITS,
       context: this.#context,
       log: this.#log,
       space: this.#space,
@@ -665,10 +660,8 @@ export class SegmentStore implements ScrubSource {
   }
 
   async #syncDirectory(): Promise<void> {
-    try {
-      await this.#options.disk.syncDirectory(SEGMENT_DIRECTORY);
-    } catch (error) {
+    await this.#options.disk.syncDirectory(SEGMENT_DIRECTORY).catch((error: unknown) => {
       throw this.#health.fenceUnlessExhausted('directory fsync failed', error);
-    }
+    });
   }
 }
