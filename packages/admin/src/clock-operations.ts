@@ -18,7 +18,10 @@ export const CLOCK_OPERATIONS = {
   }),
 };
 
-/** Retries replication that release 1.0 may have failed as future-dated, under a generic reason. */
+/**
+ * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 also gave that reason for
+ * versions dated in the future, which may succeed once the new time is accepted.
+ */
 async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
   const indexGroups = indexGroupsOf(view.map());
   const buckets = (await listBuckets({ metadata })).filter((each) => replicationOf(each) !== null);

@@ -21,7 +21,7 @@ export const PARALLEL_MAX = 8;
 export interface ClusterAccess extends NetworkContext {
   readonly metadata: MetadataAdministration;
   readonly view: ClusterView;
-  /** Returns the view's cached identities, if it has them, so that operations need no copy. */
+  /** Returns this process's cached IAM identities, so that operations need not fetch them. */
   readonly identities?: () => IdentitySnapshot;
   readonly random: Random;
   readonly storage: StorageInspector;
@@ -65,7 +65,7 @@ export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
   return (await recordedRootKey(cluster)).encryptionKeys();
 }
 
-/** Waits for the record of the root key. @throws StoreError UNAVAILABLE */
+/** Waits until the metadata records which root keys are in use. @throws StoreError UNAVAILABLE */
 export async function recordedRootKey(cluster: ClusterAccess): Promise<RootKey> {
   await requireMap(cluster);
   const rootKey = new RootKey(cluster, cluster.rootKey);

@@ -50,7 +50,10 @@ export function raftGroupsOf({ metadataNodes, statuses }: MetadataResponses): st
   return [...new Set([...running, ...recorded])].sort((a, b) => rank(a) - rank(b));
 }
 
-/** A Raft group's current voters. Prefers the replicas' view: the record runs ahead of a move. */
+/**
+ * A Raft group's current voters, preferably as its replicas report them. During a membership
+ * change, the node records in the root group already show the future voters.
+ */
 export function votersOf(
   { metadataNodes, statuses }: MetadataResponses,
   name: string,

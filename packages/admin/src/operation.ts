@@ -36,7 +36,10 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly isReadOnly: boolean;
   /** True if the operation first waits for the cluster map, so that it can use `view`. */
   readonly needsQuorum: boolean;
-  /** True if barred from the S3 port: it needs the cluster secret, or lossless progress steps. */
+  /**
+   * True if the operation is not offered on the S3 port, because its caller must prove the cluster
+   * secret, or because none of its progress steps may be lost in transit.
+   */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;
 }

@@ -6,13 +6,13 @@ import type { LogTime } from './log-time';
 
 /** The log index and log time of a command's entry. Handlers never read the machine's clock. */
 export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
-  /** The entry's log index, plus an offset for each recovery epoch. See `serialOf`. */
+  /** The entry's log index, offset after each disaster recovery so that no value is reused. */
   readonly index: number;
   /** The principal that issued the command. */
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
   readonly tracking?: Tracking | undefined;
-  /** Set when the replaced version may exist only at the source of an import. */
+  /** Set if the write may overwrite an object that a running import has not copied here yet. */
   readonly mayReplaceUncopied?: true | undefined;
   readonly budget?: MetadataBudget | undefined;
   /** Start time of the bucket rewind that makes this change, if any. */

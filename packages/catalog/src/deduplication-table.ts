@@ -8,7 +8,7 @@ import type { CheckedStore } from './engine/checked-store';
 
 /** How far a proposer's clock may be ahead of the log's time. */
 export const CLOCK_SKEW_MAX_MS = 60_000;
-/** The open page is closed and stored once it has this many responses, or `PAGE_BYTES`. */
+/** A page of command responses gets its own record at this many responses, or at `PAGE_BYTES`. */
 const RESPONSES_PER_PAGE = 32;
 const PAGE_BYTES = 16 * 1024;
 const EXPIRY_BYTES = 8;
@@ -42,7 +42,7 @@ export class DeduplicationTable {
   #open = Buffer.allocUnsafe(PAGE_BYTES);
   #openBytes = 0;
   #openHashes: number[] = [];
-  /** The closed pages from `ledgerPageHead` on, oldest first. */
+  /** The stored, full pages of responses, oldest first. The first has number `ledgerPageHead`. */
   #closed: ClosedPage[] = [];
   /** Page numbers by the hash of a command id. An array when several ids have the same hash. */
   readonly #pages = new Map<number, number | readonly number[]>();
@@ -52,7 +52,7 @@ export class DeduplicationTable {
     this.#counters = counters;
   }
 
-  /** The content of the open page, for {@link load}. */
+  /** The responses that do not fill a page yet. Persist them, and pass them to {@link load}. */
   get open(): Buffer {
     return this.#open.subarray(0, this.#openBytes);
   }
@@ -91,7 +91,7 @@ export class DeduplicationTable {
     if (isFull) this.#close(nowMs + COMMAND_RETRY_WINDOW_MS + CLOCK_SKEW_MAX_MS);
   }
 
-  /** Removes the oldest page if it expired before `nowMs`. One entry adds at most one page. */
+  /** Deletes the oldest page if expired. One is enough, as a log entry adds at most one page. */
   evict(nowMs: number): void {
     const oldest = this.#closed[0];
     if (oldest === undefined || oldest.expiresMs >= nowMs) return;

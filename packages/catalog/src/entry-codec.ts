@@ -27,9 +27,7 @@ export function encodeEntry(nowMs: number, command: Command, reading?: ClockRead
   );
 }
 
-/**
- * Like {@link encodeEntry} for an encoded command: copies its bytes instead of encoding it again.
- */
+/** Like {@link encodeEntry}, but copies an already encoded command instead of encoding it. */
 export function encodeEntryOf(
   nowMs: number,
   commandBytes: Uint8Array,

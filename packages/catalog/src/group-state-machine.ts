@@ -46,12 +46,11 @@ const NO_PAGE = new Uint8Array(0);
  * compared.
  */
 export const APPLY_VERSION = 28;
-/** Marks a digest chain whose entries were applied by more than one version. */
+/** Stands in for `APPLY_VERSION` when several versions contributed to the state digest. */
 const MIXED_VERSIONS = 0;
 /**
- * A new digest chain begins after every multiple of this index. During a rolling upgrade, nodes
- * apply the same entries with different versions. From the next chain on they can be compared
- * again.
+ * The state digest that replicas compare restarts after this many log entries. Digests that a
+ * rolling upgrade has made incomparable then become comparable again.
  */
 const ENTRIES_PER_CHAIN = 100_000;
 /** Replicas are seldom at the same index, so they compare digests at multiples of this index. */
@@ -70,7 +69,7 @@ export interface CommandSet {
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Releases the data of a rejected command, such as its uploaded blobs. */
   abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
-  /** Applies the first entry of a recovery epoch. The counters still have the epoch before. */
+  /** Applies a disaster recovery's first log entry, before `counters.recoveryEpoch` is raised. */
   recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
   evict?(time: LogTime): void;
@@ -100,7 +99,7 @@ type Meta = [
   digestHigh: number,
   digestLow: number,
   counters: number[],
-  /** The version that applied all entries of the digest chain. */
+  /** The `APPLY_VERSION` that computed the state digest, or `MIXED_VERSIONS`. */
   chainVersion: number,
   openPage: Uint8Array,
   /** The full log time. Absent until an entry has carried a clock reading. */
@@ -124,7 +123,6 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   readonly #deduplication: DeduplicationTable;
   readonly commands: T;
   readonly stateScan: StateScan;
-  /** The version of this code, see {@link APPLY_VERSION}. */
   readonly applyVersion: number;
   #digests: StateMark[] = [];
   #chainVersion: number;
@@ -166,7 +164,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   ): Promise<GroupStateMachine<T>> {
     const machine = new GroupStateMachine(store, create, scanPeriodMs, applyVersion);
     try {
-      // Without its index record, the store is new or a restore was interrupted.
+      // Without an applied-index record, the store is new or a snapshot restore was interrupted.
       if (store.get(META_KEY) === undefined) await store.clear();
       await machine.#load();
     } catch (error) {
@@ -224,7 +222,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
         const { entry, cause } = error;
-        // A refusal follows from the state, so every replica gives the same one.
+        // A StoreError is the same on all replicas, so retry with it as the entry's result.
         if (cause instanceof StoreError && !lateRefusals.has(entry.index)) {
           lateRefusals.set(entry.index, cause);
         } else {
@@ -253,9 +251,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * Digests at indexes that other replicas have too. The last digest describes the current state.
-   * Empty while the chain contains entries of another version, because other replicas may have
-   * applied those entries with another version.
+   * The state hashes that replicas compare: at recent multiples of `ENTRIES_PER_DIGEST`, then the
+   * current one. Empty while they cover entries that another `APPLY_VERSION` applied.
    */
   get digests(): readonly StateMark[] {
     if (this.#chainVersion === MIXED_VERSIONS) return [];
@@ -264,8 +261,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * Applies entries in one write. Stops before an entry where a scan must begin, because the scan
-   * reads the written state.
+   * Applies entries in one write. Stops before an entry at which a background `StateScan` must
+   * begin, because that sees only written state.
    */
   async #applyBatch(
     entries: readonly CommittedEntry[],
@@ -446,7 +443,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       // Corruption or a bug must not become the command's result.
       if (!(error instanceof StoreError) || error.code === 'STATE_CORRUPT') throw error;
       const after = this.#records.digest;
-      // The changes before the refusal must be rolled back first (A3).
+      // The command wrote before it failed, so rethrow to roll back the batch (A3).
       if (before.high !== after.high || before.low !== after.low) throw error;
       return this.#refuse(command, context, error);
     }

@@ -10,11 +10,11 @@ export type TimeSource = Pick<Clock, 'wallMs' | 'monotonicMs'>;
 const SLEW = 0.5;
 
 /**
- * The leader's clock for log entries. It smooths small steps back of the wall clock. This holds
- * across changes of leadership too, because `observe` follows the time of applied entries.
+ * The leader's clock for log entries. It smooths small steps back of the wall clock, also across
+ * leader changes, because `observe` follows the time of applied entries.
  *
  * While the wall clock is behind, time runs at half speed, so that leases, grace periods and retry
- * windows still end. With a clock reading, a lead beyond the tolerance is dropped in one step.
+ * windows still end. It steps back only if it leads a `ClockReading` by over `CLOCK_TOLERANCE_MS`.
  */
 export class HybridClock {
   readonly #clock: TimeSource;

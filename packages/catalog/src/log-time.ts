@@ -1,9 +1,9 @@
 /**
  * The replicated time of a Raft group. Pure. See decision 43.
  *
- * T1 While the wall clock and the steady clock disagree, timestamps take the later of the two and
- *    expiry the earlier. Whichever is right, nothing expires early.
- * T2 A log without clock readings has the times that release 1.0 computed for it.
+ * T1 While the wall clock disagrees with the steady clock, which ignores jumps, timestamps take the
+ *    later of the two and expiry the earlier. Whichever is right, nothing expires early.
+ * T2 A log whose entries have no `ClockReading` yields the same times as in release 1.0.
  */
 import { BLOB_COMMIT_AGE_MAX_MS, CLOCK_TOLERANCE_MS, isFutureDated } from '@azimuth/records';
 
@@ -16,9 +16,9 @@ export interface ClockReading {
   readonly wallMs: number;
   /** The last accepted wall time, carried forward by monotonic clocks. */
   readonly steadyMs: number;
-  /** Counts the accepted clock changes, from 1. Steady time never decreases within an epoch. */
+  /** Counts the wall clock jumps accepted as correct, from 1. Only they can lower `steadyMs`. */
   readonly epoch: number;
-  /** True if the wall clock has led the steady clock since startup, and so is probably right. */
+  /** True if `wallMs` has led `steadyMs` since startup, which suggests downtime and not a jump. */
   readonly isStarting: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface LogTime {
   readonly nowMs: number;
   /** The time that has certainly been reached. Whatever destroys data compares with this. */
   readonly trustedMs: number;
-  /** The time for version ids. It ignores runtime clock jumps, which later ids would inherit. */
+  /** The time for version ids. It ignores forward clock jumps, since ids can never step back. */
   readonly orderMs: number;
   /** A clock for ages, not a date. It never decreases, and an entry adds at most a minute. */
   readonly elapsedMs: number;
@@ -39,7 +39,7 @@ export interface LogTime {
   readonly epoch: number;
 }
 
-/** Returns the times of a log that has no clock readings (T2). */
+/** Derives all times from one timestamp, for a log whose entries have no `ClockReading` (T2). */
 export function plainLogTime(nowMs: number): LogTime {
   const blobFenceMs = nowMs - BLOB_COMMIT_AGE_MAX_MS;
   return {
@@ -53,7 +53,7 @@ export function plainLogTime(nowMs: number): LogTime {
   };
 }
 
-/** Returns by how much the wall clock has jumped forwards; 0 within the tolerance. */
+/** Returns how far the wall clock has jumped (negative: back); 0 within `CLOCK_TOLERANCE_MS`. */
 export function jumpMsOf({ wallMs, steadyMs }: ClockReading): number {
   return Math.abs(wallMs - steadyMs) > CLOCK_TOLERANCE_MS ? wallMs - steadyMs : 0;
 }
@@ -82,7 +82,7 @@ export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockRe
     trustedMs,
     orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
     elapsedMs: last.elapsedMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
-    // The blob fence moves back only as far as new uploads need: their ids carry the wall time.
+    // Keep this cutoff below the wall time, or new blobs would be refused after a clock step back.
     blobFenceMs: Math.min(
       Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),
       reading.wallMs - CLOCK_TOLERANCE_MS,

@@ -1,7 +1,4 @@
-/**
- * Returns the record without these fields. The others keep their order, because replicas must agree
- * on the bytes.
- */
+/** Copies a record without these fields. Field order stays, as replicas must store equal bytes. */
 export function withoutField<Record extends object, Field extends keyof Record>(
   record: Record,
   ...fields: readonly Field[]

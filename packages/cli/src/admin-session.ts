@@ -48,12 +48,12 @@ export class AdminSession {
     this.#bar = new ProgressBar(context.terminal);
   }
 
-  /** The admin API of the first location, for calls that print nothing. */
+  /** The admin API of the session's target region, for calls that print nothing. */
   get api(): Pick<AdminCaller, 'call'> {
     return this.#apiAt(required(this.#locations[0], 'location'));
   }
 
-  /** The unverified root keys of the local settings, by fingerprint; none for an endpoint. */
+  /** The root keys in the local settings, unverified, by fingerprint. Empty if remote. */
   rootKeys(): ReadonlyMap<string, Buffer> {
     const location = required(this.#locations[0], 'location');
     return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);

@@ -47,7 +47,7 @@ export function expandAliases(args: readonly string[]): readonly string[] {
   const length = Object.hasOwn(ALIASES, words.slice(0, 2).join(' ')) ? 2 : 1;
   const alias = lookUp(ALIASES, words.slice(0, length).join(' '));
   if (alias === undefined) return args;
-  // Commander's `help` takes only one name.
+  // Use `--help`, because Commander's `help` command cannot name a nested subcommand.
   if (isHelp) return [...before, ...alias.path, '--help'];
   return [
     ...before,
@@ -64,7 +64,7 @@ function commandIndex(args: readonly string[]): number {
   return at;
 }
 
-/** Renames `--name` and `--name=value`. */
+/** Rewrites an old `--name` or `--name=value` to the option's current name. */
 function renameOption(word: string, { options }: Alias): string {
   return word.replace(/^--[^=]+/, (name) => lookUp(options, name) ?? name);
 }

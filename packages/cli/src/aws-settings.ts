@@ -37,7 +37,7 @@ export async function readAwsSettings(
   };
 }
 
-/** Parses the AWS profile files, if any exist. The check keeps SDK I/O off simulated hosts. */
+/** Parses the AWS profile files. If none exist, skips the SDK, whose I/O cannot be simulated. */
 async function readProfiles({ env, files }: CliContext) {
   const pathOf = (variable: string, usual: string): string =>
     (lookUp(env, variable) || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());

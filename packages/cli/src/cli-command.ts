@@ -61,7 +61,7 @@ export class CliCommand extends Command {
     return this.addOption(new Option(flags, description).choices(words).default(usual));
   }
 
-  /** Adds an option that an environment variable can set. `Option.env` would bypass the context. */
+  /** Adds an option that `variable` can set. Unlike `Option.env`, it reads `context.env`. */
   optionOrVariable(option: Option, variable: string): this {
     const value = lookUp(this.context.env, variable);
     option.description += ` (env: ${variable})`;
@@ -86,7 +86,7 @@ export class CliCommand extends Command {
 
   /**
    * Makes the command call an admin operation, with its arguments and options as input fields. The
-   * operation rejects unknown fields, so none is unresponsively dropped.
+   * operation rejects unknown fields, so none is silently dropped.
    */
   calls<Name extends OperationName>(name: Name, { fields, ...output }: Binding<Name>): this {
     return this.runs((admin, values: object) => {

@@ -3,11 +3,9 @@ import { spawn } from 'node:child_process';
 const EXIT_MS_MAX = 5_000;
 
 /**
- * Ends the process as soon as its pipes have taken all output; `process.exit` alone drops the rest.
- * Commands exit explicitly because a connection attempt to a node that drops packets cannot be
- * cancelled, and would keep the process alive for minutes.
- *
- * @param code default: `process.exitCode`
+ * Exits once stdout and stderr are flushed; `process.exit` alone drops buffered output. Commands
+ * exit explicitly because a connection attempt to a node that drops packets cannot be cancelled,
+ * and would keep the process alive for minutes.
  */
 export async function exitAfterOutput(code = process.exitCode): Promise<never> {
   // Ignore write errors: the reader may have closed the pipe.

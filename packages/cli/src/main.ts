@@ -6,8 +6,7 @@ import { systemHost } from '@azimuth/runtime';
 import { exitAfterOutput } from './exit';
 import { runCommand } from './run-command';
 
-// Ignore write errors: if the output is a file on a full disk, we lose lines but the process
-// continues.
+// Ignore write errors, so that output to a full disk loses lines but does not crash the process.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 
 const stderr = (text: string): void => void process.stderr.write(text);

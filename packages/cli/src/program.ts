@@ -46,7 +46,7 @@ export function createProgram(context: CliContext): Command {
     .version(ownVersion(), '--version', 'print the version')
     .option(...REMOTE_OPTIONS.endpoint)
     .option(...REMOTE_OPTIONS.profile)
-    // Commands declare these options too, and some use `--endpoint` for another store.
+    // Parse global options only before the command name, as commands have their own `--endpoint`.
     .enablePositionalOptions()
     .hook('preAction', refuseIgnoredEndpoint)
     .showHelpAfterError('(see --help)')

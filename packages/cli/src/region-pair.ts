@@ -17,8 +17,7 @@ export interface PairedRegion {
 }
 
 /**
- * Creates a bucket in both regions with two-way replication. Idempotent, so it runs at every
- * startup.
+ * Creates a bucket in both regions with two-way replication. Safe to repeat at every startup.
  *
  * @throws StoreError UNAVAILABLE, TIMEOUT; INVALID_ARGUMENT when a region refuses a request.
  */

@@ -71,7 +71,7 @@ function crash(what: string, error: unknown): never {
   process.exit(1);
 }
 
-/** Logs process events outside the role logger's lifetime. Synchronous, so an exit loses none. */
+/** Logs process events while no node's logger exists. Synchronous, so an exit loses none. */
 const log: LogEvent = (level, fields, msg) => {
   const time = new Date().toISOString();
   process.stdout.write(`${JSON.stringify({ level, time, pid: process.pid, ...fields, msg })}\n`);

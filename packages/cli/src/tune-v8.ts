@@ -2,7 +2,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import type { NodeGCPerformanceDetail } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-/** The garbage that may accumulate between two full collections, within `GROWTH_PERCENT`. */
+/** Target heap growth between two full garbage collections, clamped by `GROWTH_PERCENT`. */
 const GROWTH_BYTES = 64 * 1024 * 1024;
 /** Bounds of V8's `--heap-growing-percent`. V8 itself never chooses more than 300. */
 const GROWTH_PERCENT = { min: 60, max: 300 };
@@ -13,8 +13,8 @@ const GROWTH_PERCENT = { min: 60, max: 300 };
  */
 export function tuneV8(): void {
   const flags = [
-    // Large transfers outlive young collections. V8 would conclude that all requests do, and create
-    // the objects of small ones in the old generation from then on.
+    // The objects of large transfers survive young-generation collections. V8 would learn from that
+    // to allocate those of small requests in the old generation too.
     '--no-allocation-site-pretenuring',
     // Parallel scavenging does not pay: few young objects survive, and the other cores are busy.
     '--no-parallel-scavenge',
@@ -28,9 +28,9 @@ export function tuneV8(): void {
 }
 
 /**
- * Sets how far the heap may grow before the next full collection. V8 derives that from objects
- * alone, although buffers count towards the limit, so a small heap was marked twice a second. A
- * fixed high factor would instead quadruple the heap of a gateway with a thousand transfers.
+ * Sets how far the heap may grow before the next full GC. V8 sizes that limit by JS objects alone
+ * but counts buffers against it, so by default a small heap is marked twice a second. A fixed high
+ * growth factor would instead quadruple the heap of a gateway with a thousand transfers.
  */
 function setHeapGrowth(): void {
   const { min, max } = GROWTH_PERCENT;

@@ -117,7 +117,7 @@ function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): u
   for (const value of [json, list]) {
     if (value !== undefined && parseSetting(field, value, files).success) return value;
   }
-  // A number that is out of range gets a better error than its text would.
+  // For a number, pass the parsed value, so that the error is about its range and not its type.
   return typeof json === 'number' ? json : text;
 }
 

@@ -41,7 +41,7 @@ class Waiting {
   };
 }
 
-/** Property key of a signal's callbacks. V8 would keep rehashing a per-request `WeakMap`. */
+/** Key under which a signal holds its callbacks. A `WeakMap` of signals would keep rehashing. */
 const WAITING = Symbol('waiting');
 type Signal = AbortSignal & { [WAITING]?: Waiting | undefined };
 

@@ -11,7 +11,7 @@ interface SettingTraits {
 
 const registry = z.registry<SettingTraits>();
 
-/** Returns a setting's traits. Apply them outermost: a later `.optional()` hides them. */
+/** Returns a setting's marks, such as `redacted`. Applying `.optional()` later hides them. */
 export function traitsOf(field: Field): SettingTraits {
   return registry.get(field) ?? {};
 }

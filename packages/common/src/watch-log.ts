@@ -10,9 +10,8 @@ interface Change {
 }
 
 /**
- * Remembers which records changed recently, and at which index. It stores only the names of
- * the records. Their content is read when a delta is made, so one delta brings a watcher up to
- * date.
+ * Remembers which records changed recently, and at which log index. It stores only their names: the
+ * content is read when a delta is made, so one delta brings a watcher up to date.
  */
 export class WatchLog {
   #changes: Change[] = [];
@@ -31,7 +30,7 @@ export class WatchLog {
     if (this.#changes.length > 2 * CHANGES_MAX) {
       const dropped = this.#changes[this.#changes.length - CHANGES_MAX - 1] as Change;
       this.#changes = this.#changes.slice(-CHANGES_MAX);
-      // Trimming may have split one index's changes, so that index counts as incomplete.
+      // Other changes may share the dropped one's index, so only later indexes are complete.
       this.#completeAfter = dropped.index;
     }
   }

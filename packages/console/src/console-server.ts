@@ -45,7 +45,7 @@ const SAFE_HEADERS = {
 /** The request headers that are forwarded to the S3 pipeline. The cookie is excluded. */
 const FORWARDED =
   /^(?:accept|content-(?:length|type)|transfer-encoding|range|if-(?:none-)?match|user-agent|x-forwarded-(?:for|proto)|x-amz-.*)$/;
-/** Routes that forward to the gateway pipeline, which does its own time slicing. */
+/** Routes that skip the console's fair CPU scheduling, since the S3 pipeline schedules them. */
 const FORWARDING_ROUTE = / call$|^GET download$/;
 /** Response header overrides that force a plain download, whatever the object's metadata says. */
 const AS_FILE =
@@ -68,12 +68,12 @@ export interface ConsoleHost {
   ) => Promise<void>;
   /**
    * Charges a call that the console handles itself to the user's rate limits. Resolves when the
-   * user's next time slice begins.
+   * gateway's fair CPU scheduler lets that user run.
    *
    * @throws StoreError OVERLOADED
    */
   readonly charge: (principal: Principal) => Promise<void>;
-  /** Resolves when the next time slice for the client's IP address begins. */
+  /** Resolves when the fair CPU scheduler lets work for the client's IP address run. */
   readonly takeSlice: (request: IncomingMessage) => Promise<void>;
   /** Calls STS without a signature, for the client of `request`. */
   readonly callSts: (
@@ -330,7 +330,10 @@ export class ConsoleServer {
     return this.#parts.forward(request, response, session);
   }
 
-  /** Returns a short-lived download URL. A navigation cannot send the browser id header. */
+  /**
+   * Returns a download URL with a short-lived, encrypted ticket. The ticket stands in for the
+   * anti-CSRF header that a session requires, which a browser navigation cannot send.
+   */
   async #prepareDownload({ request }: Visit): Promise<string> {
     const { session, credential } = this.#require(request);
     const { browser, issuedMs } = session;
@@ -356,7 +359,7 @@ export class ConsoleServer {
     return this.#forward(request, response, ticket.target, signedIn);
   }
 
-  /** Returns a presigned URL of the S3 endpoint, which is another origin. */
+  /** Returns a presigned URL for sharing an object. It points to S3, not to the console. */
   async #share({ request }: Visit) {
     const { session, credential } = this.#require(request);
     const shape = { ...OBJECT, seconds: z.int().min(1).max(604_800) };

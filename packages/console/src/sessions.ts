@@ -25,7 +25,10 @@ const BROWSER_HEADER = 'x-azimuth-browser';
 const BROWSER_ID = /^[0-9a-f]{32}$/;
 /** How many same-named cookies are decrypted per request. Other pages can plant extra ones. */
 const COOKIES_TRIED_MAX = 4;
-/** Sign-outs stored per identity. Beyond it the oldest merge, revoking sessions between them. */
+/**
+ * Limit on sign-out records per user. Beyond it, the two oldest merge into one time range, which
+ * also revokes the user's sessions that were issued between those two.
+ */
 const ENDED_OF_IDENTITY_MAX = 16;
 
 export interface Session extends CredentialName {
@@ -174,7 +177,7 @@ interface Expiring {
   readonly expiresMs: number;
 }
 
-/** Returns the browser id (invariant C2). Without CORS, no other origin can send its header. */
+/** Returns the browser id, an anti-CSRF token in a header that other origins cannot send (C2). */
 export function browserOf({ headers }: IncomingMessage): string | null {
   const id = headers[BROWSER_HEADER];
   return typeof id === 'string' && BROWSER_ID.test(id) ? id : null;

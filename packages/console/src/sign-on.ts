@@ -100,7 +100,7 @@ export class SignOn {
       }),
     );
     const claims = required(tokens.claims(), 'ID token');
-    // The library accepts every tenant of a multi-tenant Microsoft issuer.
+    // For a multi-tenant Microsoft issuer, `openid-client` would accept any tenant's token.
     if (claims.iss !== issuer) throw refused('the ID token is from another issuer');
     const parameters = {
       Action: 'AssumeRoleWithWebIdentity',

@@ -44,16 +44,14 @@ export interface CuratorContext {
   /** Limits the repair traffic that this curator causes. */
   readonly repairLimiter: RateLimiter;
   readonly progress: RepairProgress;
-  /** The part of the `SHARED_JOBS` that this curator does. */
+  /** Tells which partitions of the jobs that all curators share belong to this curator. */
   readonly share: WorkShare;
-  /** Dependencies of the backup jobs. */
   readonly backups: {
     readonly metadata: BackupContext['metadata'];
     readonly openDisks: DiskOpener;
     readonly tranquility: number;
   };
   readonly holds: BackupHolds;
-  /** The zone of this curator. */
   readonly zone: string;
   /** This curator's lease holder name. */
   readonly holder: string;
@@ -67,13 +65,12 @@ export interface CuratorContext {
   leaderNowMs(): number;
   /** A lower bound on the true time. Every decision to destroy data uses it. */
   trustedNowMs(): number;
-  /** The clock by which backups age; see `Lease.elapsedMs`. */
+  /** Cluster uptime, unaffected by wall clock steps. Backup retention is measured in it. */
   elapsedMs(): number;
   /** Aborts when the lease is lost, the job is paused or the process stops. */
   readonly signal: AbortSignal;
 }
 
-/** All index groups of the cluster. */
 export function indexGroups(context: CuratorContext): readonly string[] {
   return indexGroupsOf(context.view.map());
 }
@@ -94,7 +91,7 @@ export function ownsGroup({ share }: CuratorContext, { pgId }: { readonly pgId: 
   return share.owns(String(pgId));
 }
 
-/** True when the view is recent, and the placement group has not changed since `group` was read. */
+/** True when our cached cluster map is fresh, and still has this placement group unchanged. */
 export function isCurrent({ view }: CuratorContext, group: PlacementGroup): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && view.map().groups.get(group.pgId) === group;
 }

@@ -78,7 +78,7 @@ export const SHARED_JOBS: readonly string[] = [
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
-/** The jobs of one term of the lease. Jobs with the same name share metrics and pauses. */
+/** Creates the jobs for one lease term. Jobs with the same name share metrics and pauses. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
   const { clock, share, view } = shared;
   const job = (name: string, intervalMs: number, run: Work<void>): Job => ({
@@ -158,7 +158,7 @@ function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal):
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
   const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
-  // A quicker retry would see an active consumer twice and treat it as abandoned.
+  // A consumer seen by two consecutive runs is removed, so a quick retry could remove a live one.
   return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 

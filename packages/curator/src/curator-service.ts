@@ -38,7 +38,7 @@ type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipT
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
 const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
-/** Job interval in a quiesced cluster, where only time and the scrubbers create work. */
+/** Job interval in an idle (quiesced) cluster, where only time and the scrubbers create work. */
 const QUIESCED_INTERVAL_MS = 6_000;
 
 /**
@@ -54,7 +54,8 @@ export async function startCurator(
   const metrics = createCuratorMetrics(registry);
   const keys = new ObjectKeys(config, parts);
   const { rootKey } = keys.kms.keyring;
-  // Transitions need the root key. Repair does not, so a curator without it may still lead.
+  // Non-leaders need the root encryption key, for lifecycle transitions. The leader may lack it, so
+  // that repair, which needs no key, still runs.
   const ownership = new JobOwnership({
     ...parts,
     name: 'curator',
@@ -112,7 +113,7 @@ export async function startCurator(
   };
 }
 
-/** Runs all jobs while this curator leads, and the shared ones while it is only a member. */
+/** Runs all jobs while this curator leads, and only `SHARED_JOBS` while it helps the leader. */
 function runJobs(
   ofLeader: ProcessContext,
   ownership: JobOwnership,
@@ -120,7 +121,7 @@ function runJobs(
   stop: AbortSignal,
 ): Promise<void> {
   const { metrics, clock, logger } = ofLeader;
-  // A member sees only its part of the work, so it keeps its counts apart from those of a leader.
+  // A non-leader sees only part of the work, so its counts must not mix with the leader's totals.
   const ofMember = {
     ...ofLeader,
     progress: new RepairProgress(),

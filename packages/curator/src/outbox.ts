@@ -9,8 +9,8 @@ import type { CuratorContext } from './curator-context';
 
 const OUTBOX_PAGE_ENTRIES = 200;
 /**
- * Consecutive outbox ids (a letter and a hex serial number) per run. Curators partition an outbox
- * by runs, so that each can skip the others' runs without reading them.
+ * Consecutive outbox ids (a letter and a hex counter) per run, the block that one curator
+ * processes. Each curator can thus skip the others' entries without reading them.
  */
 const RUN_IDS = 256;
 const PARTITIONS = 4_096;
@@ -22,7 +22,7 @@ export function indexGroupOfBlob(context: CuratorContext, blobId: string): strin
 
 /**
  * Reads an outbox in non-empty pages, oldest first. A non-leader skips most entries of other
- * members; the leader reads all, to count them. A shared job must still check `isOurs` for each.
+ * curators; the leader reads all, to count them. A shared job must still check `isOurs` for each.
  */
 export async function* outboxPages(
   { metadata, share, signal }: CuratorContext,
@@ -44,7 +44,7 @@ export function isOurs({ share }: CuratorContext, { id }: OutboxEntry): boolean 
   return share.owns(partitionOf(runOf(id)));
 }
 
-/** Advances an outbox cursor past other members' runs. Returns null if `share` owns no run. */
+/** Advances an outbox cursor past other curators' id ranges. Null if this curator owns none. */
 function skipOthers(share: CuratorContext['share'], lastId: string): string | null {
   const first = runOf(lastId);
   for (let run = first; run < first + PARTITIONS; run += 1) {

@@ -10,14 +10,13 @@ export interface ShardName {
   readonly shardIndex: number;
 }
 
-/** Result of verifying a shard. `unknown` is one that this build lacks, and proves nothing. */
+/** Result of verifying a shard. `unknown` stands for an unrecognised value, and proves nothing. */
 export type ShardVerdict = 'intact' | 'absent' | 'corrupt' | 'unknown';
 
 export interface ShardFinding extends ShardName {
   readonly pgId: number;
 }
 
-/** The result of a node's attempt to rebuild a shard. */
 export interface RebuildOutcome {
   readonly isWritten: boolean;
   /** Sources that the node could not read. The caller may retry with others. */
@@ -30,7 +29,7 @@ export type DigestQuery = Readonly<DigestShardsRequest>;
 export interface ShardDigest {
   /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
-  /** The digest covers the blobs before this time. */
+  /** The digest covers only blobs created before this time. */
   readonly untilMs: number;
 }
 

@@ -7,9 +7,8 @@ interface Range {
 }
 
 /**
- * Allocates ranges of the codec's memory. It uses first fit over an ordered list of free ranges,
- * and joins neighbours when they are freed. Callers allocate few and large ranges (stripes), so the
- * list is short.
+ * A first-fit allocator for the codec's memory, which coalesces freed ranges. Callers allocate few
+ * and large ranges (stripes), so its ordered free list is short.
  */
 export class Arena {
   readonly #free: Range[];
@@ -26,8 +25,7 @@ export class Arena {
   }
 
   /**
-   * Returns the offset of `sizeBytes` bytes of unknown content; null when no free range is long
-   * enough.
+   * Returns the offset of `sizeBytes` uninitialised bytes; null when no free range is long enough.
    *
    * @param endMax the range must end at or below this offset
    */

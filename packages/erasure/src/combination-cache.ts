@@ -10,7 +10,7 @@ export interface Combination {
   readonly tables: Uint8Array;
 }
 
-/** LRU cache capacity, at most 8 KiB each. Entire nodes usually fail, so patterns are few. */
+/** Most cached decoding tables, up to 8 KiB each. Whole nodes fail, so loss patterns are few. */
 const COMBINATIONS_MAX = 256;
 
 /** Finds the coefficients that express some shards by k others, and caches the most recent ones. */

@@ -1,7 +1,6 @@
 /**
- * GF(2^8) with the polynomial x^8 + x^4 + x^3 + x^2 + 1 (0x11D) and generator 2. The
- * `reed-solomon-erasure` crate, ISA-L and Plank's tutorial use the same field. Addition and
- * subtraction are XOR.
+ * GF(2^8) with the polynomial x^8 + x^4 + x^3 + x^2 + 1 and generator 2, as in ISA-L, Plank's
+ * tutorial and the `reed-solomon-erasure` crate. Addition and subtraction are XOR.
  */
 const POLYNOMIAL = 0x11d;
 const GROUP_ORDER = 255;

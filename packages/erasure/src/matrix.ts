@@ -24,11 +24,7 @@ export function multiplyRow(row: Uint8Array, matrix: Matrix): Uint8Array {
   return result;
 }
 
-/**
- * Returns the inverse, computed by Gauss–Jordan elimination.
- *
- * @throws RangeError when the matrix is singular.
- */
+/** Inverts by Gauss–Jordan elimination. @throws RangeError when the matrix is singular. */
 export function invertMatrix(matrix: Matrix): Matrix {
   const left = matrix.map((row) => Uint8Array.from(row));
   const right = identity(matrix.length).map((row) => Uint8Array.from(row));

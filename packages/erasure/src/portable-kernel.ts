@@ -4,7 +4,7 @@ import { multiply } from './galois-field';
 import type { Kernel, ShardBlock } from './kernel';
 import { WASM_PAGE_BYTES } from './wasm';
 
-/** Bytes of each shard that are copied into the library's memory at a time. */
+/** Bytes of each shard that are copied into `reed-solomon-erasure`'s memory at a time. */
 const CHUNK_BYTES = WASM_PAGE_BYTES;
 
 /** The WebAssembly exports of `reed-solomon-erasure`. The functions return 0 on success. */

@@ -27,7 +27,7 @@ import type { TestedCluster } from './tested-cluster';
 
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
-/** Time window that covers an index group split. The root leader starts one within a second. */
+/** Time from a split request until the index group has split. It starts within a second. */
 const SPLIT_MS = 1_500;
 
 export interface ClusterUnderTestOptions extends GameDayContext {
@@ -117,12 +117,10 @@ export class ClusterUnderTest implements TestedCluster {
     return this.#failing;
   }
 
-  /** The names of the nodes with this role. */
   nodes(role: string): readonly string[] {
     return this.#all.filter((each) => each.role === role).map(({ node }) => node);
   }
 
-  /** The nodes of all roles in these zones. */
   nodesIn(zones: readonly string[]): readonly string[] {
     return this.#all.filter(({ zone }) => zones.includes(zone)).map(({ node }) => node);
   }
@@ -138,7 +136,6 @@ export class ClusterUnderTest implements TestedCluster {
     }
   }
 
-  /** A random node with the role. */
   anyNode(role: string): string {
     const nodes = this.nodes(role);
     return required(nodes[this.#options.random.below(nodes.length)], role);

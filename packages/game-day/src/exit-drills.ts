@@ -40,7 +40,8 @@ export const FULL_DISKS_IN_OUTAGE = drillScenario({
     for (const key of drill.keys.slice(1)) await drill.remove(key);
     await drill.until('free space', () => drill.put('after', 2 * FILLER_BYTES), GARBAGE_TIMEOUT_MS);
     await cluster.startStopped();
-    // Up to three blobs remain: the first filler, the last object, and its reduced-profile copy.
+    // Up to three blobs remain: the first object that filled the disks, the object `after`, and the
+    // copy of it that was written with fewer shards during the zone outage.
     const { k, m } = required(await inspector.map(REQUEST_TIMEOUT_MS), 'map').settings
       .erasureProfile;
     const isClean = async () => (await countShards()) <= shardsBefore + 3 * (k + m);

@@ -7,12 +7,15 @@ import type { Scenario } from './scenario';
 const STALL_MS = 4_000;
 /** A stall that delays heartbeats, but stays within the heartbeat timeout. */
 const SHORT_STALL_MS = 1_600;
-/** A flapping zone's first four hold-down times. The fifth exceeds the outage limit (P3). */
+/**
+ * How long the cluster keeps a flapping zone out of service after each of its first four returns.
+ * The fifth hold-down is longer than the outage that a zone failure may cause (P3).
+ */
 const HOLD_DOWNS_MS = [1_000, 2_000, 4_000, 8_000];
 /** Time for a thawed zone to reconnect. */
 const RECONNECT_MS = 2_500;
 
-/** One zone flaps while another is dead. The hold-down must not keep both out of service. */
+/** One zone flaps while another is dead. Flap damping must not leave both out of service. */
 export const FLAPPING_ZONE: Scenario = {
   name: 'zone-flap',
   story:
@@ -20,7 +23,7 @@ export const FLAPPING_ZONE: Scenario = {
   needs: [],
   outageMsMax: ZONE_LOSS,
   async inject(cluster) {
-    // Spare the root leader, because the flap counts live only in its memory.
+    // Spare the root Raft leader's zone: a new leader would forget how often a zone has flapped.
     const follower = async (except?: string): Promise<string> => {
       const leading = await cluster.leadingZone();
       const zone = cluster.zones().find((each) => each !== leading && each !== except);

@@ -20,8 +20,7 @@ import type { TestedCluster } from './tested-cluster';
 const SETUP_TIMEOUT_MS = 10_000;
 
 /**
- * Runs the scenarios one after another and prints each result. Returns true when all promises were
- * kept.
+ * Runs the fault scenarios one after another and prints each result. Returns true if all pass.
  *
  * @throws StoreError INVALID_ARGUMENT for an unknown scenario, UNAVAILABLE for a named scenario
  *   that the cluster does not support.

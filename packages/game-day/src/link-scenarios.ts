@@ -110,7 +110,8 @@ export const NODE_FAULT_SCENARIOS: readonly Scenario[] = [
   {
     ...nodeFault,
     name: 'disk-error',
-    // The fault hits all disks of a server. If those are all of its zone, ONEZONE_IA data is lost.
+    // The fault hits all disks of a server. With one server per zone, ONEZONE_IA data would be
+    // lost.
     needs: ['faults', 'storageServers'],
     story: 'All disk accesses of one storage node fail. Then it gets empty disks.',
     inject: (cluster) => cluster.faults({ diskErrors: 'all' }, cluster.anyNode('storage')),

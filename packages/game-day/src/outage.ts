@@ -1,9 +1,6 @@
 import type { RequestFailure, RequestKind } from './workload/workload';
 
-/**
- * Time without service in ms, by kind of request. It lasts from a fault to the last failed request
- * before the next fault.
- */
+/** Read and write downtime in ms: from a fault to the last failed request before the next one. */
 export interface Outage {
   readonly read: number;
   readonly write: number;

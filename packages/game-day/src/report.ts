@@ -19,7 +19,6 @@ export function problemsOf({ violations, undecidedKeys }: ScenarioResult): reado
   return [...violations, ...undecidedKeys.map((key) => `${key}: the check ran out of memory`)];
 }
 
-/** Renders the report as Markdown. */
 export function renderMarkdown(report: GameDayReport): string {
   const { results, startedAt, cluster, seed } = report;
   const operations = results.reduce((sum, each) => sum + each.operations, 0);
@@ -96,10 +95,7 @@ const LABEL_WIDTH = 220;
 const ROW_HEIGHT = 28;
 const MARK_HEIGHT = 8;
 
-/**
- * Draws one row per scenario, with the fault as a bar and each failed request as a mark. Reads are
- * above writes.
- */
+/** Draws a row per scenario: the fault as a bar, with failed reads marked above failed writes. */
 export function renderTimeline(results: readonly ScenarioResult[]): string {
   const longest = Math.max(1, ...results.map(({ timeline }) => timeline.endAt));
   const scale = (WIDTH - LABEL_WIDTH - 10) / longest;

@@ -21,7 +21,7 @@ type Abilities = Pick<
   readonly hasRegions: boolean;
 };
 
-/** The names of all scenarios and pairs. */
+/** The names of all scenarios, including those that combine two faults. */
 export function scenarioNames(): readonly string[] {
   return chooseScenarios(null).map(({ name }) => name);
 }

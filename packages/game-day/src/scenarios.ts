@@ -132,14 +132,13 @@ export const SCENARIOS: readonly Scenario[] = [
   ...CLOCK_SCENARIOS,
 ];
 
-/** Pairs of simultaneous faults. With `keepsService`, the outage limit (P3) still applies. */
+/** Pairs of simultaneous faults. `keepsService` limits the outage as for a zone loss (P3). */
 export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
   { first: 'storage-freeze', second: 'gateway-kill', keepsService: true },
   { first: 'node-wipe', second: 'leader-kill', keepsService: true },
-  // A profile of 4+2 cannot serve reads without a zone and part of another node. No data may be
-  // lost.
+  // With a zone down, 4+2 has no parity left for bit rot. Reads may fail, but no data may be lost.
   { first: 'zone-kill', second: 'bit-rot', keepsService: false },
   { first: 'zone-freeze', second: 'storage-kill', keepsService: false },
   { first: 'power-loss', second: 'bit-rot', keepsService: false },
@@ -149,7 +148,7 @@ export const PAIRS = [
   { first: 'gateway-partition', second: 'storage-freeze', keepsService: true },
   { first: 'disk-full', second: 'gateway-kill', keepsService: true },
   { first: 'clock-step', second: 'gateway-kill', keepsService: true },
-  // The cluster's clock stays ahead for a long time. The cluster must replace disks nevertheless.
+  // Cluster time stays ahead long after a clock step, which must not block a disk replacement.
   { first: 'clock-step', second: 'node-wipe', keepsService: true },
   { first: 'zone-partition', second: 'bit-rot', keepsService: false },
   { first: 'zone-partition-bridge', second: 'leader-kill', keepsService: false },
@@ -161,7 +160,6 @@ export const PAIRS = [
 /** Maximum repetitions of the scenarios, in case the target operation count is never reached. */
 const ROUNDS_MAX = 1_000;
 
-/** Progress of a game day. */
 export interface Progress {
   /** Number of checked operations. */
   readonly checked: () => number;

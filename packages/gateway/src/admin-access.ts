@@ -48,7 +48,7 @@ export function openAdminAccess(
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
     isReservedPath: nodeHost.admin?.isReservedPath,
-    // The view watches continuously, so if it is stale there is no leader worth waiting for.
+    // The cached map follows a watch. If it is stale, no leader is reachable, so do not wait.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
     close: async () => {
       storage.close();

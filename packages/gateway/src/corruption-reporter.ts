@@ -17,9 +17,8 @@ export type CorruptionReporterOptions = Pick<
 >;
 
 /**
- * Reports shards that a read found missing or corrupt, so that they are repaired. Best effort and
- * bounded: a report that overflows the batch or fails is dropped, because scrubbing finds the same
- * shards.
+ * Reports shards that a read found missing or corrupt, so that they are repaired. A report that
+ * fails or overflows its batch is dropped, because scrubbing finds the same shards.
  */
 export class CorruptionReporter {
   readonly #options: CorruptionReporterOptions;
@@ -54,7 +53,6 @@ export class CorruptionReporter {
     });
   }
 
-  /** Drops the reports that are not sent yet. */
   close(): void {
     this.#isClosed = true;
     this.#cancelSend?.();

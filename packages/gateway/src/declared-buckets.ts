@@ -9,7 +9,7 @@ import type { GatewayConfig } from './gateway-config';
 import { newBucketOf } from './s3/bucket/new-bucket';
 
 const RETRY_MS = 250;
-/** Interval of the bucket creation job. Runs after the first success are no-ops. */
+/** Interval of the job that creates the configured buckets. After one success it is a no-op. */
 const INTERVAL_MS = 86_400_000;
 
 /**
@@ -28,7 +28,7 @@ export function declaredBuckets(
       const bucket = newBucketOf({ name, owner }, DEFAULT_CONFIGURATIONS, random);
       await metadata.root('CreateBucket', bucket, { signal }).catch((error: unknown) => {
         if (!(error instanceof StoreError) || error.isRetryable) throw error;
-        // Only log a permanent error, so that the gateway still serves the other buckets.
+        // Log a permanent error without throwing, so the gateway still serves the other buckets.
         if (!hasCode(error, 'BUCKET_EXISTS') || error.detail['owner'] !== owner)
           logger.error({ bucket: name, error }, 'cannot create a declared bucket');
       });

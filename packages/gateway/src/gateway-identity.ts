@@ -31,7 +31,6 @@ export interface IdentityParts extends NetworkContext {
   readonly siblings: Siblings;
 }
 
-/** The gateway's authentication, authorization and key management components. */
 export type GatewayIdentity = ReturnType<typeof openIdentity>;
 
 /**

@@ -12,7 +12,10 @@ import type { OperationContext } from './s3/operation';
 import { isRefused, OPERATIONS } from './s3/operations';
 import { NO_BODY } from './s3/request';
 
-/** Starts the import job. Returns a context whose requests read through to the import source. */
+/**
+ * Starts the job that imports buckets from another S3 store. Returns a context that reads objects
+ * from that store if they are not copied yet.
+ */
 export function startImport(
   context: OperationContext,
   { nodeId }: { readonly nodeId: string },

@@ -25,8 +25,8 @@ export function defaultConnectionsMax(descriptors: number): number {
 }
 
 /**
- * How many S3 requests may be in flight. Each holds a connection, and the control plane needs some
- * too: an account's 7/8 of the result stay below the 3/4 of the connections that one address gets.
+ * How many S3 requests may be in flight. One account may use 7/8 of them, and one IP address 3/4 of
+ * all connections. The first stays below the second, so a busy client can still make admin calls.
  */
 export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: number): number {
   return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));

@@ -26,7 +26,7 @@ export async function writeChunks(file: OpenFile, chunks: AsyncIterable<Buffer>)
   }
 }
 
-/** Runs `work` with the file that is opening, and closes the file afterwards. */
+/** Awaits a file's opening, runs `work` on it, and then closes it. */
 export async function withFile<Result>(
   opening: Promise<OpenFile>,
   work: (file: OpenFile) => Promise<Result>,

@@ -17,7 +17,7 @@ export interface KvContext {
 }
 
 export interface KvDirectoryOptions extends KvOptions {
-  /** True lets `sync` rely on the log, which `open` then verifies. Otherwise each sync flushes. */
+  /** If true, `sync` fsyncs LevelDB's log, and `open` verifies it. Else it flushes the memtable. */
   readonly hasDurableLog: boolean;
 }
 
@@ -80,7 +80,7 @@ export class KvDirectory {
     const { files } = this.#context;
     const logs = await levelLogs(files, this.path);
     await database.flush();
-    // Only a write reports that the flush has failed.
+    // LevelDB reports a failed flush only on the next write, so make a dummy write.
     await database.write([{ key: UNUSED_KEY, value: null }]);
     if ((await levelLogs(files, this.path)).every((name) => !logs.includes(name))) return;
     throw new StoreError('UNAVAILABLE', { reason: 'LevelDB could not write its log to a table' });

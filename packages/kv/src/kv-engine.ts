@@ -44,11 +44,11 @@ export interface KvDatabase extends KvReader {
   /** Like `iterator`, without the values. */
   keys(range: KvRange): KvIterator<Buffer>;
   /**
-   * Writes the write buffer to a durable table. It does not report a failure. All later writes do,
-   * unless it could not even create a new log.
+   * Flushes the memtable to a durable table. A failure is not reported here, but makes all later
+   * writes fail, except when the failure was in creating a new log file.
    */
   flush(): Promise<void>;
-  /** Frees the space of overwritten and deleted records. Fails like `flush`. */
+  /** Frees the space of overwritten and deleted records. Only later writes report a failure. */
   compact(): Promise<void>;
   /** Waits for pending writes, and closes snapshots and iterators. It does not sync. */
   close(): Promise<void>;

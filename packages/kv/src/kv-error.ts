@@ -5,7 +5,6 @@
  */
 export type KvErrorCode = 'KV_CORRUPT' | 'KV_LOCKED' | 'KV_FAILED' | 'ENOSPC' | 'EMFILE' | 'ENOMEM';
 
-/** A failure of the key-value engine. */
 export class KvError extends Error {
   override readonly name = 'KvError';
   readonly code: KvErrorCode;

@@ -17,8 +17,8 @@ const FIELDS: Readonly<Record<number, string>> = {
 const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
 
 /**
- * Follows the `MANIFEST` file of a LevelDB store, which only grows. Pure. The directory would also
- * show tables that a compaction is writing, and LevelDB overwrites those after a restore.
+ * Parses LevelDB's append-only `MANIFEST` to find the live tables. Pure. A directory listing would
+ * include a compaction's unfinished tables, which LevelDB overwrites after a restore.
  *
  * @see https://github.com/google/leveldb/blob/1.20/doc/log_format.md
  * @see https://github.com/google/leveldb/blob/1.20/db/version_edit.cc

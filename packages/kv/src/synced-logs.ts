@@ -55,9 +55,8 @@ export class SyncedLogs {
   }
 
   /**
-   * Covers what `verify` cannot see: a log that LevelDB failed to open, and corruption when the
-   * checksums are missing. LevelDB admits to both only in its info log. Call it after LevelDB
-   * opens.
+   * Call after LevelDB opens: searches its info log for skipped data. That catches what `verify`
+   * cannot: a log file that failed to open, and corruption in a log without saved checksums.
    *
    * @throws StoreError STATE_CORRUPT
    */
@@ -69,7 +68,7 @@ export class SyncedLogs {
       throw corrupt('log');
   }
 
-  /** Resolves when all earlier writes survive a power cut. One call at a time. See G2. */
+  /** Makes all earlier writes durable, unless a write or sync has failed (G2). One at a time. */
   async sync(): Promise<void> {
     const synced: Record<string, Prefix> = {};
     for (const name of await levelLogs(this.#files, this.#directory)) {

@@ -2,7 +2,7 @@
 const TABLES_SHARE = 1 / 4;
 /** What a record takes in LevelDB's skip list, besides its key and its value. */
 const RECORD_OVERHEAD_BYTES = 32;
-/** LevelDB's own flush threshold relative to ours. Two flushes in a row would cost two rewrites. */
+/** LevelDB's own flush threshold relative to ours: higher, so that both do not flush in a row. */
 const BACKSTOP_FACTOR = 1.25;
 /** Growth step as a fraction of `minBytes`, so that disk space can be reserved gradually. */
 const STEP_SHARE = 1 / 16;

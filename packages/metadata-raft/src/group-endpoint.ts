@@ -100,7 +100,7 @@ export class GroupEndpoint<T extends CommandSet> {
         hint: 'delete objects or enlarge the volumes',
       });
     }
-    // Accept the jump first, so that this entry's clock reading replicates the new epoch.
+    // Accept the wall clock's jump first, so that this very entry replicates the accepted time.
     if (command.name === 'AcceptClock')
       this.#clusterClock?.accept((command.args as { wallMs: number }).wallMs);
     const reading = this.#clusterClock?.read();
@@ -140,7 +140,10 @@ export class GroupEndpoint<T extends CommandSet> {
     return this.group.readIndex();
   }
 
-  /** Rejects a read during a rollback. Call right before reading. @throws StoreError UNAVAILABLE */
+  /**
+   * Rejects a read while a failed batch of log entries is rolled back. Call right before reading.
+   * @throws StoreError UNAVAILABLE
+   */
   requireReadable(): void {
     if (!this.machine.isRollingBack) return;
     throw new StoreError('UNAVAILABLE', { reason: 'the replica is rolling back an entry' });

@@ -38,7 +38,7 @@ const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
 export class MajorityClock {
   readonly #options: MajorityClockOptions;
   readonly #offsets = new Map<string, Offset>();
-  /** The offsets that a majority confirms; null before it has responded for the first time. */
+  /** The majority's wall time minus our monotonic time; null until a majority has responded. */
   #confirmed: Offset | null = null;
   #polledMs = -Infinity;
   #cancelTimer: () => void = () => undefined;
@@ -71,7 +71,7 @@ export class MajorityClock {
 
   #poll(): void {
     const { clock, client, peerList, voters } = this.#options;
-    // Raft's voters count, not those recorded in `root`: updating that record needs the time.
+    // Poll Raft's own voters. The node list in `root` cannot be updated until the time is known.
     const only = peerList.peers.filter(({ nodeId }) => voters().includes(nodeId));
     const sentMs = (this.#polledMs = clock.monotonicMs());
     client.queryLeaders(

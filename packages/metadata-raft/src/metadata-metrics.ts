@@ -170,7 +170,8 @@ const GAUGES: Readonly<Record<string, Reading>> = {
       for (const { name, commands } of node?.indexes.values() ?? []) {
         for (const { next, consumers } of commands.state.events.summaries(null, Infinity)) {
           for (const { name: consumer, position } of consumers) {
-            // Skip listeners: their backlog blocks nothing, and their names keep changing.
+            // Skip clients that listen for live events: their lag blocks nothing, and their names
+            // vary.
             if (!isListenerConsumer(consumer))
               gauge.inc({ group: name, consumer }, next - position);
           }

@@ -76,7 +76,7 @@ export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
   readonly peers: readonly MetadataPeer[];
   readonly settings: ClusterSettings;
   readonly findings: FindingsLog;
-  /** The reserve of the volume with `dataDirectory`. */
+  /** The disk space set aside for essential writes when the volume of `dataDirectory` fills up. */
   readonly reserve: VolumeReserve;
   /**
    * Called at most once, when the node must stop. After STATE_CORRUPT, LOG_CORRUPT, DISK_FULL or
@@ -87,7 +87,6 @@ export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
 
 type Machine<T extends CommandSet> = GroupStateMachine<T>;
 
-/** The connections of a node to the other nodes. */
 interface Network {
   readonly peerList: PeerList;
   readonly transport: RaftRpcTransport;
@@ -217,7 +216,7 @@ export class MetadataNode {
     this.#options.logger.info({ group }, 'deleted a replica that has moved to another node');
   }
 
-  /** The other nodes, without the index hosts that share no group with this one. */
+  /** Returns the peers to handshake with: `root` voters, and nodes that share an index group. */
   #neighbours(): RaftPeer[] {
     const { state } = this.root.commands;
     const { nodeId: self } = this.#options;
@@ -300,7 +299,7 @@ export class MetadataNode {
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
         initial: initialGroups(options, root.commands),
-        // A split child is opened unconditionally only until `root` records it and its hosts.
+        // Open a split's new index group only until `root` records which nodes should host it.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
@@ -365,7 +364,7 @@ export class MetadataNode {
     return this.#server?.port ?? 0;
   }
 
-  /** Disk space for this node's snapshots. See {@link MetadataDriver.snapshotBytes}. */
+  /** Disk space that compactions may need because snapshots pin the files that they replace. */
   get snapshotBytes(): number {
     return this.#driver.snapshotBytes;
   }
@@ -530,12 +529,14 @@ function gateOf(history: () => HistoryGuard): PeerGate {
   };
 }
 
-/** Returns the `root` record for an initial member. */
 function initialMemberOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNodeEntry {
   return { nodeId, zone, host, port, incarnation: null, state: 'voter', mayLead: true };
 }
 
-/** Returns the initial index groups. Ignores a raised setting: extras would pass for children. */
+/**
+ * Returns the index groups created at bootstrap. Raising `indexGroups` later has no effect, since
+ * the extra, empty groups would be mistaken for the results of splits.
+ */
 function initialGroups({ settings, logger }: MetadataNodeOptions, root: RootCommandSet): string[] {
   const { indexGroups, foundedIndexGroups = indexGroups } = root.state.settings() ?? settings;
   if (settings.indexGroups > indexGroups) {

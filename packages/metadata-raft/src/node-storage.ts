@@ -24,7 +24,10 @@ import type { NodeRuntime } from '@azimuth/runtime';
 
 /** Minimum LevelDB write buffer, shared by all index groups. `WriteBuffer` says why it is large. */
 const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
-/** Caps the base write buffer at this share of the volume reserve, since startup must flush it. */
+/**
+ * Caps the initial LevelDB write buffers at this fraction of the disk space set aside for a full
+ * volume, because startup must be able to flush them.
+ */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 /** Maximum write buffer of one index group. Crash recovery replays this much. */
@@ -37,7 +40,7 @@ const RECOVERY_SPACE_FACTOR = 1.5;
 const NAME_SUFFIX = '.group';
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
-/** The file that tells a recovery the index group count, once this node may not host them all. */
+/** File with the index group count. Disaster recovery needs it if this node hosts only some. */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<
@@ -81,7 +84,6 @@ export async function removeUnclosedState(
   await files.rm(stateDirectory(dataDirectory, group), { recursive: true, force: true });
 }
 
-/** The groups that have a directory in this folder. */
 export function groupsIn(
   files: FileSystem,
   dataDirectory: string,
@@ -93,8 +95,8 @@ export function groupsIn(
 }
 
 /**
- * Checks that no Raft group's directory was renamed. A split half knows its keys only by its name,
- * so with the other half's files it would report keys as missing and blobs as unreferenced.
+ * Checks that no Raft group's directory was renamed. A group's name decides which keys it owns, so
+ * with another group's files it would report keys as missing and blobs as unreferenced.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -115,7 +117,7 @@ export function requireOwnStates(files: FileSystem, dataDirectory: string): void
   }
 }
 
-/** Writes the file that `requireOwnStates` checks. A full volume must not stop the startup. */
+/** Labels a directory with its Raft group, to detect renames. Ignores errors like a full disk. */
 async function labelDirectory(files: FileSystem, directory: string, group: string): Promise<void> {
   await files.writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
 }
@@ -260,8 +262,8 @@ export async function openMachine<T extends CommandSet>(
 }
 
 /**
- * Returns an index group's write buffer limits. The volume reserve covers only the minimum. Growth
- * is backed by a file in the state directory, which `removeUnclosedState` frees for crash recovery.
+ * Returns an index group's write buffer limits. Crash recovery needs disk space to flush the
+ * buffer, so growth beyond the minimum first preallocates a file, which is deleted after a crash.
  */
 export function writeBufferOf(
   { files, process, reserve }: NodeStorageOptions,

@@ -44,7 +44,7 @@ const COPY_BYTES = 8 * 1024 * 1024;
 export interface StoppedReplica {
   /** The node's data directory, with its log and snapshots, or only snapshots. */
   readonly directory: string;
-  /** The directories of other stopped nodes. A group is taken from where it is newest. */
+  /** Other stopped nodes' directories. Each Raft group is recovered from its newest replica. */
   readonly others?: readonly string[];
   /** The index group count at bootstrap. These must exist; later groups are discovered. */
   readonly indexGroups: number;
@@ -63,9 +63,7 @@ export interface GroupEnd {
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
-  /**
-   * The last `root` command time on any node whose log of this group ends here; null if unknown.
-   */
+  /** When a node with this same log end last logged a `root` command; null if unknown. */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
@@ -140,7 +138,7 @@ export async function recoverReplica(
     for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
       files.rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
-    // An epoch without an id matches the one that the node derives from these entries.
+    // The empty id is a wildcard: it matches whichever id the node later computes for this term.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
   } finally {
     await wal.close();
@@ -197,7 +195,7 @@ async function newestEnds(
 ): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
   for (const each of all) {
-    // Without a log, a restore has just written and verified the snapshots.
+    // A directory without a WAL was just restored from a backup, which verified its snapshots.
     const isRead = verifiesSnapshots && each.wal !== null;
     for (const end of await endsIn(each, replica))
       ends.push({ ...end, isRotten: isRead && (await hasCorruption(end.snapshots)) });
@@ -289,7 +287,10 @@ async function copyNewerGroups(
   for (const end of foreign) await copyGroup(end, replica, wal);
 }
 
-/** Replaces our replica with another directory's. A crash leaves ours older or complete. */
+/**
+ * Replaces our replica of a Raft group with the one in another directory. After a crash, ours is
+ * either complete or still behind the source, so a retry copies it again.
+ */
 async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
   const { directory, files } = replica;
   const { group, log, snapshots } = end;

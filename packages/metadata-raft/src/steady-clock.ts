@@ -8,11 +8,14 @@ import type { ClockJump } from '@azimuth/records';
 const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
-/** The largest step back that is accepted unattended. A wrong one shortens retention by as much. */
+/**
+ * The largest backward jump of the wall clock that is accepted without an operator. If the new time
+ * is wrong, retention periods are shortened by as much.
+ */
 const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
-  /** The majority's clock. Its errors propagate from every `SteadyClock` method. */
+  /** The wall time that most metadata nodes agree on. Every method passes on its errors. */
   readonly clock: TimeSource;
   /** The time of this node's replica of `root`. */
   readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
@@ -27,18 +30,18 @@ interface SteadyClockOptions {
 export class SteadyClock {
   readonly #options: SteadyClockOptions;
   #epoch = 1;
-  /** Steady time minus monotonic time. */
+  /** Added to the monotonic clock, this gives the time without unaccepted wall clock jumps. */
   #offsetMs = -Infinity;
   /** Wall time minus monotonic time, and the monotonic time since which that has held. */
   #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
-  /** True until the clocks have agreed once, or the wall clock has moved. */
+  /** True from startup until the wall clock first agrees with the replicated time, or jumps. */
   #isStarting = true;
 
   constructor(options: SteadyClockOptions) {
     this.#options = options;
   }
 
-  /** Reads both clocks. Call it every few seconds, so that no jump goes unnoticed. */
+  /** Returns the time with and without wall clock jumps. Call every few seconds to miss none. */
   read(): ClockReading {
     const { clock, rootTime } = this.#options;
     const [wallMs, readMs, root] = [Math.floor(clock.wallMs()), clock.monotonicMs(), rootTime()];
@@ -66,7 +69,7 @@ export class SteadyClock {
     };
   }
 
-  /** Returns the jump that awaits acceptance, or null. */
+  /** Returns the wall clock jump that has not been accepted as correct yet, or null. */
   jump(): ClockJump | null {
     const reading = this.read();
     const offsetMs = jumpMsOf(reading);
@@ -75,7 +78,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True once a clock offset has been stable for `holdMs`. Small ones count, or they add up. */
+  /** True once a wall clock change has lasted `holdMs`. Small ones count, or they would add up. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;

@@ -33,15 +33,15 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Which keys the metadata quota still allows to delete. Ignored when `versionId` is set. */
+  /** Which keys may be deleted, as delete markers use quota. Ignored when `versionId` is set. */
   readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
 }
 
 /**
- * Deletes a key or one version of it, by the rules V-5 to V-8. The caller has checked the
- * permissions, also the one to bypass a retention.
+ * Deletes one version, or a key, which adds a delete marker in a versioned bucket (V-5 to V-8). The
+ * caller has checked the permissions, including the one to bypass a retention.
  *
  * @throws S3Error PreconditionFailed; AccessDenied, also when a condition compares with a version
  *   that the caller may not read; QuotaExceeded.
@@ -55,9 +55,9 @@ export async function deleteVersion(
   const { versionId, conditions, replica, deletable = 'any' } = target;
   const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
   if (versionId !== null || deletable === 'any') return commit(target);
-  // Over quota, reject replicated delete markers: one may be noncurrent, and then hides nothing.
+  // Over quota, a delete marker must hide an object. A replicated one may arrive too late to do so.
   if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
-  // A conditional delete stores nothing unless the key has an object.
+  // A conditional delete is allowed over quota: it adds a marker only if the key has an object.
   if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);
   const deleted = await commit({ ...target, conditions: { ...conditions, ifMatch: ['*'] } });
   if (deleted.isDeleteMarker || location.bucket.versioning === 'unversioned') return deleted;

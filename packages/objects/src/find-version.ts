@@ -14,7 +14,6 @@ import type { ObjectLocation } from './object-location';
 export type FoundVersion = NonNullable<IndexQueries['GetVersion']['result']> &
   Partial<Pick<SourceVersion, 'read'>>;
 
-/** Selects a version of a key. */
 export interface VersionQuery {
   /** Null for the current version. */
   readonly versionId: string | null;
@@ -73,7 +72,7 @@ function lookUpVersion(
     const lookUpAsOf = () =>
       metadata.queryIndex(group, 'GetVersionAt', { ...address, ...asOf, withBody }, { signal });
     if (source === undefined) return lookUpAsOf();
-    // The version of that time may not have been imported yet.
+    // The version current at `asOf` may still be only in the store that is being imported.
     return lookUpAsOf().then((found) => found ?? source.fetch(location).then(lookUpAsOf));
   }
   const lookUpHere = () =>
@@ -88,7 +87,7 @@ async function readThrough(
 ): Promise<FoundVersion | null> {
   const here = await lookUpHere();
   if (here !== null && here.head.isImported !== true) return here;
-  // If the source has nothing newer, look here again: a client may have written the key meanwhile.
+  // If the old store has no later version, recheck locally: a client may have just written the key.
   return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 

@@ -2,7 +2,6 @@ import type { RangeReader } from '@azimuth/cluster-client';
 import type { BucketRecord, IndexQueries, ListObjectsResult, VersionHead } from '@azimuth/records';
 import { isImporting } from '@azimuth/s3-protocol';
 
-/** A key in a bucket. */
 interface BucketKey {
   readonly bucket: BucketRecord;
   readonly key: string;
@@ -27,7 +26,10 @@ export interface ImportSource {
     { versionId, here }: { readonly versionId: string | null; readonly here: VersionHead | null },
     signal: AbortSignal,
   ): Promise<SourceVersion | null>;
-  /** Lists source objects past `limit` or to the end, omitting keys that clients wrote here. */
+  /**
+   * Lists the old store's objects, except keys that clients have written in this cluster. It reads
+   * on until it has more than `limit`, or the listing ends.
+   */
   list(
     bucket: BucketRecord,
     query: Omit<IndexQueries['ListObjects']['args'], 'bucketId'>,

@@ -4,10 +4,16 @@ import { objectLockOf, trackingOf } from '@azimuth/s3-protocol';
 
 import type { ObjectContext } from './object-context';
 
-/** Daily lock trail entries per version of quota. Backup tools extend retentions about daily. */
+/**
+ * Object Lock audit entries that an account may add per day, for each version that its quota
+ * allows. Backup tools extend every retention about daily.
+ */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
-/** Bytes of size quota per Object Lock trail entry. Most entries are smaller. */
+/**
+ * An account may add one Object Lock audit entry a day per this many bytes of its size quota. Most
+ * entries are smaller.
+ */
 const TRAIL_ENTRY_BYTES = 1_024;
 const AUTHOR_LENGTH_MAX = 200;
 
@@ -30,7 +36,7 @@ export function actorOf(
   return { actor: { ...actor, allowance: { account: bucket.owner, entriesPerDay } } };
 }
 
-/** Returns the history tracking argument. The author is the access key, or a session's ARN. */
+/** Returns the command argument that records who made a change, for point-in-time recovery. */
 export function trackingFor(
   bucket: BucketRecord,
   { kind, accessKeyId, service, arn }: Principal,

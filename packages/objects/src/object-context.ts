@@ -33,14 +33,14 @@ export interface Caller {
   readonly principal: Principal;
   /** Authorizes dependent actions, such as the use of a KMS key. */
   readonly access: RequestAccess;
-  /** The access decision for the addressed object. Every version lookup must confirm it. */
+  /** The object's authorization. It may depend on tags or ACL, so each lookup must recheck it. */
   readonly decision: VersionDecision;
   readonly signal: AbortSignal;
   /** Receives the written size for the access log, even if the commit is rejected. */
   readonly notes?: { sizeBytes?: number };
 }
 
-/** Completes an object context with the process-wide quota state and change limiter. */
+/** Adds the process-wide quota state, and the rate limiter for costly metadata changes. */
 export function objectContextOf(
   parts: Omit<
     ObjectContext,

@@ -54,7 +54,6 @@ export function newObjectTarget(location: Pick<ObjectLocation, 'bucket' | 'key'>
   return { isNew: true, ...objectTarget(location, null) };
 }
 
-/** Returns the authorization target for a bucket. */
 export function bucketTarget({ bucket }: Pick<ObjectLocation, 'bucket'>): AccessTarget {
   return { bucket, bucketName: bucket.name, key: null, versionId: null };
 }

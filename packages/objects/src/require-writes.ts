@@ -6,7 +6,7 @@ import { toS3Error } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 
-/** Longest delay before a stale-view write is rejected. It matches the timeout for stuck reads. */
+/** How long a write waits for a stale cluster view before it fails. Equals `STUCK_READ_MS`. */
 const REFUSAL_WAIT_MS = 1_000;
 /** Poll interval for the cluster view's age. A refresh without changes emits no event. */
 const REFUSAL_POLL_MS = 100;

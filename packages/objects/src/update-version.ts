@@ -84,9 +84,8 @@ async function requireQuota(
 }
 
 /**
- * Applies replicated tags, ACL and lock to an existing version. The last writer wins, in whichever
- * region (V-23). Without a change, it only checks that the version exists, so that the sender knows
- * whether to send it.
+ * Applies replicated tags, ACL and lock to a version. The last writer in any region wins (V-23).
+ * Without a change, it only tells the source region whether the version exists or must be sent.
  *
  * @throws S3Error NoSuchVersion, QuotaExceeded
  */

@@ -20,8 +20,8 @@ export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profil
 }
 
 /**
- * True when a blob of this kind in `group` must be restriped to the full profile later. One-zone
- * replicas do not count as reduced, because the zone's nodes may allow nothing else.
+ * True when a blob of this kind in `group` must be restriped to the full profile later. Replicas in
+ * a one-zone placement group are exempt, because the zone's nodes may allow nothing else.
  */
 export function isReducedIn(group: PlacementGroup, kind: GroupKind): boolean {
   return group.isReduced || (group.zone === undefined && kindOfProfile(group.profile) !== kind);
@@ -53,16 +53,15 @@ export interface WriteGroupChoice {
 }
 
 /**
- * Chooses a group for a new blob; null when no group can take a zone-safe write now.
+ * Chooses a placement group for a new blob; null when no write could satisfy `isZoneSafe` now.
  *
- * The order of preference is: a normal group with every slot usable, a reduced group with every
- * slot usable, then the zone-safe group with the fewest unusable slots. A large body goes to a
- * replica group only when no erasure group can take it. Equal groups are chosen at random, by the
- * free space of their disks, so that gateways spread their writes without coordination.
+ * It prefers a full-profile group with every slot usable, then a reduced-profile one, then the
+ * zone-safe group with the fewest unusable slots. A large body goes to a replica group only when no
+ * erasure group can take it. Ties are broken at random, weighted by free disk space, so that
+ * gateways spread their writes without coordination.
  *
- * With `oneZoneFrom`, groups in that zone come first, then groups in other zones, so that the
- * outage of a zone costs nothing. A spread group, which is safer, is used only when no zone has a
- * group.
+ * With `oneZoneFrom`, groups in that zone come first, then groups in other zones, so that a zone
+ * outage costs nothing. A multi-zone group, which is safer, is used only when no zone has a group.
  */
 export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): PlacementGroup | null {
   const { kind, fullyWritableOnly = false, oneZoneFrom, excluded, random } = choice;
@@ -77,7 +76,8 @@ export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): Pla
         isSuspect: () => false,
       }),
   );
-  // Local exclusions never improve a rank, so a cached best group that avoids them is still best.
+  // The cached ranking ignores this write's suspect disks and excluded placement groups. Those only
+  // lower ranks, so a top-ranked group that they do not affect is still a best choice.
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const group = draw(usual, random);
     if (group === null) return null;
@@ -111,7 +111,7 @@ const DRAWS_MAX = 16;
  * gateway is cut off from a zone. The sample misses the best 5 % once in 500,000 times.
  */
 const RANKED_MAX = 256;
-/** Lower bound on a disk's assumed free fraction. Usage is an estimate; full disks say so. */
+/** Least free fraction assumed for a disk. Usage is an estimate, so it must exclude no disk. */
 const FREE_SHARE_MIN = 0.01;
 
 function bestGroups(
@@ -144,7 +144,7 @@ function bestGroups(
   };
 }
 
-/** Returns cumulative group weights. A weight is the least free space per slot on its disks. */
+/** Cumulative placement group weights. Each is the least free space per slot on its disks. */
 function cumulativeWeights(
   map: ClusterMap,
   usage: Usage,
@@ -174,7 +174,10 @@ const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
 const OTHER_KIND_RANK = 1_000;
-/** Rank penalty for one-zone replicas instead of erasure coding. Leaving the zone costs more. */
+/**
+ * Rank penalty for storing a large body in a one-zone replica placement group instead of an
+ * erasure-coded one. It is below the penalty for writing to another zone.
+ */
 const COPIES_RANK = 2;
 const OTHER_ZONE_RANK = 4;
 const ONE_ZONE_SLOT_OUT_RANK = 8;
@@ -197,7 +200,8 @@ function writeRank(
   });
   const slotsOut = group.slots.length - usable.length;
   if (choice.fullyWritableOnly === true && (slotsOut > 0 || group.isReduced)) return null;
-  // A fully writable multi-zone group is zone-safe by construction. The write still checks acks.
+  // A fully writable multi-zone placement group survives a zone loss by construction. The write
+  // itself still checks which shards were acknowledged.
   const isWritableAndSpread = slotsOut === 0 && group.zone === undefined;
   if (!isWritableAndSpread && !isZoneSafe(map, group, usable)) return null;
   const isLeaving = group.slots.some((diskId) => disks.leaving.has(diskId));

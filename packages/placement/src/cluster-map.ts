@@ -1,7 +1,6 @@
 /**
- * The cluster map: nodes, disks, placement groups and their states. It is committed in the `root`
- * group, and every gateway and curator watches it. This file contains pure data. The functions of
- * this package make decisions from it.
+ * The cluster map: nodes, disks, placement groups and their states, as pure data. It is committed
+ * in the root Raft group, and every gateway and curator watches it.
  */
 import { addTo } from '@azimuth/common';
 
@@ -37,8 +36,8 @@ export interface StorageNodeEntry {
   /** Start of the present outage on the leader's clock; absent while the node is up. */
   readonly downSinceMs?: number;
   /**
-   * The recovery epoch of this map; absent before the first recovery. Requests to the node carry
-   * it, and the node refuses those that were made from the map of an earlier epoch.
+   * The number of metadata recoveries and restores so far; absent if none. Requests to the node
+   * carry it, and the node refuses those with a lower number, whose cluster map is obsolete.
    */
   readonly recoveryEpoch?: number;
 }
@@ -103,10 +102,7 @@ export interface PlacementGroup {
   readonly isReduced: boolean;
   /** The shard slot being moved, if any. It switches disks once the target has its shards. */
   readonly backfill: { readonly slot: number; readonly targetDiskId: DiskId } | null;
-  /**
-   * The zone of all slots. The blobs are lost with this zone (storage class ONEZONE_IA). Absent
-   * when the group is spread over the zones.
-   */
+  /** Set if all slots are in one zone, whose loss destroys the blobs (class ONEZONE_IA). */
   readonly zone?: ZoneId;
   /**
    * Set on a one-zone placement group that takes all blobs until the cluster has more zones.
@@ -114,8 +110,8 @@ export interface PlacementGroup {
    */
   readonly interim?: 'used' | 'emptied';
   /**
-   * Set when a pass has moved all blobs out of this superseded group. It shows the progress, and
-   * permits no deletion: an upload that began before may still commit.
+   * Set when a profile change has moved all blobs out of this placement group. It only shows
+   * progress, and permits no deletion: an upload that began before may still commit.
    */
   readonly isConverted?: true;
   /** The group's disks whose loss an operator has accepted. See `isLossAccepted`. */
@@ -156,7 +152,7 @@ export interface ClusterSettings {
   readonly survive?: 'zone' | 'zone+1';
   /** Day length for lifecycle rules and restores, to test them faster (L-25). Absent: 24 hours. */
   readonly lifecycleDaySeconds?: number;
-  /** True when the cluster may bootstrap with one zone, using interim groups until it gets more. */
+  /** True when the cluster may bootstrap with one zone, and spread its data once more are added. */
   readonly canGrow?: boolean;
   /** Minimum state machine version that every metadata node applies. Absent until first agreed. */
   readonly applyVersion?: number;
@@ -165,7 +161,7 @@ export interface ClusterSettings {
 }
 
 export interface ClusterMap {
-  /** The root log index of the last change. */
+  /** The root Raft group's log index at the last change to the map. */
   readonly version: number;
   readonly settings: ClusterSettings;
   readonly nodes: ReadonlyMap<NodeId, StorageNodeEntry>;
@@ -185,7 +181,7 @@ export interface ClusterMap {
 export interface Usage {
   /** Bytes per shard slot of each placement group, by `pgId`. Empty groups are absent. */
   readonly slotBytes: ReadonlyMap<number, number>;
-  /** The used bytes of each disk, with its strays and its garbage. */
+  /** The used bytes of each disk, including shards that await deletion. */
   readonly diskBytes: ReadonlyMap<DiskId, number>;
 }
 

@@ -40,7 +40,7 @@ function riskOf(spareShards: number, m: number): 'none' | 'degraded' | 'at-risk'
   return spareShards < m ? 'degraded' : 'none';
 }
 
-/** Why a placement group has less redundancy than its profile promises, or soon may. */
+/** Why a placement group has, or may soon have, less redundancy than its profile promises. */
 export type RiskReason =
   | { readonly kind: 'reduced' }
   | { readonly kind: 'zone-down'; readonly zone: ZoneId; readonly slots: number }
@@ -50,9 +50,8 @@ export type RiskReason =
   | { readonly kind: 'missing'; readonly slots: readonly number[] };
 
 /**
- * Returns what the blobs of a group survive now. This applies to blobs with all their shards or,
- * with `missingSlots`, to one blob without these shards. Data that is still being written to the
- * target of a backfill does not count. `reasons` is empty when the group is healthy.
+ * Returns which losses a placement group's blobs survive now or, with `missingSlots`, one blob
+ * without those shards. Backfill targets do not count. `reasons` is empty for a healthy group.
  */
 export function groupDurability(
   map: ClusterMap,

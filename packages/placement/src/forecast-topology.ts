@@ -93,9 +93,8 @@ function withIntent(map: ClusterMap, change: TopologyChange): ClusterMap {
 }
 
 /**
- * Returns why an intent for a zone would violate the zone condition, whatever disks there are. Null
- * when it would not. The state machine does the same check, so two operators cannot bypass it at
- * the same time.
+ * Returns why a change to a zone would leave too few zones to survive the loss of one, or null. The
+ * state machine checks this too, so that two concurrent changes cannot bypass it.
  */
 export function zoneIntentProblem(map: ClusterMap, change: TopologyChange): string | null {
   const { scope, name, kind } = change;
@@ -127,7 +126,7 @@ interface Run {
   readonly opened: number;
   /** One-zone placement groups that are evacuated, because their shard slots cannot move. */
   readonly emptied: readonly number[];
-  /** The map after all moves. */
+  /** The cluster map after all planned shard slot moves have finished. */
   readonly after: ClusterMap;
 }
 
@@ -263,7 +262,7 @@ function writeProblem(
   const { replicaProfile } = before.settings;
   if (kindOfProfile(profileOfKind(before, kind)) !== kind) return null;
   if (change.kind === 'maintenance') {
-    // Two disks are too few for an erasure code. Large bodies then become copies, as in an outage.
+    // Replicas suffice: with too few disks for erasure coding, large bodies are replicated too.
     if (reducedProfile(disksInService(after), replicaProfile, 'replica') !== null) return null;
     return `${kind} writes could not survive a zone loss with the remaining zones`;
   }

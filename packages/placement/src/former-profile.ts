@@ -7,7 +7,7 @@ import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, Usage } fr
 import { FILL_MAX } from './move-draft';
 import { disksInService } from './place-slots';
 
-/** Disk fill limit for profile conversion. Above `FILL_MAX`, so it can finish on uneven disks. */
+/** Disk fill limit for re-encoding blobs. Above `FILL_MAX`, so uneven disks do not stall it. */
 const CONVERSION_FILL_MAX = 0.95;
 
 /**
@@ -23,8 +23,8 @@ export function hasFormerProfile(
 }
 
 /**
- * True for a group whose blobs are converted to the new profile of the cluster. The blobs of a
- * storage class with its own placement keep their profile.
+ * True for a placement group whose blobs must be re-encoded with the cluster's new erasure profile.
+ * The blobs of a storage class with its own placement keep their profile.
  */
 export function isSuperseded(map: Pick<ClusterMap, 'settings'>, group: PlacementGroup): boolean {
   const { state, backfill, storageClass } = group;
@@ -73,8 +73,7 @@ export function profileChangeProblem(map: ClusterMap, erasureProfile: Profile): 
 }
 
 /**
- * Predicts what a change to a profile costs. For the present profile, it says what is left of a
- * change. Pure.
+ * Predicts the cost of changing to an erasure profile, or of finishing a change in progress. Pure.
  *
  * @param usage what the disks hold now
  */
@@ -100,7 +99,7 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
     capacityBytes,
     usedBytes,
     afterBytes,
-    /** The used bytes if no old shard is deleted before the end, for example because of backups. */
+    /** Peak disk usage if all old-profile shards outlast the conversion, say for backups. */
     peakBytes: usedBytes + newBytes,
     /** The reasons to refuse the change; empty when it is allowed. */
     problems,

@@ -28,7 +28,7 @@ export const OPEN_PER_PLAN_MAX = 400;
 
 /** Most shard slots per disk. Enough to spread a rebuild, and balance disks to a few percent. */
 const SLOTS_PER_DISK_MAX = 54;
-/** Up to this many disks, the minimum of placement groups suffices. Each adds background work. */
+/** Only clusters with more disks get extra placement groups, as each adds background work. */
 const FEW_DISKS = 12;
 
 /** Returns the target number of large-body shard slots per disk in a cluster of `disks` disks. */
@@ -47,10 +47,7 @@ export function groupsToSpread(disks: number, { k, m }: Profile, isSmall: boolea
 
 export type NewGroup = Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>;
 
-/**
- * The changes that the root leader should propose now, each with its reason. All lists are empty
- * when nothing is to be done.
- */
+/** The placement group changes that the root Raft leader should propose now, with reasons. */
 export interface GroupPlan {
   readonly open: readonly { readonly group: NewGroup; readonly reason: string }[];
   readonly seal: readonly {
@@ -62,7 +59,7 @@ export interface GroupPlan {
   readonly remove: readonly { readonly pgId: number; readonly reason: string }[];
 }
 
-/** The part of a plan that the planners add to. */
+/** The placement groups to open and to seal, collected while a plan is built. */
 export interface GroupDraft {
   readonly open: GroupPlan['open'][number][];
   readonly seal: GroupPlan['seal'][number][];

@@ -4,11 +4,14 @@ import type { ClusterMap, DiskEntry, DiskId, NodeId, PlacementGroup } from './cl
 import { disksInService } from './place-slots';
 import { nodesBesideDomain, promisedNodesOf, zoneConditionProblem } from './zone-condition';
 
-/** Moves fill a disk only up to this fraction of its capacity, unless no other has free space. */
+/** Backfills fill a disk only to this fraction of its capacity, unless no other has free space. */
 export const FILL_MAX = 0.9;
-/** The cluster-wide limit on concurrent moves grows by `backfillsMax` per this many disks. */
+/** The cluster-wide limit on concurrent backfills grows by `backfillsMax` per this many disks. */
 const DISKS_PER_BUDGET = 16;
-/** Base weight of a shard slot, as a fraction of the smallest disk, to cover future writes. */
+/**
+ * Bytes that the planner assumes even for an empty shard slot, as a fraction of the smallest disk.
+ * They stand for future writes, so that empty slots are spread evenly too.
+ */
 const EMPTY_SLOT_SHARE = 1 / 5_000;
 
 /** A planned move of a shard slot to another disk. `reason` explains both source and target. */
@@ -35,12 +38,12 @@ interface Target {
   readonly rank: readonly number[];
 }
 
-/** The most moves of one kind that a cluster with this many disks runs at a time. */
+/** The cluster-wide limit on concurrent backfills. Urgent and voluntary ones count separately. */
 export function movesAtOnce(disks: number, backfillsMax: number): number {
   return backfillsMax * Math.max(1, Math.floor(disks / DISKS_PER_BUDGET));
 }
 
-/** The moves of one plan. It chooses their targets, and keeps them within their limits. */
+/** Collects one plan's shard slot moves, choosing target disks within the concurrency limits. */
 export class MoveDraft {
   readonly map: ClusterMap;
   readonly moves: SlotMove[] = [];
@@ -86,7 +89,7 @@ export class MoveDraft {
     return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
   }
 
-  /** Counts a move against the limits. Only a voluntary move reads from the old disk. */
+  /** Counts a slot move against the concurrency limits. An urgent one does not load `from`. */
   count(kind: MoveKind, from: DiskId, to: DiskId): void {
     const { urgent, voluntary } = this.#running;
     for (const running of kind === 'urgent' ? [urgent, voluntary] : [voluntary]) {
@@ -96,7 +99,7 @@ export class MoveDraft {
     if (kind === 'voluntary') addTo(voluntary.onDisk, from);
   }
 
-  /** True while no move runs or is planned. */
+  /** True while no shard slot is moving or planned to move. */
   get isAtRest(): boolean {
     return this.#running.voluntary.count === 0;
   }
@@ -109,7 +112,7 @@ export class MoveDraft {
     return (this.#running[kind].onDisk.get(diskId) ?? 0) >= this.#backfillsMax;
   }
 
-  /** True for a disk in service that can begin another voluntary move. */
+  /** True for a disk in service that can be the target of one more non-urgent backfill. */
   mayTake(diskId: DiskId): boolean {
     return this.#targets.has(diskId) && !this.isBusy('voluntary', diskId);
   }
@@ -128,7 +131,7 @@ export class MoveDraft {
     if (target === null || this.isBusy(kind, target.disk.diskId)) return false;
     const { diskId: targetDiskId } = target.disk;
     const bytes = this.slotBytes(group);
-    // A move to one proposed disk is optional, so it must not overfill that disk.
+    // Only rebalancing names its target. It is optional, so it must not overfill that disk.
     if (rules.only !== undefined && this.#fillOf(target.disk, bytes) > FILL_MAX) return false;
     this.count(kind, from, targetDiskId);
     this.#moving.add(group.pgId);
@@ -165,7 +168,7 @@ export class MoveDraft {
       const first = disks[0] as DiskEntry;
       const locality = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
       if (isBetter(bestRank.slice(0, 3), [0, ...locality])) continue;
-      // The zone condition is expensive and equal for a node's disks, so check only its best one.
+      // Fault tolerance is expensive to compute and equal for a node's disks, so check only one.
       const free = this.#bestOfNode(kind, group, disks, others);
       if (free === null) continue;
       if (!isBetter([0, ...locality, ...free.rank], bestRank)) continue;
@@ -205,8 +208,8 @@ export class MoveDraft {
 }
 
 /**
- * Returns how many nodes a group must still survive in addition to a zone after a voluntary move:
- * as many as now, but not more than promised.
+ * The node losses, on top of a zone loss, that a placement group must survive after a non-urgent
+ * slot move: as many as now, but no more than the cluster is configured to survive.
  */
 export function keptNodes(map: ClusterMap, group: PlacementGroup): number {
   const promised = promisedNodesOf(map, group);

@@ -4,7 +4,7 @@ import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
-/** Failure domains up to this size break ties in disk order: they have few combinations anyway. */
+/** Up to this many disks per failure domain, ties are not randomised: few combinations exist. */
 const UNMIXED_DISKS_MAX = 4;
 
 /** Each disk's shard slots per byte of capacity. Less loaded disks are preferred. */
@@ -45,9 +45,8 @@ export function slotsPerDomain(map: ClusterMap, { k, m }: Profile): number {
 export type DisksByDomain = ReadonlyMap<string, readonly DiskEntry[]>;
 
 /**
- * Chooses the disks for a new group from the given domains. It spreads the slots evenly over zones,
- * then over nodes, and then prefers the disks with the least load. Null when the rules cannot be
- * met. Deterministic for equal inputs.
+ * Chooses the disks for a new placement group, deterministically. It spreads the slots evenly over
+ * zones, then over nodes, then prefers the least loaded disks. Null when `rules` cannot be met.
  */
 export function placeSlots(rules: SlotRules, load: DiskLoad): readonly DiskId[] | null {
   const { profile, perDomainMax, rotation, domains } = rules;

@@ -108,8 +108,8 @@ function moveToOneOf(
   const { map, largestBytes } = draft;
   const { disk: from } = source;
   const fill = fillOf(source);
-  // A move must gain half a slot of the larger disk. Otherwise disks of almost equal size would
-  // exchange slots without benefit.
+  // The target must end up emptier than the source was, by half a slot of the larger disk.
+  // Otherwise disks of almost equal size would exchange slots without benefit.
   const fillMax = (largerBytes: number): number =>
     fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
   for (const target of targets) {

@@ -25,7 +25,7 @@ import { reducedProfile } from './reduced-profile';
 export const GROUPS_MAX = 65_536;
 /** Limit for placement groups opened only to spread data. The rest is reserved for outages. */
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
-/** Most placement groups that one plan opens, and most that it seals. The next continues. */
+/** Most placement groups that one plan opens, and most that it seals. Later plans do the rest. */
 const CHANGES_PER_PLAN_MAX = 1_000;
 /** Shard slots per disk to open in an outage: enough to bring every live disk into use. */
 const OUTAGE_SLOTS_PER_DISK = 2;
@@ -134,9 +134,8 @@ export function applyPlan(map: ClusterMap, plan: GroupPlan): ClusterMap {
 }
 
 /**
- * Returns the state of a group after its backfill. A normal group was sealed only for the backfill,
- * so it becomes active again. A reduced group may have been retired before and stays sealed to be
- * drained. In an outage, the next plan decides whether to use it again.
+ * A placement group's state after its backfill. A full-profile group becomes active again. A
+ * reduced one may have been retired, so it stays sealed until a plan needs it in an outage.
  */
 export function stateAfterBackfill({ isReduced }: PlacementGroup): GroupState {
   return isReduced ? 'sealed' : 'active';
@@ -165,7 +164,7 @@ function planKind(
   draft: GroupDraft,
 ): void {
   const profile = profileOfKind(map, kind);
-  // A cluster may use only copies. The replica groups then hold every blob.
+  // If even the erasure profile has k = 1, the replica placement groups hold every blob.
   if (kindOfProfile(profile) !== kind || awaitsZones(map)) return;
   const groups = [...map.groups.values()].filter(
     (group) => group.zone === undefined && kindOfProfile(group.profile) === kind,
@@ -212,8 +211,8 @@ function countDisks(domains: DisksByDomain): number {
 }
 
 /**
- * Opens `count` groups of the full profile, spread evenly over all zones of the cluster. Opens more
- * while this brings disks into use that joined later.
+ * Opens `count` placement groups of the full profile, spread evenly over all zones. Opens more
+ * while this brings newly added disks into use.
  */
 function openNormal(
   map: ClusterMap,
@@ -238,7 +237,7 @@ function openNormal(
     if (!isWanted) {
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
-      // A disk that replaces another one gets its slots by backfill.
+      // Open no more while slots must move: an underused disk may be about to receive them.
       waitsForMoves ??= hasSlotToMove(map, normal);
       if (waitsForMoves) return opened;
     }
@@ -256,10 +255,10 @@ function openNormal(
 
 /**
  * Returns the disks that have far fewer slots than their share, by capacity, in their failure
- * domain. New groups bring them into use at once, while moving slots takes time.
+ * domain. New placement groups bring them into use at once, while moving slots takes time.
  *
- * Next to `perDomainMax` - 1 busy disks, a disk may stay at 1 / perDomainMax of its share forever.
- * The limit here is half of that. Opening groups can always reach it, so the planning ends.
+ * Each new group also adds slots to up to `perDomainMax` - 1 other disks, so a disk may never
+ * exceed 1 / `perDomainMax` of its share. The threshold is half of that, so planning terminates.
  */
 function underusedDisks(
   domains: DisksByDomain,

@@ -18,9 +18,8 @@ export interface MoveOptions {
   /** Backfills that one disk takes part in at a time. See also `movesAtOnce`. */
   readonly backfillsMax: number;
   /**
-   * True once the set of nodes has settled (no new node for half a minute). Before that, a cluster
-   * without normal groups waits for its other nodes instead of opening reduced groups. A cluster
-   * with normal groups does not wait. Also, no slot moves only to even out the disks.
+   * True once no node has joined for half a minute. Until then nothing is rebalanced, and a cluster
+   * without full-profile placement groups waits for more nodes instead of opening reduced ones.
    */
   readonly isSettled: boolean;
   /** The cluster's time, on the same clock as `downSinceMs` of nodes. */
@@ -80,7 +79,10 @@ function isOut(map: ClusterMap, diskId: DiskId): boolean {
   return !isFull && !isDiskWritable(map, diskId);
 }
 
-/** Counts a running move against the limits, unless blocked, or stuck in a degraded group (M5). */
+/**
+ * Counts a running backfill against the concurrency limits. It is exempt if it cannot proceed, or
+ * if it keeps failing while its placement group has an unreadable disk (M5).
+ */
 function countStarted(draft: MoveDraft, group: PlacementGroup, options: MoveOptions): void {
   const { map } = draft;
   const { pgId, slots, backfill } = group;
@@ -155,7 +157,7 @@ function planLeaving(
       const leave = leaveOf(diskId);
       if (leave !== null) return [{ group, slot, ...leave }];
       if (group.backfill === null) return [];
-      // The old disk is healthy again, but the group stays sealed until the move finishes.
+      // Retarget although the source is healthy: only a finished backfill unseals the group.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
   });
@@ -169,8 +171,8 @@ function planLeaving(
 }
 
 /**
- * Returns the groups in one zone with a slot that must leave its disk but fits on no other disk of
- * the zone, with the reason. The blobs of these groups must be copied instead.
+ * Returns, with the reason, the one-zone placement groups with a slot that must leave its disk but
+ * fits on no other disk of the zone. Their blobs must be copied out instead.
  */
 export function stuckInZone(map: ClusterMap, options: MoveOptions): ReadonlyMap<number, string> {
   const stuck = new Map<number, string>();
@@ -227,9 +229,8 @@ export function reasonToLeave(
 }
 
 /**
- * Returns how long a node is down. Null while it is up, and while its whole zone is down: the
- * reboot of a zone must not start a repair storm, and only an operator knows whether the zone is
- * lost for good.
+ * Returns how long a node has been down. Null while it is up or its whole zone is down: a zone's
+ * reboot must not start a repair storm, and only an operator knows whether a zone is lost.
  */
 function downForMs(map: ClusterMap, node: StorageNodeEntry, nowMs: number): number | null {
   if (node.state === 'up' || node.downSinceMs === undefined) return null;
@@ -253,7 +254,7 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/** The nodes and disks down for longer than the grace period: time's only effect on a plan. */
+/** The nodes and disks down for over `nodeGraceMs`. Time affects a plan only through this list. */
 export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
   const nodes = [...map.nodes.values()].filter(
     (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,
@@ -282,7 +283,8 @@ function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   for (const group of groups) {
     if (!draft.hasCapacity('voluntary')) return;
     const promised = promisedNodesOf(map, group);
-    // Only a group inside one zone can lose its zone condition, when a second node joins the zone.
+    // A multi-zone placement group always survives a zone loss. A one-zone group can fall short:
+    // when its zone gets a second node, it must survive the loss of a node instead of a disk.
     if (promised === 0 && group.zone === undefined) continue;
     const now = nodesBesideDomain(map, group.profile, group.slots, group.zone);
     if (now >= promised) continue;

@@ -61,7 +61,10 @@ export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDr
   return draft;
 }
 
-/** The interim groups to seal once a multi-zone replica group can take blobs of any size (Z4). */
+/**
+ * Returns the placement groups left from when the cluster had one zone, to be sealed. Empty until a
+ * multi-zone replica group, which can take blobs of any size, is writable (Z4).
+ */
 function outgrownGroups(map: ClusterMap): GroupDraft['seal'] {
   const active = [...map.groups.values()].filter(({ state }) => state === 'active');
   const hasSuccessor = active.some(

@@ -55,8 +55,7 @@ export function weakestLosses(all: readonly SurvivedLosses[]): SurvivedLosses {
 
 /**
  * Describes the losses in words, as in "survives any one zone and one more node, or any four
- * nodes". Implied parts are left out: surviving any two zones implies surviving a zone and a node,
- * and two nodes.
+ * nodes". Omits implied parts: any two zones imply a zone and a node, and two nodes.
  */
 export function describeLosses(losses: SurvivedLosses): string {
   const parts = losses
@@ -98,7 +97,7 @@ function zoneShapes(replicas: readonly PlacedReplica[]): ZoneShape[] {
   return alike.map((same) => ({ zones: same.length, perNode: same[0] ?? [] }));
 }
 
-/** Returns the worst-case node losses that `spare` surplus replicas cover; -1 if negative. */
+/** How many nodes can fail, at worst, while losing at most `spare` replicas; -1 if spare < 0. */
 export function worstNodes(perNode: readonly number[], spare: number): number {
   let left = spare;
   if (left < 0) return -1;

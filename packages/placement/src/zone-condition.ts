@@ -108,8 +108,8 @@ export function promisedNodesOf(
 }
 
 /**
- * Returns why a profile cannot keep the promise with this many zones; null when it can. With one
- * zone, the failure domains are nodes, and their number is not limited.
+ * Returns why a profile cannot give the configured fault tolerance with this many zones, or null.
+ * With one zone, the failure domains are nodes, and their number is not limited.
  */
 export function profileProblem(
   profile: Profile,

@@ -1,6 +1,6 @@
 /**
- * Checks of single fields, without a schema library: most commands have these fields, and a schema
- * took half of the time of their check.
+ * Default length limit of a text field. The checks in this file avoid a schema library: most
+ * commands have these fields, and their schemas took half of the validation time.
  */
 import { isDictionary } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';

@@ -51,7 +51,7 @@ interface VersionAddress extends ObjectAddress {
   readonly versionId: string;
 }
 
-/** The latest replication recovery point received from each region. See `ReplicaOrigin`. */
+/** For each source region, the time up to which all its changes have been replicated here. */
 export type RecoveryPoints = readonly (readonly [
   region: string,
   completeMs: number,
@@ -232,7 +232,7 @@ export interface IndexQueries {
       readonly next?: HistoryPosition;
     }
   >;
-  /** When the bucket last removed a version without keeping its history; 0 for never. */
+  /** When the bucket last lost a version that point-in-time reads would need; 0 for never. */
   readonly GetForgottenTime: Of<{ readonly bucketId: string }, number>;
   /** Lists a bucket's overwrite and delete counts from `sinceMs` on, oldest first, in pages. */
   readonly ListChangeCounts: Of<
@@ -254,7 +254,7 @@ export interface IndexQueries {
     ObjectAddress & { readonly from: Uint8Array | null },
     { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
   >;
-  /** The import state of each key. Without an import, all are `ciphertext` (closed to imports). */
+  /** The import state of each key. Without an import, all are `sealed` (closed to imports). */
   readonly GetKeyStates: Of<
     { readonly bucketId: string; readonly keys: readonly string[] },
     readonly KeyState[]
@@ -264,10 +264,7 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
     readonly ImportedKey[]
   >;
-  /**
-   * Lists all versions and delete markers. A position stays valid after its version was removed
-   * (V-15).
-   */
+  /** Lists versions and delete markers. A cursor stays valid if its version is removed (V-15). */
   readonly ListVersions: Of<
     ListQuery<VersionPosition> & {
       readonly withHeads?: boolean;
@@ -351,11 +348,11 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly position: number; readonly limit: number },
     readonly VersionEvent[]
   >;
-  /** The latest recovery point of a bucket that this index group has from each source region. */
+  /** For each source region, the time up to which this index group knows the bucket is in sync. */
   readonly GetRecoveryPoints: Of<{ readonly bucketId: string }, RecoveryPoints>;
   /** What replication still has to copy of the bucket's versions in this group. */
   readonly GetCopyBacklog: Of<{ readonly bucketId: string }, CopyBacklog>;
-  /** Entries of the lock trail from `position` on, and the number of all its entries. */
+  /** Entries of the Object Lock audit log from `position` on, and the log's total length. */
   readonly ReadLockTrail: Of<
     { readonly position: number; readonly limit: number },
     { readonly entries: readonly LockTrailEntry[]; readonly length: number }
@@ -404,7 +401,8 @@ export interface IndexQueries {
   >;
   readonly CloseScan: Of<{ readonly scanId: string }, null>;
   /**
-   * Counts a page of the versions and parts in a scan. One page has the meter. Errors: NOT_FOUND.
+   * Counts a page of the versions and parts in an `OpenScan` snapshot. One of the pages also has
+   * the bucket's stored usage counters (`meter`), for comparison. Errors: NOT_FOUND.
    */
   readonly CountScan: Of<
     { readonly scanId: string; readonly bucketId: string; readonly from: Uint8Array | null },
@@ -417,7 +415,7 @@ export interface IndexQueries {
   readonly CountOutbox: Of<
     Record<string, never>,
     OutboxEntryCounts & {
-      /** Shards that the repair entries list. */
+      /** Total number of shards that are queued for repair. */
       readonly missingShards: number;
     }
   >;
@@ -426,7 +424,7 @@ export interface IndexQueries {
 export type RootQueryName = keyof RootQueries;
 export type IndexQueryName = keyof IndexQueries;
 
-/** A rewind plan's cursor within one key's history. `serial` is set for a removed version. */
+/** A rewind plan's cursor among one key's versions. `serial` identifies a deleted version. */
 export interface HistoryPosition {
   readonly key: string;
   readonly sequence: number;

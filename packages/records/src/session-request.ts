@@ -26,7 +26,7 @@ const intent = z.discriminatedUnion('kind', [
     kind: z.literal('change'),
     add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
     remove: nodeIds,
-    /** Adds index hosts instead of voters. A server that offers itself says `if-wanted`. */
+    /** Adds nodes that vote only in index groups. `if-wanted`: only if their zone needs more. */
     hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
   // Allows or forbids Raft leadership for one node, or for all nodes of a zone.
@@ -95,7 +95,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     args: queryArguments,
     /** The requesting account, for round-robin among listings. Absent for internal work. */
     sender: z.string().optional(),
-    /** The last split of the index group that the client knows. */
+    /** The index group's last split known to the client, to detect stale routing. */
     split: count.optional(),
     wantsIndex,
   }),
@@ -135,8 +135,7 @@ const requestSchema = z.discriminatedUnion('kind', [
 ]);
 
 /**
- * Decodes the request in a frame. The arguments of commands and queries are checked later, where
- * they are used.
+ * Decodes the request in a frame. Command and query arguments are checked where they are used.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -153,10 +152,7 @@ export function decodeRequest(body: Buffer): SessionRequest {
   return request as SessionRequest;
 }
 
-/**
- * Checks commands and queries without the schema, which takes longer than a read. The schema would
- * accept them too.
- */
+/** Fast path that accepts valid commands and queries: the schema costs more than a read does. */
 function isCommonRequest(request: unknown): boolean {
   if (!isDictionary(request) || !isTextUpTo(request['group'], TEXT_LENGTH_MAX)) return false;
   const { kind, name, command, args } = request;

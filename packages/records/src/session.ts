@@ -36,11 +36,11 @@ type ResponseLogIndex = number | null;
 /**
  * What one replica knows about blobs. A blob can be committed only up to a certain age. If the time
  * of the replica is past that age, an unreferenced blob stays unreferenced. Do not rely on a single
- * replica: it may have lost the record to bit rot, which an untrusted store does not notice.
+ * replica: it may have silently lost the reference to bit rot.
  */
 export interface BlobWitness {
   readonly nodeId: string;
-  /** Trusted time of the last entry that the replica has applied. */
+  /** Time of the replica's last applied entry, not counting unaccepted forward clock jumps. */
   readonly appliedMs: number;
   /** Whether the replica has a reference to each blob, in request order. */
   readonly isReferenced: readonly boolean[];
@@ -121,7 +121,7 @@ export interface StateMark {
 
 /** The data with which replicas of a group check whether they agree. */
 export interface ReplicaIntegrity {
-  /** True while the replica abstains, until it has restored the data that it lost. */
+  /** True while the replica has lost data, and does not vote until it has restored it. */
   readonly isDamaged: boolean;
   /** True from the detection of a corrupt file until the replica is rebuilt. */
   readonly hasRottenFile?: boolean;
@@ -214,7 +214,7 @@ export interface MetadataStatus {
   /** The metadata nodes according to this replica of `root`, which may be stale. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly volume: VolumeStatus;
-  /** The node serves nothing, because the disks of its server have seen newer metadata. */
+  /** True when the node refuses to serve: its server's disks show that its log was rolled back. */
   readonly isOlderThanDisks?: boolean;
   /** Clock skew and jumps. Absent until a majority has reported its time, and in release 1.0. */
   readonly clock?: ClockStatus | undefined;

@@ -4,16 +4,15 @@ import type { Random } from '@azimuth/common';
 const PAUSE = { baseMs: 100, maxMs: 5_000 };
 
 /**
- * How many copies may run at the same time, as in TCP (RFC 5681): one more after each success, half
- * as many after a failure that may be due to load or to an outage. While nothing succeeds, one copy
- * at a time tries, with longer and longer pauses.
+ * Limits concurrent copies as TCP does (RFC 5681): one more after a success, half as many after a
+ * failure from load or an outage. While nothing succeeds, one copy at a time retries with backoff.
  */
 export class CongestionWindow {
   readonly #sizeMax: number;
   readonly #random: Random;
   #size: number;
   #round = 0;
-  /** Rounds that have ended with a failure since the last success. */
+  /** How often the window was halved since the last success. It determines the backoff. */
   #failures = 0;
 
   constructor(sizeMax: number, random: Random) {
@@ -26,7 +25,7 @@ export class CongestionWindow {
     return this.#size;
   }
 
-  /** The current round number. Note it when a copy starts, and pass it to `fail`. */
+  /** Counts the window's halvings. Note it when a copy starts, and pass it to `fail`. */
   get round(): number {
     return this.#round;
   }

@@ -37,7 +37,7 @@ interface OpenTask extends CopyTask {
 /** The events of one index group that are not all handled, oldest first. */
 interface OpenEvents {
   readonly events: VersionEvent[];
-  /** Positions of handled events behind an event that is not handled. */
+  /** Positions of events that were handled while an earlier event is still unhandled. */
   readonly done: Set<number>;
   /** Position of the next event to come. */
   next: number;
@@ -121,7 +121,6 @@ export class CopyQueue {
     return open === undefined ? null : (open.events[0]?.position ?? open.next);
   }
 
-  /** All tasks that are not finished. */
   tasks(): readonly CopyTask[] {
     return [...this.#keys.values()].flat();
   }

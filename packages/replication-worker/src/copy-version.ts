@@ -35,7 +35,7 @@ export interface CopyContext {
   readonly contentOf: (version: Omit<ContentRequest, 'bucket'>) => Promise<VersionContent>;
   /** Memory for the bytes that come from storage nodes. */
   readonly memory: FairSemaphore;
-  /** The latest recovery point of the destination, which travels with each copy; 0 for none. */
+  /** The time before which all writes have reached the destination, or 0. Sent with each copy. */
   readonly recoveryPoint: () => Pick<SentHead, 'completeMs' | 'revokedMs'>;
   readonly signal: AbortSignal;
 }
@@ -84,7 +84,7 @@ export async function copyVersion(
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
     await restoreNewest(context, task).catch((next: unknown) => {
-      // On the last try, tolerate a destination that rejects every request for this key (S4).
+      // On the last try, ignore a permanent rejection, or this key would block all others (S4).
       if (!isLastTry || !(next instanceof DestinationError) || next.scope === 'temporary')
         throw next;
     });
@@ -99,8 +99,8 @@ export async function copyVersion(
 }
 
 /**
- * True if the destination retains the copy well enough (R-26). One with version id `null` is
- * overwritten by the next, despite any lock, which is acceptable only for empty folder objects.
+ * False if the copy got version id `null`, which the key's next write overwrites despite any lock.
+ * That is acceptable only for empty, unlocked objects such as folder markers (R-26).
  */
 function isKept(head: VersionHead, copyId: string | null): boolean {
   return copyId !== 'null' || (head.sizeBytes === 0 && !hasLock(head));
@@ -129,8 +129,8 @@ export async function markOverdue(context: CopyContext, task: CopyTask): Promise
 }
 
 /**
- * Returns the version when it still needs a copy. That includes a version that is FAILED: its event
- * is not handled yet, so it failed only because of its destination.
+ * Returns the task's version if it still needs a copy, else null. That includes a FAILED version:
+ * its task is still queued, so it failed only because the destination was rejecting all copies.
  */
 async function findOpenVersion(context: CopyContext, task: CopyTask): Promise<OpenVersion | null> {
   return asOpen(context, await findVersion(context, task));
@@ -186,7 +186,10 @@ async function sendInOrder(
   return copyId;
 }
 
-/** True if the copy would stay current, as a newer archived version cannot be sent (R-24). */
+/**
+ * True if the key has a newer version that is archived, and so cannot be sent. A destination that
+ * orders versions by arrival would then serve this outdated version as current (R-24).
+ */
 async function isBelowArchive(
   { metadata, bucketId, name, signal }: CopyContext,
   { group, key, isNew }: CopyTask,
@@ -194,7 +197,7 @@ async function isBelowArchive(
   newer: CopiedVersion | null,
 ): Promise<boolean> {
   if (newer !== null && needsRestore(newer.head)) return true;
-  // Only a late first copy, such as a backfill, can expose data that the destination never had.
+  // Only an old version's first copy can expose stale data that the destination never had.
   if (isNew || head.isDeleteMarker || state.copyIds !== undefined) return false;
   const query = { bucketId, key, versionId: null, withBody: false };
   const newest = (await metadata.queryIndex(group, 'GetVersion', query, { signal }))?.head;
@@ -289,7 +292,8 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     await destination.putMarker(sent, signal);
     return null;
   }
-  // Replica changes go only to regions that still have the version (R-9). Never recreate it.
+  // This version is a replica, which sends only attribute changes (R-9). If the destination has
+  // deleted it, do not recreate it.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // R-7: nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

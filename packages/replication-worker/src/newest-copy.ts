@@ -5,7 +5,7 @@ import type { ReplicationState, VersionHead, VersionPosition } from '@azimuth/re
 import type { CopyTask } from './copy-queue';
 import type { Destination } from './destination/destination';
 
-/** Size of the search's first page. The newest replicated version is nearly always in it. */
+/** First page size when searching a key's newest replicated version. It nearly always suffices. */
 const FIRST_PAGE_VERSIONS = 4;
 const PAGE_VERSIONS = 500;
 /** Most pages per search. Each costs one metadata query and up to two destination requests. */
@@ -47,7 +47,7 @@ export async function searchNewestCopy(
     const limit = after === null ? FIRST_PAGE_VERSIONS : PAGE_VERSIONS;
     const query = { bucketId, prefix: key, delimiter: '', after, limit, withHeads: true };
     const page = await metadata.queryIndex(group, 'ListVersions', query, { signal });
-    // A key comes before all longer keys that begin with it.
+    // A prefix listing returns the exact key's versions first, then those of longer keys.
     const heads = page.entries.flatMap(({ head }) =>
       head?.key === key && head.sequence > from.sequence ? [head] : [],
     );

@@ -46,7 +46,6 @@ export interface StreamSource {
 
 export interface StreamContext {
   readonly metadata: MetadataClient;
-  /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
   /** The event log watch of each index group whose keys this process replicates. */
   readonly logs: ReadonlyMap<string, EventLogWatch>;
@@ -90,12 +89,11 @@ export class ReplicationStream {
   /** The fraction of all index groups that this process handles for the stream. */
   readonly #share: number;
   readonly #window: CongestionWindow;
-  /** Notified when the queue has become shorter. */
   readonly #queueShrunk = new Wakeup();
   readonly #running = new Set<Promise<void>>();
-  /** The tasks that have stopped the stream once (S4). */
+  /** Tasks that once got a bucket-wide rejection. A second one fails only their version (S4). */
   readonly #refused = new WeakSet<CopyTask>();
-  /** Active backoff pauses. Counted instead of timed, as the clock can lag behind a timer (S2). */
+  /** Running backoff timers (S2). Counted, as a timer can fire before the clock shows it due. */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
   #obstacle: string | null = null;
@@ -136,7 +134,6 @@ export class ReplicationStream {
     return this.#ending.signal;
   }
 
-  /** The number of copies running now. */
   get inFlight(): number {
     return this.#running.size;
   }
@@ -248,7 +245,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Retries future-dated failures (S5). Reads the backlog once, then only after new failures. */
+  /** After new failures, retries versions that the destination rejected as future-dated (S5). */
   async #watchHorizon(): Promise<void> {
     let handled = -1;
     while (!this.#signal.aborted) {
@@ -259,7 +256,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Requeues future-dated failures. Returns false while the destination rejects their dates. */
+  /** Requeues versions that failed as future-dated. False while they would still be rejected. */
   async #retryFutureDated(): Promise<boolean> {
     const { metadata, indexGroups } = this.#context;
     const { destination, signal } = this.#copying;
@@ -347,7 +344,10 @@ export class ReplicationStream {
     else this.#parked.push(task);
   }
 
-  /** Resumes the parked tasks of these keys. A retry made them PENDING, so they must fail again. */
+  /**
+   * Resumes the tasks of these keys that wait for a broken destination. A retry request has reset
+   * their versions to PENDING, so they must run to be marked FAILED again.
+   */
   #unpark(events: readonly { readonly key: string }[]): void {
     if (this.#parked.length === 0) return;
     const keys = new Set(events.map(({ key }) => key));
@@ -440,7 +440,10 @@ export class ReplicationStream {
     this.#progress = 'stored';
   }
 
-  /** The recovery point to send. A future-dated one is dropped: it would get every copy refused. */
+  /**
+   * The time before which all writes have reached the destination, to send with each copy. A
+   * future-dated one is reset to 0, because the destination would refuse every copy with it.
+   */
   #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
     const nowMs = Math.floor(this.#context.clock.wallMs());
     if (isFutureDated(this.#completeMs, nowMs)) this.#completeMs = 0;
@@ -450,7 +453,7 @@ export class ReplicationStream {
 
   async #advanceRecoveryPoint(): Promise<void> {
     const { metadata, indexGroups, clock } = this.#context;
-    // The recovery point queries all index groups. Scale the interval to keep the total rate fixed.
+    // Every worker of this stream queries all index groups, so the more workers, the less often.
     if (clock.monotonicMs() < this.#nextBacklogMs) return;
     this.#nextBacklogMs = clock.monotonicMs() + PROGRESS_MS / this.#share - PROGRESS_MS;
     const bucket = { ...this.#source, indexGroups };
@@ -460,7 +463,10 @@ export class ReplicationStream {
     this.#completeMs = recoveryPointOf(backlog, bucket.name, readMs) ?? this.#completeMs;
   }
 
-  /** Notes a replication repair's start, so its first copy already revokes the recovery point. */
+  /**
+   * Reads when a scan to resend lost copies last began. Each copy carries that time, which tells
+   * the destination to distrust earlier claims that it had received all writes.
+   */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;
     const repair = await findScan(this.#context.metadata, query, { signal: this.#signal });

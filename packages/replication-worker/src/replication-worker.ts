@@ -21,7 +21,7 @@ import type { WantedStream } from './wanted-streams';
 
 /** Interval of the sweep for event consumers whose replication rules were deleted. */
 const SWEEP_MS = 60_000;
-/** Minimum work partitions: enough for all members to get some. Each costs an event log watch. */
+/** Minimum work partitions, so that every worker gets some. Each costs an event log watch. */
 const PARTITIONS_MIN = 128;
 
 export interface WorkerContext
@@ -39,7 +39,7 @@ interface RunningStream {
   readonly groups: readonly string[];
 }
 
-/** Runs the replication streams that this process owns, as rules, targets and members change. */
+/** Runs the replication streams that this process owns, as rules, targets and workers change. */
 export class ReplicationWorker {
   readonly #context: WorkerContext;
   readonly #signal: AbortSignal;
@@ -116,7 +116,6 @@ export class ReplicationWorker {
     ]);
   }
 
-  /** Watches all index groups of the cluster. */
   #watchLogs(): void {
     const groups = indexGroupsOf(this.#context.view.map());
     if (groups.length === this.#logs.size) return;
@@ -152,7 +151,7 @@ export class ReplicationWorker {
     }));
   }
 
-  /** Returns a function that lists the index groups in which this member owns a stream now. */
+  /** Returns a function that lists the index groups for which this worker runs a given stream. */
   #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
     // With one index group, partition by stream id, to agree with release 1.0.0 on the owner.

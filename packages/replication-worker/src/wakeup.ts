@@ -4,7 +4,6 @@ import { offAbort, onAbort } from '@azimuth/common';
 export class Wakeup {
   readonly #waiting = new Set<() => void>();
 
-  /** Wakes all current waiters. */
   notify(): void {
     for (const finish of [...this.#waiting]) finish();
   }

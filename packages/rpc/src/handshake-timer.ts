@@ -19,7 +19,6 @@ export class HandshakeTimer {
     this.#clock = clock;
   }
 
-  /** The timeout of the next TLS handshake. */
   get timeoutMs(): number {
     return this.#timeoutMs;
   }

@@ -1,9 +1,6 @@
 /** Limits and timeouts that every `RpcTransport` enforces. */
 
-/**
- * The size limit of one message in either direction. Batches stay well below it (see
- * `FRAMES_BYTES_MAX`).
- */
+/** Size limit of a message in either direction. Batches (`FRAMES_BYTES_MAX`) stay well below. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A first connection attempt fails when its TLS handshake takes longer. The peer may be frozen. */

@@ -7,7 +7,7 @@ import type { HostPort, NetworkContext } from '@azimuth/common';
  */
 export type PortState = 'responds' | 'refuses' | 'silent';
 
-/** Number of steps in a probe's timeout, so that a stall of this process uses up only one. */
+/** A probe's timeout is split into this many timers, so a stall of this process costs only one. */
 const WAIT_STEPS = 5;
 
 /**

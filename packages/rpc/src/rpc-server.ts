@@ -25,10 +25,7 @@ export interface ServerOptions extends RpcAccess {
 export interface Registration {
   readonly service: Methods;
   readonly implementation: Readonly<Record<string, Handler<never, unknown>>>;
-  /**
-   * The roles that may call each method, by the method's name in the .proto file. Every method
-   * needs an entry.
-   */
+  /** The roles that may call each method, by its .proto name. Every method needs an entry. */
   readonly allow: Readonly<Record<string, readonly Role[]>>;
 }
 

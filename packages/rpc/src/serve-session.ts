@@ -24,9 +24,8 @@ interface SessionOptions {
 }
 
 /**
- * The server side of `Metadata/Session`. Requests run concurrently. All responses of one event-loop
- * turn are sent in one message. When a caller does not read its responses, the server stops reading
- * its requests.
+ * The server side of `Metadata/Session`. Requests run concurrently, and the responses of one event
+ * loop turn share a message. When a caller reads no responses, its requests are not read either.
  */
 export function serveSession(
   call: ServerCall<Frames>,

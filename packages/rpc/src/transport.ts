@@ -41,7 +41,6 @@ export interface AuthorityMaterial {
 
 export interface CertificateRequest {
   readonly identity: PeerIdentity;
-  /** IP addresses of the node. */
   readonly addresses: readonly string[];
 }
 
@@ -61,8 +60,7 @@ export interface Channel {
   /**
    * Resolves when the channel is connected.
    *
-   * @throws StoreError TIMEOUT; UNAVAILABLE after `close`, and with `failsFast` after a failed
-   * attempt
+   * @throws StoreError TIMEOUT; UNAVAILABLE after `close` or, with `failsFast`, a failed attempt
    */
   connect(timeoutMs: number, options: { readonly failsFast: boolean }): Promise<void>;
   startCall(path: string, options: CallOptions, listener: ResponseListener): ClientCall;

@@ -26,7 +26,7 @@ export interface NodeHost {
         readonly isReservedPath: (path: string) => boolean;
       }
     | undefined;
-  /** True while the host starts other nodes, and so would keep requests waiting. */
+  /** True while this process is starting other nodes, and so would keep requests waiting. */
   readonly isBusy?: () => boolean;
   /** Present when the node runs in one of a server's worker processes. */
   readonly worker?: { readonly siblings: Siblings; readonly listen: Listen } | undefined;

@@ -35,7 +35,7 @@ const identitySchema = z.object({
   region: z.string().optional(),
 });
 
-/** The credentials and addresses for administering a cluster. The root key is unverified. */
+/** Credentials and addresses to administer a cluster. `rootKey` may not be the cluster's key. */
 export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadataPeers'> {
   readonly tls: TlsMaterial;
   readonly region?: string | undefined;
@@ -104,7 +104,7 @@ export function readAdminSettings(sources: ConfigSources, host: Host): AdminSett
   throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
 }
 
-/** Returns the lines of `status` for faults that only the server in `data` knows of. */
+/** Returns the `azimuth status` warning if all disks of the server in `data` were rolled back. */
 export function serverFaultsOf(files: FileSystem, data: string): string[] {
   if (readState(files, data)?.hasOldDisks !== true) return [];
   return [
@@ -114,8 +114,8 @@ export function serverFaultsOf(files: FileSystem, data: string): string[] {
 }
 
 /**
- * True for a path on a disk of the server in `data`, or among its files. A foreign directory there
- * can stop the next startup. Symbolic links are not followed, because a disk may hang.
+ * True for a path on a disk of the server in `data`, or among its files. Creating a directory there
+ * can make the next startup fail. Symbolic links are not followed, because a disk may hang.
  */
 export function isReservedPath(files: FileSystem, data: string, path: string): boolean {
   const firstName = (parent: string): string => relative(parent, path).split(sep)[0] ?? '';

@@ -5,13 +5,13 @@ import { hashOfRootKey } from './server-state';
 const POLL_MS = 50;
 
 /**
- * Binds the data directory to the configured root key once the server is ready. A startup with a
- * wrong key therefore changes nothing, and the last good key still works.
+ * Once the server is ready, records the root key's hash and encrypts the stored cluster secret with
+ * that key. A startup with a wrong key thus changes nothing, and the last good key still works.
  */
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    // Check the signal after readiness: a server may be stopped right after it becomes ready.
+    // Test for an abort only while unready, so a server stopped just after startup records its key.
     if (signal.aborted) return;
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }

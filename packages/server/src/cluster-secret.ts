@@ -60,9 +60,9 @@ export function encryptStoredSecret(files: FileSystem, config: ServerConfig): bo
 }
 
 /**
- * Rejects a plaintext cluster secret on disk unless the server has both the metadata and the
- * gateway role, because the secret grants all rights.
- * @throws StoreError INVALID_ARGUMENT when a server with fewer roles stores or would create one
+ * Rejects a plaintext cluster secret on disk, because the secret grants all rights. A server with
+ * both the metadata and the gateway role is exempt.
+ * @throws StoreError INVALID_ARGUMENT when any other server stores or would create one
  */
 export function refuseExposedSecret(files: FileSystem, config: ServerConfig): void {
   const { data, roles, rootKey, clusterSecret } = config;

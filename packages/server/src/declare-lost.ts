@@ -22,10 +22,10 @@ import {
 import type { ClusterMember, ServerState } from './server-state';
 
 /**
- * Lets a stopped server start without a lost directory, or with older metadata. Deletes no data.
- * Returns lines that tell the operator what was done.
+ * Lets a stopped server start without a lost directory, or with rolled-back metadata. Deletes no
+ * data. Returns lines that tell the operator what was done.
  *
- * @param lost a disk, the metadata directory, the data directory, or the word `history`
+ * @param lost a disk, the metadata or data directory, or `history` to accept a metadata rollback
  * @throws StoreError INVALID_ARGUMENT; UNAVAILABLE while the server runs
  */
 export async function declareLost(
@@ -133,7 +133,7 @@ function moved(directory: string, host: Host): string[] {
   return folder === null ? [] : [`the files of ${directory} are now in ${folder}`];
 }
 
-/** True when another server is in a later recovery epoch, and so no longer needs this replica. */
+/** True when a peer reports a metadata recovery that has made this server's replica obsolete. */
 async function isGivenUp(config: ServerConfig, state: ClusterMember, host: Host): Promise<boolean> {
   const options = { ...host, clusterId: state.cluster.clusterId, logger: silentLogger };
   const seen = new HistoryFile(config.data, options).read();

@@ -1,4 +1,4 @@
-/** The I/O before and after `planStartup`. */
+/** Reads a server's directories for `planStartup`, and writes the resulting state. */
 import { join } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
@@ -56,7 +56,7 @@ export function openState(
   const state = { ...freshState(config, plan.state, rootKey, random) };
   // Keep the metadata node id, which other bootstrapping servers may have seen already.
   if (plan.state?.name === state.name) state.metadataId = plan.state.metadataId;
-  // Only a server that bootstraps a cluster alone knows that its root key is right.
+  // A joining server may have the wrong root key, so do not record its hash before it is ready.
   if (config.join.length > 0) state.rootKeyHash = '';
   writeState(files, data, state);
   files.rmSync(join(data, LOST_MARK), { force: true });

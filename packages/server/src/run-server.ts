@@ -39,7 +39,7 @@ import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
-  /** The S3 URL. It is empty for a static node, as are the region and the credentials. */
+  /** The S3 URL. Like region and credentials, it is empty for a node run by `azimuth ROLE`. */
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;
@@ -70,7 +70,7 @@ export async function runServer(
   const settings = await resolveSettings(sources, files, config.roles, config);
   const ports = portsOf(config, settings);
   await requireFreePorts(host.network, config, Object.values(ports));
-  // Check the apply version early. The `root` replica would first replay a part of its log.
+  // Refuse a build too old for the stored metadata now, before a replica replays part of its log.
   const { requireApplyVersion } = await import('@azimuth/catalog');
   requireApplyVersion(readState(files, config.data)?.applyVersion);
   const found = readDirectories(files, config, await readDisks(diskPaths(config), host));
@@ -166,7 +166,7 @@ function adminTunnelsOf(context: ServerContext): AdminTunnels {
   });
 }
 
-/** The ports of a server. Other servers compute them from `port`, so only a gateway's can move. */
+/** A server's ports. Peers derive them from `port`, so only S3 and console can be overridden. */
 function portsOf({ port, roles }: ServerConfig, settings: Settings) {
   const gateway = roles.includes('gateway') ? inputsOf(settings, 'gateway') : {};
   return {

@@ -20,7 +20,7 @@ const FILE = 'certificates.sealed';
 export interface Certificates {
   /** The cache key: the identities, CA seeds and renewal period that the certificates are for. */
   readonly issuedFor: string;
-  /** The time of issue. Absent from 1.0, whose certificates are not valid before that time. */
+  /** The time of issue. Release 1.0 did not store it, and did not backdate its certificates. */
   readonly issuedMs?: number;
   readonly pems: readonly (readonly [Role, ca: string, certificate: string, key: string])[];
   /** The HMAC of the gateway's root credentials; null without a gateway. */

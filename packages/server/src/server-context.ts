@@ -11,7 +11,6 @@ import type { StateFile } from './server-state';
 import type { Settings } from './settings/resolve-settings';
 import type { Launch } from './workers/worker-process';
 
-/** What the parts of a running server share. */
 export interface ServerContext extends Host {
   readonly settings: Settings;
   readonly config: ServerConfig;

@@ -71,7 +71,7 @@ export function withUnmounted(
 ): ServerDisks {
   const { found, unread } = disks;
   if (kept?.cluster == null) return disks;
-  // Do not tolerate missing disks when no disk or peer is left to expose rolled-back metadata.
+  // With no disk and no peer, a metadata rollback would go unnoticed, so let the startup fail.
   if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
   const vacant = paths
     .map((path) => resolve(path))
@@ -87,7 +87,7 @@ export function withUnmounted(
   return { found, unread: new Map([...unmounted, ...unread]) };
 }
 
-/** The recorded disks that a survey has not found at any path. */
+/** The disks that the server state lists, but that were not found at any path. */
 export function missingDisks(
   kept: ServerState['disks'],
   found: readonly FoundDisk[],
@@ -123,8 +123,8 @@ export function requireOwnDisks(
 }
 
 /**
- * Returns the disks that the server expects at its next startup, after a change of the map. A disk
- * may be missing while an operator is taking it away, but not after that was cancelled. Pure.
+ * Returns the disks that must be present at the next startup, given a cluster map update. A disk is
+ * exempt while an operator is removing it, and required again if that is cancelled. Pure.
  */
 export function requiredDisks(
   atStart: ServerState['disks'],

@@ -20,7 +20,7 @@ import { diskPaths, readDisks } from './server-disks';
 import { SECOND_CLUSTER, secondClusterHint } from './server-state';
 import { startNode } from './start-node';
 
-/** How long a sole voter waits at startup for peers that would expose it as stale. */
+/** How long a sole voter waits at startup for peers to tell it that it was wiped or rolled back. */
 const LISTEN_MS = 1_200;
 const REJOIN_TIMEOUT_MS = 5_000;
 const REJOIN_PAUSE_MS = 500;
@@ -48,10 +48,10 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
-      // Persist the conflict: the other cluster may be unable to report it again after a restart.
+      // Persist that we formed a second cluster: the first may not report it again after a restart.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
-    // Restart the roles after a recovery, to drop maps, sessions and work from the lost history.
+    // Restart the roles after a disaster recovery, to drop state from the discarded log entries.
     nodes.local.seen.onRecovery = () => this.#run.abort();
   }
 
@@ -73,7 +73,8 @@ export class ServerRoles {
     // A sole voter elects itself. If it was rolled back or wiped, it should learn that before it
     // acknowledges a write or deletes a shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Report busy while starting, unless no peer can call yet or the roles start in workers.
+    // Delay our registration while roles start, as requests would wait for this thread. That is
+    // needless when no peer can call yet, or when the roles start in worker processes.
     nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
     await this.#contacts.handshakeIfSoleVoter();
@@ -88,7 +89,7 @@ export class ServerRoles {
     if (!signal.aborted) nodes.waitsFor = null;
   }
 
-  /** Stops the roles, and records the history meanwhile: a hung disk must not delay their drain. */
+  /** Stops the roles. Persists the Raft position in parallel, so a hung disk cannot delay them. */
   async stop(): Promise<void> {
     const { nodes } = this.#context;
     await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
@@ -156,7 +157,10 @@ export class ServerRoles {
     }
   }
 
-  /** Quarantines the replica and returns true, if the newer history has a quorum without it. */
+  /**
+   * If the peers behind the handshake `newer` have a quorum without our stale replica, quarantines
+   * that replica and returns true.
+   */
   async #rejoin(newer: Handshake, signal: AbortSignal): Promise<boolean> {
     const context = this.#context;
     const { state } = context;
@@ -183,7 +187,8 @@ export class ServerRoles {
       await client.close();
     }
     context.nodes.local.seen.advance(newerView.seen.current);
-    // Persist the history first, so that a crash before the quarantine cannot revive the replica.
+    // Persist the newest known log position before the quarantine. After a crash in between, the
+    // next startup then still detects that the local replica is stale.
     await this.#histories.replace(newerView.seen.current);
     quarantineReplica(context, 'none');
     return true;

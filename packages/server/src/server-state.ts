@@ -41,7 +41,7 @@ const stateSchema = z.object({
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
   /** True from the metadata node's first startup until its replica is quarantined. */
   hasReplica: z.boolean(),
-  /** The apply version that all metadata nodes have reached. An older build must not start. */
+  /** The state machine version of all metadata nodes. A build below it must not start. */
   applyVersion: z.number().optional(),
   /** The server's disks at its last startup. */
   disks: z.array(z.object({ path: z.string(), diskId: z.string() })),
@@ -61,7 +61,6 @@ const stateSchema = z.object({
 
 export type KnownCluster = Readonly<z.infer<typeof clusterSchema>>;
 export type ServerState = Readonly<z.infer<typeof stateSchema>>;
-/** The state of a server that has a cluster. */
 export type ClusterMember = ServerState & { readonly cluster: KnownCluster };
 type NameAndZone = Pick<ServerState, 'name' | 'zone'>;
 
@@ -190,7 +189,10 @@ function newMetadataId(name: string, random: Random): string {
   return `${name}-${random.bytes(METADATA_ID_SUFFIX_BYTES).toString('hex')}`;
 }
 
-/** Derives a name from zone and address, so a wiped machine keeps it and is rebuilt at once. */
+/**
+ * Derives a server name from zone and address. A wiped machine thus rejoins under its former name,
+ * and the cluster rebuilds its data at once.
+ */
 function defaultName(zone: string, { host, port }: ServerConfig): string {
   return `${zone}-${createHash('sha256').update(`${host}:${port}`).digest('hex').slice(0, 6)}`;
 }

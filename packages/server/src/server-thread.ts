@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 const HOST = '127.0.0.1';
 const READY_POLL_MS = 10;
 const READY_TIMEOUT_MS = 30_000;
-/** A test server's default settings. Small reserves fit a container's 64 MiB of shared memory. */
+/** A test server's defaults. It reserves little space, to fit a container's 64 MiB `/dev/shm`. */
 const DEFAULTS = {
   host: HOST,
   logLevel: 'silent',

@@ -21,7 +21,7 @@ export interface Run<Target extends Deployment = Deployment> {
   note(actor: string, text: string): void;
   /** Increments a coverage counter, to record that a rare path was reached. */
   cover(counter: string): void;
-  /** Fails the run. `rule` must be a constant phrase, by which shrinking recognizes the failure. */
+  /** Fails the run. `rule` must be constant: schedule shrinking matches failures by it. */
   violate(property: Property, rule: string, detail: string): void;
   /** Returns the one instance of a class for this run, such as the model. */
   shared<State>(type: new (run: Run) => State): State;
@@ -30,21 +30,20 @@ export interface Run<Target extends Deployment = Deployment> {
 /** Something that a client, an operator or the environment does. Steps run concurrently. */
 export interface Action<Target extends Deployment = Deployment> {
   readonly name: string;
-  /** The action's relative frequency within its participant. Each seed varies it. */
+  /** The action's frequency relative to the others of its `Participant`. Each seed varies it. */
   readonly weight: number;
   /** The mutating admin operations that the action calls. */
   readonly operations?: readonly string[];
   /** False leaves the action out of the seeds with this topology. */
   fits?(topology: Topology): boolean;
   /**
-   * Performs the action. It must take all choices from `random` and the current state, and do
-   * nothing if it is impossible now, since shrinking removes earlier steps. A rejection fails the
-   * run.
+   * Performs the action; a rejection fails the run. It must take all choices from `random` and the
+   * current state, and do nothing if impossible now, as shrinking a schedule removes earlier steps.
    */
   run(run: Run<Target>, random: Random): Promise<void>;
 }
 
-/** A source of actions: the clients, the operator or the faults. Phases run in lockstep. */
+/** A source of actions: clients, operator or faults. All finish a phase before the next begins. */
 export interface Participant<Target extends Deployment = Deployment> {
   readonly actions: readonly Action<Target>[];
   /** The mean time between the participant's steps during a busy period. */

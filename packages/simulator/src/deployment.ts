@@ -17,21 +17,20 @@ export function hasThreeZones({ regions }: Topology): boolean {
   return regions.some(({ zones }) => new Set(zones).size >= 3);
 }
 
-/** The system under test, simulated or real. Generator and checker use nothing else. */
+/** The system under test, simulated or real, as actions and checkers see it. */
 export interface Deployment {
   readonly regions: readonly Region[];
   /** The machine of the clients. Its clock is right, and it reaches every running server. */
   readonly client: Host;
   /** The CA certificate of the S3 endpoints; absent when they use plain HTTP. */
   readonly caPem?: string;
-  /** The time so far in which a server or the clients had no CPU. Virtual time has none. */
+  /** Total time that a server or the clients have waited for a CPU. Absent in simulation. */
   starvedMs?(): number;
 }
 
 /** One cluster of the deployment under test. */
 export interface Region {
   readonly name: string;
-  /** The root credentials. */
   readonly accessKey: string;
   readonly secretKey: string;
   /** The region's current servers, without those that were removed. */
@@ -71,7 +70,6 @@ export interface Server {
   isReady(): Promise<boolean>;
   /** SIGTERM, and SIGKILL after a grace period. Resolves when the process has exited. */
   stop(): Promise<void>;
-  /** Kills the server process with SIGKILL. */
   kill(): Promise<void>;
   /** Freezes the server with SIGSTOP. Returns the function that sends SIGCONT. */
   stall(): () => void;

@@ -72,8 +72,8 @@ export class Disruptions {
   }
 
   /**
-   * True when the run's fault budget allows a new disruption of these servers of one region. A
-   * server that is down belongs to whoever took it down. Damage never exceeds the redundancy.
+   * True when these servers of one region may be disrupted now: none is already down, data loss
+   * stays within the redundancy, and a run limited to one zone at a time keeps that limit.
    */
   allows(effect: Effect, servers: readonly Server[]): boolean {
     const region = servers[0]?.region;
@@ -82,12 +82,12 @@ export class Disruptions {
     );
   }
 
-  /** False when this disruption exceeds the fault budget even without any other. */
+  /** False when the run allows only tolerable faults, and losing `servers` is never tolerable. */
   canEverAllow(region: Region, servers: readonly Server[]): boolean {
     return !this.#staysWithinPromise || tolerates(region, servers);
   }
 
-  /** True when the fault budget allows this disruption, ignoring a reservation of the region. */
+  /** Like `allows`, but for a caller that holds the exclusive right to disrupt the region. */
   fits(region: Region, effect: Effect, servers: readonly Server[]): boolean {
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));

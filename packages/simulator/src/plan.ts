@@ -36,7 +36,7 @@ const LAYOUTS = [
   { zones: 'abcabc', weight: 3 },
 ];
 /**
- * Sizes that a seed may lower, so that its few megabytes reach what takes gigabytes by default:
+ * Size thresholds that a seed may lower, so that megabytes trigger what normally takes gigabytes:
  * snapshots and their transfer, segment rollover and compaction, and the move of old inline bodies.
  */
 const SMALL_SIZES = {
@@ -49,9 +49,12 @@ const SMALL_SIZES = {
 /** The minimum expected number of distinct actions that a seed enables per participant. */
 const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.15;
-/** The fraction of short seeds with two busy periods. Low, so a CPU hour tries many swarms. */
+/**
+ * The fraction of short runs with two bursts of activity instead of one. It is low, so that a CPU
+ * hour tries many different subsets of the actions.
+ */
 const TWO_PERIODS_SHARE = 0.15;
-/** The fraction of seeds that span hours. Higher for a single server, which has no heartbeats. */
+/** The fraction of runs that span hours. Those are cheap with one server: it has no heartbeats. */
 const LONG_SEEDS_SHARE = { singleServer: 0.1, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */

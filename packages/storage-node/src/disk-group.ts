@@ -37,7 +37,7 @@ export interface DiskGroup extends Service {
   disks(): readonly DiskReport[];
   readonly calls: DiskCalls;
   readonly registry: Registry;
-  /** Returns what some disks wait for; null when all serve. */
+  /** Returns why some disks are not serving yet; null when all are. */
   whyNotReady(): string | null;
   /** Waits for running uploads to finish, up to `shardDrainMs`. Never rejects. */
   drain(): Promise<void>;

@@ -12,7 +12,7 @@ const REASONS = {
   space: 'shard index had run out of space or descriptors; opening the disk again',
 };
 
-/** What a node knows about a disk that it has had open. */
+/** The id and statistics of a disk that has opened at least once. */
 export interface DiskReport {
   readonly path: string;
   readonly diskId: DiskId;

@@ -19,7 +19,8 @@ import type { ServedDisk } from './server/storage-service';
 import type { StorageConfig } from './storage-config';
 import type { StorageMetrics } from './storage-metrics';
 import { openStoreOf } from './store/open-store';
-import type { SegmentStore, SegmentStoreOptions } from './store/segment-store';
+import type { SegmentStore } from './store/segment-store';
+import type { SegmentStoreOptions } from './store/store-options';
 
 const MAINTENANCE_INTERVAL_MS = 1000;
 const MOUNT_CHECK_INTERVAL_MS = 10_000;
@@ -104,7 +105,10 @@ async function spaceOf(
   return { lowSpaceBytes, capacityBytes, sharers: diskSharers[path] ?? 1 };
 }
 
-/** Reads a disk's identity. Formats only a never-used path, as others may just be unmounted. */
+/**
+ * Reads a disk's identity. Formats an empty directory only if its path was never used, because a
+ * used one may be the mount point of a disk that is not mounted.
+ */
 async function identityOf(
   path: string,
   disk: Disk,
@@ -133,7 +137,7 @@ function startJobs(
   let isCounted = true;
   const maintain = async (): Promise<void> => {
     await store.maintain();
-    // Keep counting crashes until the audit has read the entire index, which may be corrupt.
+    // A corrupt index may crash us, so reset the crash loop counter only once all of it was read.
     if (isCounted && store.isAudited) void starts.resetWhenStable();
     isCounted &&= !store.isAudited;
   };

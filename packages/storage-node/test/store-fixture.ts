@@ -20,7 +20,7 @@ import { indexBackendAt } from '../src/index/index-backend';
 import type { IndexBackend } from '../src/index/index-backend';
 import { ClientLoad } from '../src/repair/client-load';
 import { SegmentStore } from '../src/store/segment-store';
-import type { SegmentStoreOptions } from '../src/store/segment-store';
+import type { SegmentStoreOptions } from '../src/store/store-options';
 import { silentObserver } from '../src/store/store-observer';
 
 export const OWNER = { clusterId: 'c'.repeat(32), zone: 'a', nodeId: 'storage-a-1' };

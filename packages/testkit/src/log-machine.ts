@@ -8,7 +8,6 @@ import type { VirtualClock } from './virtual-clock';
 
 /** The simulated files of a metadata node, with the Raft log on a volume of its own at `/log`. */
 export class LogMachine extends MachineFiles {
-  /** The volume of the log. */
   readonly volume: Volume = this.mount('/log');
   /** Makes the next sync of a file in the log fail. The writes that it covers are never durable. */
   isNextSyncFailing = false;

@@ -44,7 +44,7 @@ export interface MemoryMetadataOptions {
 
 export interface AppliedEntry {
   readonly kind: 'root' | 'index';
-  /** The command as its author made it, and the bytes of its entry. */
+  /** The command before serialization. `data` holds the bytes of its log entry. */
   readonly command: Command;
   readonly data: Buffer;
   readonly response: Buffer;

@@ -6,10 +6,7 @@ export interface Misbehaviour<T> {
   readonly error: Error;
 }
 
-/**
- * Wraps an object so that the nth call of one method rejects with an error and does not run. All
- * other calls work normally.
- */
+/** Wraps an object so that the nth call of one method rejects instead of running. */
 export function naughty<T extends object>(target: T, misbehaviour: Misbehaviour<T>): T {
   let calls = 0;
   return new Proxy(target, {

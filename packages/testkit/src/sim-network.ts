@@ -17,10 +17,7 @@ export const PERFECT_NETWORK: NetworkFaults = {
   latencyMsMax: 1,
 };
 
-/**
- * Delivers callbacks between named nodes, with faults. Each direction of a link can be cut
- * separately.
- */
+/** Delivers callbacks between named nodes, with faults. A link can be cut in one direction. */
 export class SimNetwork {
   readonly #clock: VirtualClock;
   readonly #random: Random;
@@ -33,7 +30,6 @@ export class SimNetwork {
     this.faults = faults;
   }
 
-  /** Cuts the direction from → to. */
   cut(from: string, to: string): void {
     this.#cut.add(`${from}>${to}`);
   }

@@ -66,7 +66,7 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
     const earlier = [...(before?.revocations ?? [])];
     // Revoking a suspended principal replaces its last revocation.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
-    // Unless the root access key id is recorded, reinstatement would revive the stolen key.
+    // Revoking the root must record its configured key id, or reinstating it would revive that key.
     if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
       throw invalidArgument(
         'these settings do not give the root credentials of a gateway',
@@ -87,8 +87,9 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
 }
 
 /**
- * Returns the quota that a revocation is charged to. Remote calls have separate ones, so a stolen
- * key cannot exhaust the system reserve. Ids and subjects can be invented, so they share another.
+ * Returns the metadata quota that pays for a revocation record. Calls on the S3 port have their
+ * own, so a stolen key cannot fill the space reserved for the system. Unknown ids and OpenID
+ * subjects can be invented freely, so they get a second quota and cannot crowd out real users.
  */
 function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
   if (!isRemote) return undefined;
@@ -100,7 +101,7 @@ function adviseLocalCall(error: unknown): never {
   throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
-/** A principal's access key ids, except web identity keys, which their lineage covers. */
+/** A principal's access key ids. Omits web identity keys: revoking their creator ends those. */
 function ownKeyIdsOf(id: string, directory: Directory): string[] {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   const stored = identities
@@ -144,7 +145,7 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
     if (before === null || !(before.isSuspended || input.undo))
       throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
     if (!input.undo) return { ...before, isSuspended: false };
-    // Otherwise one stolen operator key would revive the keys of all earlier thefts.
+    // If an access key could undo past revocations, its thief could revive all revoked keys.
     if (call.isRemote && (!before.isSuspended || sinceMs !== null))
       throw invalidArgument(
         'undoing a past revocation needs the cluster secret',
@@ -162,7 +163,7 @@ function undone(record: RevocationRecord, sinceMs: number | null): RevocationRec
       ? record.revocations.length - 1
       : record.revocations.findIndex(({ revokedMs }) => revokedMs >= sinceMs);
   if (first < 0) throw invalidArgument('there is no revocation since that time');
-  // Before the first reinstatement, no credential has a later generation.
+  // If the principal was never reinstated, no credential depends on the record, so delete it.
   if (record.isSuspended && record.revocations.length === 1) return null;
   const revocations = record.revocations.map((each, at) =>
     at < first ? each : { ...each, isUndone: true },

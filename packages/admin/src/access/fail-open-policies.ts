@@ -12,8 +12,9 @@ const FINDINGS_MAX = 1_000;
 type StoredPolicy = readonly [holder: string, kind: PolicyDocument['kind'], text: string];
 
 /**
- * Lists the stored policies that rely on a condition key that is never supplied. The APIs refuse
- * such a policy, but release 1.0 did not, and a file of identities must not stop a server.
+ * Lists the stored policies that allow too much because they test a condition key that no request
+ * has. The APIs refuse such policies, but they can come from release 1.0, or from the identities
+ * file, where a refusal would stop the server.
  */
 export async function listFailOpenPolicies(call: Call) {
   const cache = new PolicyCache();

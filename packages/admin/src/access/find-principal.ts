@@ -49,7 +49,6 @@ export function holderIdOf(key: AccessKeyRecord, { identities }: Directory): str
   );
 }
 
-/** True for the id of an account's root. */
 export function isRootId(id: string): boolean {
   return /^\d{12}$/.test(id);
 }
@@ -59,7 +58,10 @@ export function nameOf(id: string, { identities }: Directory): string {
   return isRootId(id) ? rootArn(id) : (principalIds(identities).arnOf(id) ?? id);
 }
 
-/** Ids of a name's former holders, then its current one: a thief can recreate a user as a decoy. */
+/**
+ * The ids of all principals that have had this name, the current one last. Former ones count
+ * because a thief can delete and recreate a user, so that a revocation hits the wrong id.
+ */
 function idsOf(text: string, directory: Directory): string[] {
   const { identities } = directory;
   const current = currentIdOf(text, directory);

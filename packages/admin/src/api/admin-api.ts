@@ -142,10 +142,11 @@ export class AdminApi {
     }
     request.onAction(name);
     notes.isReadOnly = operation.isReadOnly;
-    // A stale view may still have a deleted key. Only outage operations accept that risk.
+    // Stale cached identities may include a deleted key. Only operations that must work without a
+    // quorum accept that risk.
     if (operation.needsQuorum) requireRecentView(view);
     await this.#authorize(principal, operation.action, facts);
-    // A parameter in the URL, such as `dryRun`, must not be ignored.
+    // Reject URL parameters: silently ignoring `?dryRun` would run the operation for real.
     if (head.rawQuery.length > 0) throw invalidArgument('the input belongs in the body, as JSON');
     const input = bytes.length === 0 ? {} : parseStrictJson(bytes);
     if (input === undefined) throw invalidArgument('the body is not valid JSON, or repeats a name');

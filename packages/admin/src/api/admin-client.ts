@@ -12,7 +12,7 @@ import { ADMIN_PATH, HEARTBEAT_MS, STREAM_TYPE } from './protocol';
 import type { ResponseLine } from './protocol';
 
 const LINE_LENGTH_MAX = 256 * 1024 * 1024;
-/** Status that other S3 servers return. Any other 5xx means a load balancer without a backend. */
+/** How other S3 servers reject an admin call. Unlike other 5xx, it does not mean an outage. */
 const NOT_IMPLEMENTED = 501;
 
 /** Calls the operations of a cluster through one of its gateways. It never repeats a call. */

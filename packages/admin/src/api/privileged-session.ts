@@ -81,7 +81,7 @@ export class PrivilegedSession implements AdminCaller {
       await trailDocuments(this.#cluster).outbox.add(call, clock.wallMs());
   }
 
-  /** True if the audit trail is on. Queries the leader: the view may lack this call's change. */
+  /** True if the audit trail is on. Asks the leader, as this call may have just switched it. */
   async #isTrailOn(): Promise<boolean> {
     return (await trailDocuments(this.#cluster).settings.read(TRAIL_NAME)) !== null;
   }

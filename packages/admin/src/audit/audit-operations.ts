@@ -15,7 +15,10 @@ import type { Call } from '../operation';
 const baseline = baselineSchema.default({ rules: [] });
 const anchor = z.strictObject({ group: text, length: z.int(), hash: text });
 
-/** A lock trail verification step: a problem, a recovery mark, or an index group's last entry. */
+/**
+ * One result of verifying the Object Lock audit trail: a problem, a record of a metadata recovery,
+ * or the last entry of an index group's trail.
+ */
 type LockFinding =
   | { readonly problem: string }
   | { readonly group: string; readonly recovery: LockTrailRecovery }
@@ -41,7 +44,7 @@ export const AUDIT_OPERATIONS = {
   RemoveAuditReport: writes({}, (call) =>
     auditSchedules(call).update(AUDIT_SCHEDULE_NAME, () => null),
   ),
-  /** Verifies the Object Lock trail, also against the `anchors` that an earlier run returned. */
+  /** Verifies the Object Lock audit trail. `anchors` are its end hashes from an earlier run. */
   VerifyLockTrail: reads(
     { anchors: z.array(anchor).default([]) },
     async ({ metadata, view, clock, signal, report }: Call<LockFinding>, input) => {
@@ -52,7 +55,7 @@ export const AUDIT_OPERATIONS = {
         return report({ problem });
       };
       const names = indexGroupsOf(view.map());
-      // A restore can roll the cluster back to before an index group split.
+      // An anchor's index group may be gone, if a restore rolled back the split that created it.
       for (const { group, length } of input.anchors) {
         if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
           await reportProblem(
@@ -88,7 +91,7 @@ export const AUDIT_OPERATIONS = {
         indexGroupOfKey(entry, groups.length) === parseIndexGroup(name).group;
       for await (const { decision } of readLockTrail(call.metadata, name, call.signal)) {
         const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
-        // A recovery concerns every bucket.
+        // An entry for a metadata recovery concerns every bucket, so always show it.
         if (entry.action === 'recover' || isShown(entry)) await call.report(decision);
       }
     }

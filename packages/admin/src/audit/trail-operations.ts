@@ -11,7 +11,7 @@ import { notificationTargetNamed } from '../buckets/notification-operations';
 import { reads, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 
-/** How long to wait for gateways to confirm a trail probe. They poll for one every second. */
+/** How long gateways get to confirm that they write the audit trail. They poll every second. */
 const PROBE_WAIT_MS = 10_000;
 
 const TRAIL = {
@@ -28,7 +28,8 @@ export const TRAIL_OPERATIONS = {
   SetAuditTrail: writes(TRAIL, async (call, input) => {
     const destination = await destinationOf(call, input);
     await trailDocuments(call).settings.update(TRAIL_NAME, (present) => ({
-      // Start from the wall time, to exceed the probe numbers of any removed trail.
+      // Gateways echo this counter to prove that they write the trail. Starting at the wall time
+      // keeps their echoes for a removed trail from counting.
       probe: Math.max(Math.floor(call.clock.wallMs()), (present?.probe ?? 0) + 1),
       trailId: JSON.stringify(destination),
       destination,
@@ -38,7 +39,7 @@ export const TRAIL_OPERATIONS = {
   RemoveAuditTrail: writes({}, (call) =>
     trailDocuments(call).settings.update(TRAIL_NAME, () => null),
   ),
-  /** Returns the id and anchor of each hash chain, for verifying a copy of the trail. */
+  /** Returns the id and recorded end of each hash chain, for verifying a copy of the trail. */
   ListAuditTrailChains: reads({}, (call) => [...chainsOf(call)]),
   ProbeAuditTrail: writes(PERIOD, probeTrail),
 };

@@ -21,7 +21,7 @@ import type { ClusterAccess } from '../cluster-access';
 import { flag, reads, text, timeLimitSeconds, writes } from '../operation';
 import type { Call } from '../operation';
 
-/** The pause after each piece of work, as a multiple of its duration. */
+/** Backup throttle: the pause after each unit of work, as a multiple of that unit's duration. */
 export const BACKUP_TRANQUILITY = 4;
 export const MINUTES_MAX = 31 * 24 * 60;
 const minutes = z.int().min(0).max(MINUTES_MAX);
@@ -129,12 +129,15 @@ export function backupStatusOf(cluster: ClusterAccess) {
 export async function openOnDisks(call: Call, id: string | undefined): Promise<StoredBackup> {
   await requireRootKey(call);
   const { clusterId } = call.view.map().settings;
-  // The backup may have an earlier root key, which the cluster no longer needs.
+  // Try all configured root keys: the backup may predate a key rotation.
   const rootKeys = new RootKey(call, call.rootKey).decryptionKeys();
   return StoredBackup.open(await disksWithBackups(call), rootKeys, { id, clusterId });
 }
 
-/** The newest backup id on the disks or in the catalog. A loss or restore can drop it from one. */
+/**
+ * The newest backup id on the disks or in the backup catalog. Both are read, because a disk loss
+ * can remove a backup from the disks, and a restore can remove it from the catalog.
+ */
 async function newestBackupId(call: Call): Promise<string | undefined> {
   const { clusterId } = call.view.map().settings;
   const found = await findBackups(await disksWithBackups(call));

@@ -80,7 +80,7 @@ async function backUp(
     elsewhere: { place: store.name, keepUntilMs: context.leaderNowMs() + keepMinutes * 60_000 },
     isThorough: thorough,
   });
-  // After a restore, the store may have the only backups of the lost history.
+  // Do not prune during a restore: the store may have the only backups of rolled-back writes.
   if (retain === undefined || isDeletionHeld(context.view)) return backup;
   await pruneStore(store, {
     ...context,

@@ -23,7 +23,7 @@ export const BUCKET_OPERATIONS = {
   SetOutagePolicy: writes(
     { bucket: text, policy: z.enum(['strict', 'reduced']) },
     async (call, { bucket, policy }) => {
-      // The default policy needs no document.
+      // `reduced` is the default, so it is stored as no configuration.
       const stored = policy === 'strict' ? policy : null;
       await configureBucket(call, await bucketNamed(call, bucket), 'outage-policy', stored);
     },

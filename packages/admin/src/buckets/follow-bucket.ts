@@ -6,7 +6,7 @@ import type { Call } from '../operation';
 
 const POLL_MS = 500;
 
-/** A change to a version, or a notice that events were lost. */
+/** An event in a bucket's change feed: a changed object version, or a notice of lost events. */
 export type BucketChange =
   ReturnType<typeof changeOf> | { readonly event: 'events-lost'; readonly bucket: string };
 

@@ -10,7 +10,7 @@ import {
 
 import type { ViewedCluster } from './bucket-records';
 
-/** The lifecycle passes of a bucket that has rules. */
+/** The progress of applying a bucket's lifecycle rules. */
 export type LifecycleStatus = Awaited<ReturnType<typeof collectLifecycle>>[number];
 
 const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;
@@ -34,7 +34,7 @@ export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs:
       /** Progress of the running scan, or else of the last one. */
       progress: scan?.result ?? NO_PROGRESS,
       lagSeconds: scan === null ? 0 : lifecycleLagSeconds(scan, nowMs, dayMs),
-      /** The preview of new rules that expire most of the bucket, for a week after it. */
+      /** Dry-run totals of new rules that would expire most of the bucket. Shown for a week. */
       massExpiry: isRecent && isMassExpiry(previewed) ? previewed : null,
     };
   });

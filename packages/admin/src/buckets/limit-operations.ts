@@ -85,7 +85,7 @@ async function listQuotas(call: Call) {
   for (const owner of new Set([...byOwner.keys(), ...quotas.keys()])) {
     const accountId = accounts.byCanonicalId(owner)?.accountId ?? owner;
     const buckets = byOwner.get(owner) ?? [];
-    // The recovery windows of an account's deleted buckets count against its quota too.
+    // Deleted buckets count against the account's quota while their data is kept for undelete.
     const charged = [...buckets, ...(deletedByOwner.get(owner) ?? [])];
     const usages = await readUsage(call, charged, call.clock.wallMs());
     entries.push(

@@ -11,21 +11,27 @@ import {
 } from '@azimuth/s3-protocol';
 
 const PAGE_ENTRIES = 250;
-/** Maximum unexplained entries held in memory. Beyond it, verification reads ahead in the trail. */
+/**
+ * How many missing locked versions verification holds in memory, awaiting a later audit entry that
+ * explains their deletion. Beyond this, it reads ahead in the trail to resolve them.
+ */
 const UNEXPLAINED_MAX = 50_000;
-/** Maximum total characters of unexplained entries, because tenants choose the keys in them. */
+/** Cap on the characters of problem texts awaiting explanation, since object keys can be long. */
 const UNEXPLAINED_LENGTH_MAX = 32 * 1024 * 1024;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
 type Metadata = Pick<MetadataClient, 'queryIndex'>;
 
-/** The end of a lock trail at some time. Kept outside the cluster, it proves all entries before. */
+/**
+ * The length and last hash of an Object Lock audit trail, which is a hash chain. A copy kept
+ * outside the cluster reveals any later change to those entries.
+ */
 export interface TrailAnchor {
   readonly length: number;
   readonly hash: string;
 }
 
-/** Yields the entries that the lock trail of an index group has at the first call. */
+/** Yields an index group's Object Lock audit entries, up to the last one when reading began. */
 export async function* readLockTrail(
   metadata: Metadata,
   group: string,
@@ -44,7 +50,7 @@ export async function* readLockTrail(
 
 interface TrailCheck {
   readonly group: string;
-  /** The anchor that an earlier verification returned. */
+  /** The trail's length and hash at an earlier verification. The trail must still match them. */
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
@@ -65,7 +71,7 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** Problem texts, by version that vanished under an event hold. A later entry may explain it. */
+  /** Problem texts for versions missing despite a hold. A later entry may show its release. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {

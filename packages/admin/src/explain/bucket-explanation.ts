@@ -93,7 +93,7 @@ export function summarizeBucket(
   };
 }
 
-/** The losses that all cluster data survives: a bound for unsampled versions. Null if unknown. */
+/** The failures that all cluster data survives, and so unsampled versions too. Null if unknown. */
 function atLeast(responses: DurabilityInputs): LossStatement | null {
   const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(responses);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;

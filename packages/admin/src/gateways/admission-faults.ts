@@ -3,7 +3,10 @@ import { queryGateways } from './gateway-peers';
 import { ADMISSION_LIMITS, SLOT_MS } from './request-log';
 import type { ActivitySlot, AdmissionLimit } from './request-log';
 
-/** How far back to look for rejections. Exceeds the admission timeout, so a full queue shows. */
+/**
+ * How far back `status` looks for requests rejected by admission control. It exceeds the queue
+ * timeout, so a queue that stays full always has a rejection in this window.
+ */
 const RECENT_MS = 120_000;
 const REMEDIES: Record<AdmissionLimit, string> = {
   bodyMemoryBytes: 'raise `bodyMemoryBytes` or the descriptor limit',

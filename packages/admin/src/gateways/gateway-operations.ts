@@ -64,7 +64,7 @@ export const GATEWAY_OPERATIONS = {
   ),
 };
 
-/** Cached activity by view and gateway, so that a crashed gateway's history stays in the charts. */
+/** Each gateway's last fetched request counters, so that the charts keep them after it crashes. */
 const histories = new WeakMap<object, Map<string, readonly ActivitySlot[]>>();
 
 /**

@@ -75,7 +75,7 @@ export async function respondToPeer(
   return encryptText(rootKey, `gateway-answer:${nonce}`, JSON.stringify(response));
 }
 
-/** Times of the first and last consecutive query failure, by view and gateway. */
+/** When each gateway's current run of failed queries began, and when it last failed. */
 const failures = new WeakMap<object, Map<string, { sinceMs: number; lastMs: number }>>();
 
 /** Queries all gateways. An unresponsive gateway's response is null. */

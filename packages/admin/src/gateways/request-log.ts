@@ -30,7 +30,7 @@ export interface ActivitySlot {
   sentBytes: number;
   /** Histogram of the time to first byte: requests per latency class. */
   readonly latencies: number[];
-  /** The limits that have rejected a request. A gateway of 1.0 reports none. */
+  /** The admission limits that rejected a request. Absent from gateways of release 1.0. */
   limitsReached?: readonly AdmissionLimit[];
 }
 

@@ -46,7 +46,7 @@ export const KEY_LIST = {
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
 
-/** Findings other than per-key reports. Differences prevent the import from finishing. */
+/** Import findings that are not about a single object. `differences` block finishing the import. */
 interface Findings {
   readonly notes: ImportNote[];
   readonly differences: ImportNote[];

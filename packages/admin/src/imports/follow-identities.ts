@@ -51,7 +51,8 @@ export async function followIdentities(
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
-  // Users can add and remove service accounts, so count those only if there are no users.
+  // This count detects a source that lost its identities. Service accounts come and go, so they
+  // count only if there are no users.
   const count = counts.users || counts.serviceAccounts;
   const { sources } = new ImportDocuments(call);
   const running = await sources.read(SOURCE);
@@ -91,7 +92,7 @@ async function exportOf({ signal }: Call, source: SourceStore) {
   }
 }
 
-/** Throws if a sync could revive a revoked key, or the source has lost most of its users. */
+/** Throws if a sync could undo local changes to imported users, or the source lost most users. */
 function requireFollowable(
   before: Announced | undefined,
   { digests, count }: Announced,

@@ -41,7 +41,7 @@ export const START = {
     .nullable()
     .optional(),
   ignoreEtags: flag,
-  /** Confirms that another endpoint is the same store. */
+  /** Confirms that a changed endpoint is still the same source store, at a new address. */
   moved: flag,
   /** Imports the source's users even if that overwrites local changes. */
   overwriteIdentities: flag,

@@ -60,7 +60,7 @@ export async function using<Result>(
   }
 }
 
-/** Notes on the source data that no import pass can discover. */
+/** Warnings about data that an import cannot find, such as keys that the source never lists. */
 export function blindSpotsOf(record: Pick<SourceRecord, 'isMinio' | 'hasKeyList'>): ImportNote[] {
   const advice = record.hasKeyList
     ? 'only those of `--keys-from` were found, so make that list after the last write there'

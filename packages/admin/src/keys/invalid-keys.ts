@@ -6,7 +6,7 @@ import { counted, getOrAdd, invalidArgument } from '@azimuth/common';
 import type { Call } from '../operation';
 import { keyImpact } from './key-impact';
 
-/** Parsed keyring by view, so that each status call parses only the changed keys. */
+/** Cache of the parsed KMS keys, so that each status call parses only the changed ones. */
 const cachedKeys = new WeakMap<object, Keyring['keys']>();
 
 /** The fault that `status` reports while the keyring has invalid records, as `reason; advice`. */
@@ -50,7 +50,7 @@ async function requireRemovable(call: Call, keyId: string, key: KeyRecord | null
   if (isValidKey(keyId, key) && key.externalKey === undefined)
     throw invalidArgument(`${keyId} is a valid key`, 'use `aws kms schedule-key-deletion`');
   if (!canEncrypt(key)) return;
-  // A record may claim the ARN of another key, whose versions do not need this record.
+  // A forged record may claim another key's ARN. Ignore it, or the record would look in use.
   const arn = typeof key.arn === 'string' && key.arn.endsWith(`:key/${keyId}`) ? key.arn : keyId;
   const isLocked = (await lockEndOfKey(call, arn)) > call.clock.wallMs();
   if (isLocked || (await keyImpact(call, { ...key, keyId, arn })).length > 0)

@@ -7,8 +7,8 @@ import { versionPages } from '../buckets/bucket-records';
 import type { Call } from '../operation';
 
 /**
- * Reads the heads of all versions in the cluster, and counts those that nobody can read without the
- * key. While one of them is locked, the keyring keeps the key (E-12).
+ * Scans all object versions, and counts those that cannot be read without this KMS key. The key
+ * cannot be deleted while one of them is under Object Lock (E-12).
  */
 export async function keyImpact(call: Call, { keyId, arn }: KeyRecord) {
   const { view, clock, signal } = call;

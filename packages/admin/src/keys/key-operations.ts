@@ -48,7 +48,7 @@ export const KEY_OPERATIONS = {
   ListRootKeys: reads({}, async (call) => (await recordedRootKey(call)).record?.needed ?? []),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
-    // `keyImpact` does not see the versions that recovery windows retain.
+    // `keyImpact` misses deleted versions that are kept for rewind, so check those separately.
     const isHeld = (await lockEndOfKey(call, key.arn)) === HELD_UNTIL_MS;
     return { key: key.arn, isHeld, buckets: await keyImpact(call, key) };
   }),
@@ -133,7 +133,7 @@ export const KEY_OPERATIONS = {
   },
 };
 
-/** Finds a key by id, ARN or alias. An id or ARN wins over what other records and aliases claim. */
+/** Finds a KMS key by id, ARN or alias. A match by id or ARN takes precedence over an alias. */
 function keyNamed(call: Call, name: string): KeyRecord {
   const keyring = new Keyring(call);
   const keys = [...keyring.keys.all()].flatMap(([id, key]) => (isValidKey(id, key) ? key : []));

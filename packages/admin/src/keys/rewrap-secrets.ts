@@ -86,7 +86,7 @@ function notHeld(fingerprint: string, nodes: string): StoreError {
   });
 }
 
-/** Re-encrypts all secrets except token keys, whose sessions must end with the old root key. */
+/** Re-encrypts all secrets except the keys of STS tokens, so that a rotation ends all sessions. */
 async function rewrapAll(cluster: ClusterAccess, keyring: Keyring): Promise<number> {
   const rootKey = keyring.rootKey.decryptionKeys();
   const rewrap = (purpose: string, ciphertext: string): string =>

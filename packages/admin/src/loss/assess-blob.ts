@@ -27,7 +27,7 @@ export async function assessBlob(
   };
   const bySlot = await Promise.all(
     slots.map((diskId, slot) => {
-      // A rebuild that the second failure has interrupted may have saved this shard already.
+      // If the slot was being rebuilt, the shard may already be on the rebuild's target disk.
       const disks = backfill?.slot === slot ? [diskId, backfill.targetDiskId] : [diskId];
       return Promise.all(disks.map((each) => verify(each, slot)));
     }),

@@ -12,8 +12,8 @@ export type BlobReference = NonNullable<Resolution>;
 type Source = Pick<Call, 'metadata' | 'signal'>;
 
 /**
- * Yields pages of the blobs of an index group that may be lost: all in the placement groups
- * `pgIds`, those marked as lost, and those whose repair lacks sources. The metadata is the source,
+ * Yields pages of an index group's blobs that may be lost: all in the placement groups `pgIds`,
+ * those marked as lost, and those with too few shards left to repair. It reads the metadata,
  * because no disk lists a blob that has lost all its shards.
  */
 export async function* lossCandidates(

@@ -21,7 +21,7 @@ import type { BlobReference } from './loss-candidates';
 import { versionFinder } from './lost-versions';
 import type { LostVersion } from './lost-versions';
 
-/** The first apply version that knows lost blobs. An older replica would halt at their commands. */
+/** The first state machine version with commands for lost blobs. Earlier ones halt on them. */
 const LOSS_APPLY_VERSION = 28;
 
 export const LOSS_OPERATIONS = {
@@ -33,7 +33,7 @@ export const LOSS_OPERATIONS = {
 
 /**
  * Reports the lost versions, and optionally accepts the loss. Idempotent. Placement groups are
- * released last, so `status` keeps prompting after an interrupted call.
+ * marked as accepted last, so `status` still reports the loss after an interrupted call.
  *
  * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index
  *   group does not respond
@@ -52,7 +52,7 @@ async function surveyLoss(call: Call<LostVersion>, isAccepting: boolean) {
   const totals = { versions: 0, sizeBytes: 0, acceptedBefore: 0, unreachableBlobs: 0 };
   const undecided = new Set<number>();
   const isLost = async ({ blob, isLost: isMarked }: BlobReference): Promise<boolean> => {
-    // A scan can take hours, and a disk may return meanwhile.
+    // Use the latest cluster map: the scan can take hours, and a disk may have returned.
     const verdict = await assessBlob(storage, view.map(), blob);
     if (verdict !== 'unreachable' || isMarked === true) return verdict !== 'recoverable';
     totals.unreachableBlobs += 1;

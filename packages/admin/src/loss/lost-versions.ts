@@ -14,7 +14,10 @@ export interface LostVersion {
   readonly bucket: string;
   readonly isBucketDeleted: boolean;
   readonly key: string;
-  /** `kept`: in a recovery window. `unknown`: just deleted, or beyond the searched versions. */
+  /**
+   * `kept`: deleted, but retained for rewind. `unknown`: just deleted, or beyond the versions of
+   * the key that were searched.
+   */
   readonly state: 'current' | 'noncurrent' | 'kept' | 'part' | 'unknown';
   readonly versionId: string | null;
   readonly uploadId: string | null;

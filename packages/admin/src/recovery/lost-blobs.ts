@@ -8,7 +8,7 @@ import type { Recovery } from '@azimuth/records';
 import { PARALLEL_MAX } from '../cluster-access';
 import type { Call } from '../operation';
 
-/** The blobs of one placement group that are kept in memory, to count each of them once. */
+/** Maximum blob ids per placement group held in memory to avoid counting a blob twice. */
 const GROUP_BLOBS_MAX = 1_000_000;
 
 /** Unreferenced blobs written between the surviving metadata's last entry and the recovery. */
@@ -33,7 +33,7 @@ interface ShardLocation {
   readonly pgId: number;
 }
 
-/** Finds the blobs whose metadata a recovery lost. Skips older shards, so it stays cheap. */
+/** Finds blobs whose metadata a disaster recovery lost. Lists only shards from the lost period. */
 export async function findLostBlobs(source: Source, recovery: Recovery): Promise<LostBlobs> {
   const { metadata, storage, view, signal } = source;
   const map = view.map();

@@ -16,11 +16,12 @@ export const RECOVERY_OPERATIONS = {
     const blobs = await findLostBlobs(call, recovery);
     return { ...recovery, isDeletionHeld: isDeletionHeld(call.view), blobs };
   }),
-  /** Ends the hold on deletions. The shards that only the lost history knew then become orphans. */
+  /** Resumes deletions after a recovery. Shards whose metadata it lost then become orphans. */
   FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
     const source = await new ImportDocuments(call).sources.read(SOURCE);
-    // A finished import that the restore revived would mirror later deletions at its source.
+    // A restore can revive a finished import, which would then delete objects here that were since
+    // deleted at its source.
     if (wasHeld && source !== null && !resumeImport)
       throw new StoreError('PRECONDITION_FAILED', {
         reason: `the metadata has an import from ${source.endpoint}, which would go on`,

@@ -93,7 +93,7 @@ export class ClusterRegion implements RegionAccess {
       async ({ name, bucketId }) => {
         const responses = await queryIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
         const points = responses.flat().filter(([region]) => region === from);
-        // A future-dated point is from a wrong clock, and proves nothing.
+        // Ignore recovery points in the future: they come from a wrong clock.
         const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
         const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));
         const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);

@@ -62,9 +62,8 @@ export interface VersionVerdict {
   readonly differences: readonly string[];
 }
 
-/** The two sides of a comparison. */
+/** The local region and the destination bucket whose versions are compared. */
 export interface ComparedSides {
-  /** Name of this region. */
   readonly region: string;
   /** Name of the destination bucket, by which replication states are keyed. */
   readonly destination: string;
@@ -80,9 +79,8 @@ const UNPAIRED_MAX = 10_000;
 const COPY_IDS_MAX = 200_000;
 
 /**
- * Compares the versions of a bucket with those in another region. Both lists ascend by key, and
- * have the newest version of a key first. The memory that this needs does not depend on their
- * length.
+ * Compares a bucket's versions with those in another region, in bounded memory. Both lists must
+ * ascend by key, with the newest version of a key first.
  */
 export async function* compareVersions(
   here: AsyncIterable<VersionHead>,
@@ -102,9 +100,9 @@ export async function* compareVersions(
 }
 
 /**
- * Compares the versions of a bucket with those in a plain S3 store. Its list has other ids and no
- * attributes, so a version counts as copied when the list has one of the ids in its state. The
- * newest one must be on top (R-24). Keeps the ids of one key in memory.
+ * Compares a bucket's versions with their replicas in a third-party S3 store. That store assigns
+ * its own version ids and lists no attributes, so a version counts as copied if an id recorded at
+ * replication is listed. The newest must be current there (R-24). Keeps one key's ids in memory.
  */
 export async function* compareContents(
   here: AsyncIterable<VersionHead>,
@@ -156,7 +154,7 @@ function presentCopy({ sizes }: KeyContents, copyIds: readonly string[]): string
   return copyIds.findLast((id) => sizes.has(id));
 }
 
-/** Refines the verdict `equal` by the lock and the tags, which no listing shows. */
+/** Rechecks a copy that looks `equal` for its Object Lock and tags, which no listing shows. */
 async function withAttributes(
   found: VersionVerdict,
   head: VersionHead,
@@ -173,7 +171,7 @@ async function withAttributes(
   return hasTags === null ? { ...found, verdict: 'tags-unknown' } : found;
 }
 
-/** Lists the key by itself, at most once. */
+/** Refreshes `contents` from a listing of that key alone, unless that was done already. */
 async function relisted(contents: KeyContents, store: PlainStore): Promise<KeyContents> {
   const { key, isTopChecked, isRelisted } = contents;
   if (isRelisted) return contents;
@@ -233,7 +231,7 @@ function isUnversioned(copyIds: readonly string[]): boolean {
   return copyIds.at(-1) === 'null';
 }
 
-/** True if the store's current version differs from ours. An equal one may predate the rules. */
+/** True if the remote store's current version differs from ours, however it got there. */
 function servesOther(top: ListedVersion | null, our: VersionHead): boolean {
   return top !== null && !top.isDeleteMarker && (our.isDeleteMarker || top.etag !== our.etag);
 }
@@ -361,10 +359,7 @@ function openVerdict(status: Status): Verdict | null {
   return status === 'FAILED' ? 'failed' : null;
 }
 
-/**
- * Attributes that may differ between regions, such as change times and replication states. The
- * origin (`replica`) is compared separately.
- */
+/** Attributes that may differ between regions. `replica`, the origin, is compared separately. */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'changed',
   'encryption',

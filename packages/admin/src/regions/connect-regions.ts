@@ -5,7 +5,7 @@ import type { AdminCaller } from '../api/admin-caller';
 import { RESPONSE_TIMEOUT_MS, VIEW_POLL_MS } from '../cluster-access';
 import type { RegionAccess } from './region-switch';
 
-/** Timeout for contacting a region. It allows one without a quorum to report that. */
+/** Timeout for contacting a region. Long enough for the region to report that it has no quorum. */
 const CONTACT_TIMEOUT_MS = 3 * RESPONSE_TIMEOUT_MS;
 const RETRY_MS_MAX = 2 * RESPONSE_TIMEOUT_MS;
 
@@ -29,7 +29,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
   if (repeated !== undefined) throw invalidArgument(`the region ${repeated} is named twice`);
   const peers = new Set(contacts.flatMap(({ found }) => found?.peers ?? []));
   const missing = [...peers].filter((name) => !names.includes(name));
-  // An unreachable endpoint cannot tell its name, which the recovery points need.
+  // Recovery points are keyed by region name, so infer an unreachable one's name by elimination.
   const isUnambiguous = missing.length === 1 && names.length === endpoints.length - 1;
   const [inferred] = isUnambiguous ? missing : [];
   const omitted = endpoints.length === 1 ? missing : [];

@@ -33,9 +33,8 @@ export interface RemoteVersion extends Omit<
 
 /** The lookups that a comparison makes in a plain S3 store, besides listing the bucket. */
 export interface PlainStore {
-  /** Lists the versions of one key. */
   versionsOf(key: string): AsyncIterable<ListedVersion>;
-  /** Tells whether the copy with this id is locked at least as the version is. */
+  /** True if the remote copy `copyId` has the version's legal hold and at least its retention. */
   hasLockOf(head: VersionHead, copyId: string): Promise<boolean>;
   /** Tells whether the copy has the tags of the version; null when the store refuses to say. */
   hasTagsOf(head: VersionHead, copyId: string): Promise<boolean | null>;
@@ -67,8 +66,7 @@ export async function* remoteVersions(remote: RemoteBucket): AsyncGenerator<Remo
 }
 
 /**
- * Lists all versions and delete markers of a bucket in any S3 store, in the order of
- * that store. Keeps one page in memory.
+ * Lists a remote bucket's versions and delete markers in its store's order, a page at a time.
  *
  * @throws StoreError UNAVAILABLE, TIMEOUT, PERMISSION_DENIED, INVALID_ARGUMENT
  */

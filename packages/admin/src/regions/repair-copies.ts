@@ -13,8 +13,9 @@ const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
 
 /**
- * Requeues the copies that a comparison finds missing, different or failed. From the first gap
- * until `finish`, an open scan suspends the bucket's recovery point, also after an interruption.
+ * Requeues the replicas that a comparison finds missing, different or failed. From the first gap
+ * until `finish`, even across a crash, a stored marker keeps the bucket from claiming a recovery
+ * point (a time up to which everything is replicated).
  */
 export class CopyRepair {
   readonly #cluster: ViewedCluster;
@@ -53,7 +54,7 @@ export class CopyRepair {
     return this.#requested;
   }
 
-  /** Adds the destination to those that the scan has not finished, or removes it. */
+  /** Records in the metadata that this destination's repair has begun (`isOpen`) or ended. */
   async #record(isOpen: boolean): Promise<void> {
     const { metadata } = this.#cluster;
     const { name: bucket, bucketId } = this.#bucket;

@@ -18,12 +18,15 @@ const REQUEST = { bucket: text, timeLimitSeconds };
 /** Input of a comparison. Without `destination`, it covers every rule's destination. */
 const COMPARED = { bucket: text, destination: text.optional() };
 
-/** The first apply version that supports replica horizons. */
+/** The first state machine version that lets a bucket accept future-dated replicas. */
 const HORIZON_APPLY_VERSION = 28;
-/** A replica horizon date. Bounded, because version sequences exceed safe integers in 2109. */
+/**
+ * The last day for which a bucket accepts future-dated replicas. It is bounded because version
+ * sequence numbers derive from the time, and exceed the safe integer range in 2109.
+ */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
-/** The verdicts that replication should have prevented, or that may hide such a case. */
+/** The comparison results that mean that a replica is, or may be, missing or wrong. */
 const FAULTS: readonly Verdict[] = [
   'pending',
   'failed',
@@ -71,7 +74,7 @@ export const REPLICATION_OPERATIONS = {
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
 };
 
-/** Has the curator queue a bucket's copies. Waits for the queuing, not for the replication. */
+/** Has the curator queue a bucket's versions for replication. Waits only for the queuing. */
 async function request(
   call: Call,
   input: Fields<typeof REQUEST>,

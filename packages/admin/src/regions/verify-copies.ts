@@ -61,7 +61,6 @@ export async function* verifyCopies(
   }
 }
 
-/** The destination buckets of the rules. */
 export function destinationsOf(bucket: BucketRecord): readonly string[] {
   const rules = replicationOf(bucket)?.rules ?? [];
   return [...new Set(rules.map(({ destination }) => destination.bucket))];

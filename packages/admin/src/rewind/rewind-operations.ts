@@ -19,7 +19,7 @@ const CANCEL_RETRY_MS = 10;
 
 const ORDER = { bucket: text, to: text, prefix: keyText.default('') };
 
-/** A rewind that runs or has ended. The counts are keys, by their `RewindStep`. */
+/** A running or finished point-in-time restore of a bucket, with key counts by `RewindStep`. */
 type Rewind = ReturnType<typeof describe>;
 
 export const REWIND_OPERATIONS = {
@@ -76,7 +76,10 @@ export const REWIND_OPERATIONS = {
   ),
 };
 
-/** Validates a rewind request. `exactSinceMs` is null if the history is complete at that time. */
+/**
+ * Validates a request to rewind a bucket to a past time. If versions from that time are no longer
+ * retained, `exactSinceMs` is the earliest time that can be restored exactly; otherwise null.
+ */
 async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const toMs = requireTime(input.to);
   const bucket = await bucketNamed(call, input.bucket);
@@ -88,8 +91,8 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const forgottenMs = Math.max(...(await queryIndexGroups(call, 'GetForgottenTime', { bucketId })));
   if (toMs >= forgottenMs) return { bucket, toMs, exactSinceMs: null };
   if (bucket.versioning !== 'unversioned') return { bucket, toMs, exactSinceMs: forgottenMs };
-  // A rewind would delete overwritten keys as if they were new, and without versioning there is no
-  // delete marker to undo.
+  // Keys whose overwritten versions are gone look newly created, so the rewind would delete them.
+  // Without versioning, that could not be undone.
   throw invalidArgument(
     'the bucket has no record of what was overwritten or deleted at that time',
     `choose ${exactDate(forgottenMs)} or a later time`,

@@ -1,4 +1,4 @@
-/** Recovery windows. See docs/operations/rewind.md. */
+/** Recovery windows: how long deleted data stays restorable. See docs/operations/rewind.md. */
 import { Documents, overIndexGroups, readUsage } from '@azimuth/cluster-client';
 import { hasCode, invalidArgument, mapLimited, required, StoreError } from '@azimuth/common';
 import { readAccounts } from '@azimuth/jobs';
@@ -36,7 +36,10 @@ const UNDELETE = { ...BUCKET_OR_DELETED, as: text.optional() };
 const PURGE = { ...BUCKET_OR_DELETED, key: keyText.min(1) };
 
 export const WINDOW_OPERATIONS = {
-  /** Sets a bucket's window: 0 days disables it, null selects the default. Shorter needs `yes`. */
+  /**
+   * Sets how many days a bucket keeps overwritten and deleted versions: 0 for none, null for the
+   * cluster default. Shortening this period needs `yes`.
+   */
   SetRecoveryWindow: writes(
     { ...BUCKET_OR_DELETED, days: days.nullable(), yes: flag },
     async (call, input) => {
@@ -113,7 +116,7 @@ async function changeWindow(call: Call, change: WindowChange, setNow: () => Prom
   return { days: after, dueMs: null };
 }
 
-/** The buckets that have a window or still keep versions, and the deleted ones. */
+/** Lists deleted buckets, and those with a recovery window or with versions retained by one. */
 async function listWindows(call: Call) {
   const { accounts } = await readAccounts(call);
   const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
@@ -138,7 +141,7 @@ async function listWindows(call: Call) {
       pending: pendingOf(bucket.bucketId, windowMsOf(bucket, call.view)),
       kept: required(usages[index], 'usage').kept,
       deletedMs,
-      /** The end of the window of a deleted bucket. Versions that were removed earlier go earlier. */
+      /** When a deleted bucket stops being restorable. Versions deleted before it expire sooner. */
       untilMs: deletedMs && deletedMs + windowMsOf(bucket, call.view),
     };
   });

@@ -8,7 +8,7 @@ import { rootLeaderOf } from '../metadata-status';
 type ClockSummary = ReturnType<typeof summarizeClocks>;
 
 export function summarizeClocks(statuses: readonly MetadataStatus[]) {
-  // A follower that is catching up sees a gap too, so only the leader's jump counts.
+  // Use only the leader's report: a follower that is catching up mistakes its lag for a clock jump.
   const jump = rootLeaderOf(statuses)?.clock?.jump ?? null;
   const isDowntime = statuses.every(({ clock }) => clock?.jump?.isDowntime !== false);
   return {
@@ -20,7 +20,7 @@ export function summarizeClocks(statuses: readonly MetadataStatus[]) {
   };
 }
 
-/** The problems that make a cluster `degraded`. Downtime is not a problem. */
+/** The clock skews and jumps that make a cluster `degraded`. A jump due to downtime does not. */
 export function clockProblems({ jump, skewed }: ClockSummary) {
   const skews = skewed.map(({ nodeId, skewMs }) => ({
     reason: `the clock of ${nodeId} is ${durationOf(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} the others`,
@@ -32,7 +32,10 @@ export function clockProblems({ jump, skewed }: ClockSummary) {
   return [{ reason, advice: adviceFor(jump) }, ...skews];
 }
 
-/** A line about downtime that is not accepted yet. A server of release 1.0 sends no summary. */
+/**
+ * A notice that expiry is delayed because the clock advanced while the cluster was down, and the
+ * new time is not trusted yet. `summary` is undefined from a server of release 1.0.
+ */
 export function downtimeNotice(summary: ClockSummary | undefined): string[] {
   const jump = summary?.jump;
   if (jump?.isDowntime !== true) return [];

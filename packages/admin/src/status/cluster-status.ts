@@ -37,10 +37,7 @@ export interface ClusterResponses extends MetadataResponses {
   readonly outboxes: readonly { readonly group: string; readonly counts: OutboxCounts | null }[];
   /** Shards on unreadable disks, estimated from the other disks of their placement groups. */
   readonly unreadableShards: number | null;
-  /**
-   * Corrupt shards that are still referenced, by disk. A disk without an entry counts all of its
-   * corrupt shards.
-   */
+  /** Corrupt shards still in use, by disk. For an absent disk, all its corrupt shards count. */
   readonly corruptShards: ReadonlyMap<DiskId, number>;
   readonly repairs: RepairSample | null;
   /** Progress of the repair; null when it is unknown. */
@@ -54,7 +51,7 @@ export interface ClusterResponses extends MetadataResponses {
 export type ClusterStatus = ReturnType<typeof summarizeCluster>;
 export type SlotWork = ReturnType<typeof slotWorkOf>;
 
-/** Counts moving and unreadable shard slots. They are in no outbox, so the curator omits them. */
+/** Counts shard slots that are backfilling or unreadable, which the repair queues do not show. */
 export function slotWorkOf(map: ClusterMap | null) {
   if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
   const degraded = unreadableSlots(map);
@@ -104,7 +101,7 @@ export function summarizeCluster(responses: ClusterResponses) {
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
-    /** Placement groups with more disks gone than parity, until an operator accepts the loss. */
+    /** Placement groups that lost more disks than they have parity shards, unless acknowledged. */
     groupsBeyondParity: countBeyondParity(map),
     /** The losses that all data survives now. */
     durability: map === null ? null : durabilityStatement({ ...responses, map }),
@@ -117,7 +114,7 @@ export function summarizeCluster(responses: ClusterResponses) {
       map === null
         ? []
         : outagesOf({ map, leader: rootLeaderOf(statuses), nowMs: responses.nowMs }),
-    /** Stored data that metadata nodes had to rebuild, newest last. */
+    /** Reports of local data that a metadata node had to rebuild, newest last. */
     findings: statuses
       .flatMap(({ nodeId, findings }) => findings.map((finding) => ({ ...finding, nodeId })))
       .sort((a, b) => a.foundMs - b.foundMs),
@@ -148,7 +145,7 @@ export function unreadableSlots(map: ClusterMap) {
 const unreadable = new TopologyCache<ReturnType<typeof findUnreadableSlots>>();
 
 function findUnreadableSlots(map: ClusterMap) {
-  // Skip vacant placement groups: they hold no blobs, but may have no readable disk to confirm it.
+  // Skip emptied or written-off placement groups: they hold no blobs, even if no disk can say so.
   return [...map.groups.values()]
     .filter((group) => !isVacant(map, group))
     .map((group) => ({

@@ -4,13 +4,10 @@ import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 import type { RepairSample } from './durability-statement';
 
-/** Maximum entries to read from each index group. Further entries are only counted. */
+/** Maximum repair queue entries to read from each index group. The rest are only counted. */
 const ENTRIES_MAX = 200;
 
-/**
- * Reads the oldest repair work of each index group, and the objects that it affects. Null when an
- * index group does not respond, because its work is then unknown.
- */
+/** Reads each index group's oldest queued repairs and their objects. Null if one is unreachable. */
 export async function collectRepairs(
   { metadata, view }: ClusterAccess,
   indexGroups: readonly string[],

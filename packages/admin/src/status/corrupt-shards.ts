@@ -7,7 +7,7 @@ import type { MetadataStatus } from '@azimuth/records';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** Maximum findings resolved per disk. Beyond it, the node's own corrupt shard count is used. */
+/** Maximum corrupt shards per disk to check for references. Beyond it, all count as in use. */
 const FINDINGS_MAX = 1_000;
 
 /**
@@ -29,7 +29,7 @@ export async function countCorruptShards(
     async ({ diskId, node }) => {
       const findings = await cluster.storage.findingsOf(node, diskId, FINDINGS_MAX);
       if (findings === null || findings.length >= FINDINGS_MAX) return null;
-      // An unreadable index entry has no placement group. Count its shard, since it may be in use.
+      // A shard with a corrupt index entry has an unknown placement group. Assume it is in use.
       const inPlace = findings.filter(
         ({ pgId, shardIndex }) => (map.groups.get(pgId)?.slots[shardIndex] ?? diskId) === diskId,
       );

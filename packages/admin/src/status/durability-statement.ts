@@ -49,7 +49,7 @@ export interface DurabilityInputs extends MetadataResponses {
   readonly repairs: RepairSample | null;
 }
 
-/** Repair work of all index groups: a part of the entries, and the total number. */
+/** A sample of the blobs queued for repair in all index groups, and their total number. */
 export interface RepairSample {
   readonly entries: readonly OutboxEntry[];
   readonly total: number;
@@ -80,7 +80,7 @@ export function durabilityStatement(responses: DurabilityInputs) {
     ...ofGroups,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
-    /** Number of repair entries inspected. `losses` covers only those blobs. */
+    /** How many of the blobs queued for repair were inspected. `losses` ignores the others. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
   };
@@ -102,7 +102,7 @@ export function stated(losses: SurvivedLosses): LossStatement {
   return { losses, survives: describeLosses(losses) };
 }
 
-/** The losses that all the parts survive. */
+/** The zone and node failures that every one of `parts` survives. */
 export function weakestOf(parts: readonly LossStatement[]): LossStatement {
   return stated(weakestLosses(parts.map(({ losses }) => losses)));
 }
@@ -116,7 +116,7 @@ export function profileDurability(
 
 type Kind = ReturnType<typeof kindsOf>[number];
 
-/** Classifies the non-vacant placement groups by profile, and then by the losses they survive. */
+/** Classifies the placement groups in use by erasure profile, then by the failures they survive. */
 function kindsOf(map: ClusterMap, isIncluded: (pgId: number) => boolean = () => true) {
   const all = [...map.groups.values()].filter(
     (group) => isIncluded(group.pgId) && !isVacant(map, group),
@@ -144,7 +144,10 @@ function durabilityOfKind({ groups, classes }: Kind): ProfileDurability {
   };
 }
 
-/** True for a ONEZONE_IA group. Not for an interim one, whose objects must survive its zone. */
+/**
+ * True for a placement group of the ONEZONE_IA class. False for one that lies in a single zone only
+ * until the cluster has more: its objects are still meant to survive the loss of a zone.
+ */
 export function isOfOneZoneClass(group: PlacementGroup | undefined): boolean {
   return group?.zone !== undefined && group.interim === undefined;
 }
@@ -153,7 +156,8 @@ const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
 /** The placement groups below normal protection, weakest first. */
 function degradedGroups(map: ClusterMap, kinds: readonly Kind[]) {
-  // Skip intact placement groups that are reduced and sealed: they are re-striping backlog.
+  // A placement group opened with reduced redundancy during an outage is skipped once it is sealed,
+  // if its disks are fine: its blobs already count as re-striping backlog.
   const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
     backfill !== null ||
     (isReduced && state === 'active') ||
@@ -180,8 +184,8 @@ function groupAtRisk(map: ClusterMap, group: PlacementGroup) {
 }
 
 /**
- * The blobs that wait for repair, weakest first. Skips blobs whose group is no longer in the map:
- * the curator is moving them, so their state is unknown.
+ * The blobs that wait for repair, weakest first. Skips those whose placement group has left the
+ * cluster map: the curator is migrating them, so their state is unknown.
  */
 export function degradedBlobs(map: ClusterMap, { entries, objects }: RepairSample) {
   return entries

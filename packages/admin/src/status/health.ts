@@ -45,7 +45,7 @@ export function healthOf(status: CheckedStatus): Health {
   const stops = stopsOf(status);
   const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
   const causes = [...stops, ...lossesOf(status), ...outages];
-  // Omit repair work during an outage or loss: it is only a symptom, and waiting will not help.
+  // Pending repairs are no problem of their own while an outage or a loss causes them.
   const work = causes.length === 0 ? [...crowdedZoneOf(status), ...workOf(status)] : [];
   const problems = [...causes, ...faultsOf(status), ...work];
   const shown = problems.slice(0, PROBLEMS_MAX);
@@ -219,7 +219,10 @@ function faultsOf(status: CheckedStatus): Problem[] {
   ];
 }
 
-/** Reports a zone with too many voters. Servers resign by themselves, but static nodes do not. */
+/**
+ * Reports a zone with so many Raft voters that losing it would lose the quorum. `azimuth server`
+ * gives up a surplus vote by itself, but a statically configured node must be removed by hand.
+ */
 function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
   const spare = surplusVoter(metadata);
   if (spare === undefined) return [];
@@ -239,7 +242,7 @@ function workOf(status: CheckedStatus): Problem[] {
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    // The default profiles do not fit into two zones. `limitOf` advises a third.
+    // With two zones, the default erasure profiles do not fit, so `limitOf` advises a third zone.
     ...when(
       backlog.restripeEntries > 0 && zones.length !== 2,
       `${blobs} to re-stripe after an outage`,
@@ -253,7 +256,7 @@ function when(isSo: boolean, reason: string, advice: string): Problem[] {
   return isSo ? [{ reason, advice }] : [];
 }
 
-/** The part of the design that keeps a healthy cluster from surviving more. */
+/** What in a healthy cluster's topology keeps it from surviving more failures. */
 function limitOf({ zones, metadata }: CheckedStatus, durability: DurabilityStatement): Problem {
   if (zones.length < 3) {
     const reason = `it has only ${counted(zones.length, 'zone')}`;

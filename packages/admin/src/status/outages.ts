@@ -150,7 +150,7 @@ export function blobsBeyondRepair(
   return entries.filter((entry) => isBeyondRepair(map, entry)).length;
 }
 
-/** True when the shards of a repair entry and those on disks that are gone exceed the parity. */
+/** True if a blob's shards queued for repair, plus those on lost disks, exceed its parity count. */
 export function isBeyondRepair(map: ClusterMap, { blob, shardIndexes }: OutboxEntry): boolean {
   const slots = map.groups.get(blob.pgId)?.slots ?? [];
   return isBeyondParity(map, { slots, profile: blob.profile }, shardIndexes);

@@ -13,12 +13,12 @@ import { isOnServer } from './loss-preview';
 /** Cache TTL of the overview, by health level. A node failure invalidates the cache at once. */
 const CACHE_TTL_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
 const ACTIVITY_TTL_MS = 10_000;
-/** Cache TTL of the replication lag. It grows per replicated bucket, since each costs queries. */
+/** Cache TTL of the replication lag: a minimum, and a time per bucket, since each costs queries. */
 const LAG_TTL_MS = { least: 20_000, ofBucket: 500 };
 /** Timeout for reading the replication lag, so that it cannot delay the overview. */
 const LAG_WAIT_MS = 2_000;
 
-/** A cached result that all callers share until it expires or its stamp changes. */
+/** A result that all callers share until it expires or its cache key (`stamp`) changes. */
 class CachedResult<Result> {
   #known: { readonly result: Promise<Result>; readonly stamp: string; untilMs: number } | undefined;
 

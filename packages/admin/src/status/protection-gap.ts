@@ -6,7 +6,7 @@ import type { ClusterStatus } from './cluster-status';
 /** Maximum apply lag in entries. A replica further behind stalls commits if another stops. */
 const APPLY_LAG_MAX = 1_000;
 
-/** Returns what full protection waits for; null when any one zone may stop now. Pure. */
+/** Returns why it is not yet safe to stop a zone; null when any one zone may stop now. Pure. */
 export function protectionGap(status: ClusterStatus): string | null {
   const { shardsMissing, placementGroups, backlog, metadata, raftGroups, damagedReplicas } = status;
   if (shardsMissing === null) return 'a response from the cluster';

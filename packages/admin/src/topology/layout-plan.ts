@@ -92,8 +92,8 @@ export function planLayouts(request: PlanRequest) {
 }
 
 /**
- * Forecasts for objects in a single zone; empty when the machines cannot store such objects.
- * `beside` has the normal profiles of the clusters in which such objects get this profile.
+ * Durability forecasts for single-zone objects; empty when the machines cannot store them. Each
+ * single-zone erasure profile derives from multi-zone `profiles`, which `beside` lists.
  */
 function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }: PlanRequest) {
   const found = new Map<string, { readonly profile: Profile; readonly beside: string[] }>();
@@ -158,11 +158,7 @@ export function parseProfile(text: string): Profile {
   return { k, m };
 }
 
-/**
- * Applies `name=value` settings to the conditions.
- *
- * @throws StoreError INVALID_ARGUMENT
- */
+/** Applies `name=value` settings to the conditions. @throws StoreError INVALID_ARGUMENT */
 export function withSettings(
   conditions: OperatingConditions,
   settings: readonly string[],

@@ -71,7 +71,7 @@ async function listNodes(call: Call) {
   return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
-    /** The Raft groups in which the node votes now. Differs from `groups` during a move. */
+    /** The Raft groups it votes in now. Differs from `groups` during a membership change. */
     votesIn: groups
       .filter(({ voters }) => voters.some(({ nodeId }) => nodeId === node.nodeId))
       .map(({ name }) => name),

@@ -45,7 +45,6 @@ async function rebuiltBytes(
   );
 }
 
-/** Reads the metrics over HTTP, like Prometheus. */
 export async function fetchMetrics(
   adminUrl: string,
   { network, clock }: NetworkContext,

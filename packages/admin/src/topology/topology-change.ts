@@ -115,7 +115,6 @@ export function warningsOf(
     );
 }
 
-/** The disks in the map that belong to the disk, node or zone. */
 export function disksOfScope(
   map: ClusterMap,
   { scope, name }: FailureDomain,
@@ -156,7 +155,10 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   };
 }
 
-/** True if an active replica placement group, which takes any body size, avoids these disks. */
+/**
+ * True if writes can avoid these disks: an active placement group of full copies, which accepts
+ * objects of any size, uses none of them.
+ */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));

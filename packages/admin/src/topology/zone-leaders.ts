@@ -27,9 +27,8 @@ export async function moveLeaders(
 }
 
 /**
- * Allows or forbids the metadata nodes of a zone to lead Raft groups. Returns the reason when the
- * cluster refuses, or null. It refuses for a zone without metadata nodes, and for the only zone of
- * a cluster.
+ * Allows or forbids a zone's metadata nodes to lead Raft groups. Returns null, or why the cluster
+ * refused: the zone has no metadata nodes, or is the only zone.
  */
 export async function setZoneMayLead(
   { metadata }: ClusterAccess,

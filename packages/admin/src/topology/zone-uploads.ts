@@ -4,7 +4,7 @@ import { PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
 const POLL_MS = 500;
-/** Maximum wait for a zone's open uploads. An interrupted one moves to other zones. */
+/** Maximum wait for shard uploads before a zone's maintenance. Cut-off ones go to other zones. */
 const UPLOADS_WAIT_MS_MAX = 60_000;
 
 export interface ZoneUploads {

@@ -97,7 +97,7 @@ export class CheckedStore {
     this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
-  /** Buffers a write that the digest ignores, for content that depends on entry batching. */
+  /** Buffers a write outside the digest that replicas compare, so its content may differ. */
   putUnchained(key: Buffer, content: Uint8Array): void {
     this.#changes.set(key.toString('latin1'), { key, value: withChecksum(key, [content]) });
   }

@@ -91,7 +91,7 @@ export class DiskKeyValueStore implements KeyValueStore {
         await this.#replace(draft);
       } catch (error) {
         await this.clear();
-        // An I/O error says nothing about the snapshot. STATE_CORRUPT would discard the replica.
+        // An I/O error must not become STATE_CORRUPT, which would discard an intact replica.
         throw error;
       }
     },
@@ -164,7 +164,8 @@ export class DiskKeyValueStore implements KeyValueStore {
     try {
       markStoreCorrupt(this.#files, this.#directory);
     } catch (error) {
-      // `close` retries the marker. If that fails too, the unclean shutdown forces a rebuild.
+      // `close` retries writing the corruption marker. If that fails too, the shutdown counts as
+      // unclean, which also rebuilds the store.
       if (!isResourceExhaustion(error)) throw error;
     }
   }

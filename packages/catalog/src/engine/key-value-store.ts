@@ -4,7 +4,7 @@ import type { IndexQueries } from '@azimuth/records';
 
 /** One change of an atomic write; a null value deletes the key. */
 export interface KeyValueOperation extends KvOperation {
-  /** True when the writer has read an earlier value of the key. */
+  /** True if the key is known to have a value already, whose space the store can then free. */
   readonly isReplacement?: boolean;
 }
 
@@ -58,7 +58,7 @@ export interface KeyValueStore {
   close(): Promise<void>;
   /** Runs one step of freeing deleted records' disk space. Resolves to true when finished. */
   reclaim?(): Promise<boolean>;
-  /** Returns the next batch (maybe empty) of the oldest bodies in value files; null at the end. */
+  /** Returns the next batch (maybe empty) of inline object data, oldest first; null at the end. */
   nextOldBodies?(query: OldBodiesQuery): readonly KeyValuePair[] | null;
   /** File access for snapshots. Absent for an in-memory store. */
   readonly files?: StoreFiles;

@@ -8,7 +8,6 @@ import type { KeyRange, KeyValueOperation, KeyValueStore, RangeReader } from './
  */
 export class MemoryKeyValueStore implements KeyValueStore {
   #values = new Map<string, Buffer>();
-  /** All keys ascending. */
   #sortedKeys: string[] = [];
   /** Copy-on-write flag: true while a reader may hold `#values` and `#sortedKeys`. */
   #isShared = false;

@@ -73,7 +73,7 @@ export class SeparatedStore implements KeyValueStore {
   /** The open readers, oldest first, each with the number of readers created before it. */
   readonly #readers = new Map<RangeReader, number>();
   #readersMade = 0;
-  /** Unreferenced files, oldest first. Each is deleted once all older readers have closed. */
+  /** Unreferenced files, oldest first. Each stays while a reader that could see it is open. */
   #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
   /** The cursor of `nextOldBodies`: a value file number and an offset. */
@@ -337,7 +337,8 @@ export class SeparatedStore implements KeyValueStore {
   #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
-      // The curator is draining this file. Copying its old bodies would make them look new.
+      // Skip the file that `nextOldBodies` is reading to move its bodies to blobs. File order is
+      // age order, so copying them to the active file would make them look new.
       if (file.number === this.#walk.number && this.#walk.offset < file.endOffset) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };
     }

@@ -44,7 +44,7 @@ export class StateScan {
     return this.#recent;
   }
 
-  /** True when a scan must begin between two entries of these times (C1). */
+  /** True if two consecutive log entries' times are in different scan periods (C1). */
   isDue(beforeMs: number, afterMs: number): boolean {
     const { periodMs } = this.#options;
     return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);
@@ -80,7 +80,7 @@ export class StateScan {
     }
   }
 
-  /** Drops the frozen view and all old sums, because the store is replaced or closed. */
+  /** Discards the pending scan and all scan results, when the store is replaced or closed. */
   async discard(): Promise<void> {
     const range = this.#open;
     this.#open = null;

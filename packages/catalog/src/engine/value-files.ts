@@ -7,7 +7,6 @@ export const FILE_HEADER_BYTES = 16;
 const RECORD_HEADER_BYTES = 8;
 const FILE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The position of a value in a value file. */
 export interface ValueReference {
   readonly file: number;
   readonly offset: number;
@@ -22,7 +21,6 @@ export interface LargeValue {
   readonly value: Buffer;
 }
 
-/** A record as it is stored in a file. */
 export interface FoundValue extends LargeValue {
   readonly reference: ValueReference;
   /** Offset of the next record. */
@@ -122,9 +120,7 @@ export class ValueFiles {
     if (file !== null && usedBytes(file) > 0 && isDue(file)) this.seal();
   }
 
-  /**
-   * Appends all values in one write, which is not durable yet. Returns the position of each value.
-   */
+  /** Appends all values in one write, without syncing. Returns the position of each. */
   async append(values: readonly LargeValue[]): Promise<readonly ValueReference[]> {
     const target = await this.#fileToWrite();
     const sizeBytes = sumOf(values.map(({ key, value }) => recordBytes(key, value.length)));

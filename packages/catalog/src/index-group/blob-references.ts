@@ -86,7 +86,7 @@ export class BlobReferences {
     }
   }
 
-  /** Sets the owner of a blob, new or moved. */
+  /** Records which version or part references a blob, replacing any previous owner. */
   own(blob: BlobRef, owner: BlobOwner): void {
     this.#records.put(blobKey(blob.blobId), encodeBlobReference({ blob, owner }));
   }
@@ -137,7 +137,7 @@ export class BlobReferences {
       if (pair === undefined) break;
       const { blobId } = decodeBlobReference(pair[1]).blob;
       slot = indexSlotOfBlob(blobId);
-      // The seek overshot into a later index slot's old blobs.
+      // Blobs sort by index slot, then time, so a seek can land on a later slot's old blobs.
       if (createdMsOfBlob(blobId) < fromMs) continue;
       firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));
       slot += 1;
@@ -152,9 +152,7 @@ export class BlobReferences {
     }
   }
 
-  /**
-   * Handles the blobs of a refused command: they are garbage at once, unless a record uses them.
-   */
+  /** Queues a rejected command's blobs for deletion, unless a version or part references them. */
   abandon(blobs: readonly BlobRef[], nowMs: number): void {
     for (const blob of blobs) {
       if (this.find(blob.blobId) === null) this.#outbox.addGarbage(blob, nowMs);

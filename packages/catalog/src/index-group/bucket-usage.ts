@@ -21,27 +21,33 @@ import type { OwnedSlots } from './splits/owned-slots';
 
 /** A bucket's state in one index group: its write fence and its usage counts. */
 export interface BucketUsage {
-  /** The latest mark that fences the bucket (`FenceBucket`); 0 when the bucket is open. */
+  /** Identifies the bucket deletion attempt that blocks writes (`FenceBucket`); 0 if none does. */
   readonly fenceMark: number;
   /** Number of versions, including delete markers (V-17). */
   readonly versions: number;
   readonly uploads: number;
   readonly recoveryPoints: RecoveryPoints;
-  /** The latest ordering timestamp among versions that were deleted by id (O2). */
+  /**
+   * The latest ordering timestamp of any version deleted by id. New versions must sort after it,
+   * because other regions may still have that version (O2).
+   */
   readonly deletedMs: number;
-  /** The split number after which these counts match the index group's own slots. */
+  /** The last index group split that these counts reflect. After another, they are recomputed. */
   readonly split: number;
   /** Byte accounting. A command starts it, so all replicas begin counting at the same entry. */
   readonly meter?: Meter | undefined;
   /** Count and size of the removed versions that the recovery window retains. */
   readonly kept: Amount;
-  /** The largest lead of a version's ordering timestamp over its creation time (O2). */
+  /**
+   * The most by which any version's ordering timestamp exceeds its creation time (O2). It tells a
+   * point-in-time read how many of a key's newest versions it can skip.
+   */
   readonly leadMs: number;
-  /** The latest removal time among versions of which no history remains. */
+  /** Point-in-time reads before this time may miss versions, whose removal left no record. */
   readonly forgottenMs: number;
-  /** When a replica or import last arrived. Only those can be inserted below a removed version. */
+  /** When a replicated or imported version last arrived. Only those can arrive out of order. */
   readonly replicaMs: number;
-  /** Who is charged for metadata. Null, and nothing is counted, until a command has a budget. */
+  /** Whose size quota pays for the bucket's metadata. While null, metadata is not counted. */
   readonly payer: Payer | null;
   readonly metadataBytes: number;
 }
@@ -95,10 +101,10 @@ interface UsageChange {
   readonly uploads?: number;
   readonly bytes?: number;
   readonly kept?: Amount;
-  /** Lower bounds: `leadMs` and `forgottenMs` only ever raise the stored values. */
+  /** `leadMs` and `forgottenMs` are not deltas: each replaces the stored value if greater. */
   readonly leadMs?: number;
   readonly forgottenMs?: number;
-  /** The origin of the version that is added. */
+  /** Set if the added version was replicated from another region. */
   readonly replica?: ReplicaOrigin | undefined;
   readonly isImported?: true | undefined;
 }
@@ -154,7 +160,7 @@ export class BucketUsageStore {
     return { ...usage, versions, uploads, meter, split, kept, metadataBytes };
   }
 
-  /** Persists a bucket's post-split counts, so that reads need not sum the per-slot shares. */
+  /** Persists a bucket's totals after a split, so that reads need not sum them per index slot. */
   settle(bucketId: string): void {
     this.#write(bucketId, this.read(bucketId));
   }
@@ -185,7 +191,7 @@ export class BucketUsageStore {
     if (this.read(bucketId).fenceMark > 0) throw new StoreError('BUCKET_FENCED');
   }
 
-  /** Fences the bucket for `mark`, or removes a fence whose mark is `mark` or earlier. */
+  /** Blocks writes for bucket deletion attempt `mark`, or lifts a block from attempts up to it. */
   setFence(args: IndexCommands['FenceBucket']['args']): BucketUsage {
     const { bucketId, isFenced, mark } = args;
     const usage = this.read(bucketId);
@@ -203,7 +209,6 @@ export class BucketUsageStore {
     return { versions: versions + uploads, kept, isCounting, ...readMeter(meterOf(usage), nowMs) };
   }
 
-  /** Applies `change` to the bucket's meter, which is created if absent. */
   changeMeter(bucketId: string, change: (meter: Meter) => Meter): Meter {
     const usage = this.read(bucketId);
     const meter = change(meterOf(usage));
@@ -217,7 +222,7 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Read the totals first: after a split they are derived from the share that changes below.
+    // Read the totals first: after a split they are summed from per-slot counts, changed below.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = addShares(this.#share(ofSlot), [
@@ -239,7 +244,7 @@ export class BucketUsageStore {
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
-      // A time in the future, from a clock that was ahead, would refuse every rewind.
+      // Cap at now: no rewind can go back before this time, so a future one would block them all.
       forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
       payer: usage.payer,
@@ -253,7 +258,7 @@ export class BucketUsageStore {
       this.#write(bucketId, { ...usage, payer: { account, scope } });
   }
 
-  /** Charges the metadata change of `count` records. Null stands for an absent record. */
+  /** Updates the bucket's metadata bytes for `count` changed records. Null means no record. */
   charge(
     { bucketId, key, address }: { bucketId: string; key: string; address: Buffer },
     before: Partial<VersionAttributes> | null,
@@ -265,7 +270,7 @@ export class BucketUsageStore {
     const bytesOf = (record: typeof before) => (record === null ? 0 : chargeOf(address, record));
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = this.#share(ofSlot);
-    // Records from before the quota were never counted, and must not leave a credit.
+    // Stop at zero: a deleted record may predate the quota, and so was never counted.
     const bytes = Math.max(count * (bytesOf(after) - bytesOf(before)), -(share[5] ?? 0));
     if (bytes === 0) return;
     this.#writeShare(ofSlot, addShares(share, [0, 0, 0, 0, 0, bytes]));
@@ -313,11 +318,14 @@ export class BucketUsageStore {
 function addShares(a: Share, b: Share): Share {
   const sums = [a[0] + b[0], a[1] + b[1], a[2] + b[2], a[3] + b[3], a[4] + b[4]] as const;
   const metadataBytes = (a[5] ?? 0) + (b[5] ?? 0);
-  // Without a budget, the record must have the bytes that release 1.0 writes.
+  // Omit a zero count, so that the record stays byte-identical on replicas that run release 1.0.
   return metadataBytes === 0 ? sums : [...sums, metadataBytes];
 }
 
-/** Resets the recovery points if the clock stepped back, or they would cover future versions. */
+/**
+ * Returns the time up to which each region's writes have been replicated here. If our clock stepped
+ * back, resets these times, which would otherwise cover versions not yet written.
+ */
 function validRecoveryPoints(
   { recoveryPoints, replicaMs }: BucketUsage,
   nowMs: number,

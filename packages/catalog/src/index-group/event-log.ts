@@ -27,7 +27,7 @@ import type { KeyAddress } from './versions/version-store';
 const UNIT_BYTES = 256;
 const DEFAULT_LIMITS: EventLogLimits = { perBucket: 1_000_000, perGroup: 10_000_000 };
 export const CONSUMERS_MAX = 32;
-/** One apply removes a bounded number of events. An append can remove more events than it adds. */
+/** Maximum events that one command deletes when a consumer advances, to keep its apply short. */
 const REMOVED_PER_ADVANCE_MAX = 1_000;
 const EMPTY_LOG = { first: 0, next: 0, units: 0, consumers: new Map<string, number>() };
 
@@ -96,7 +96,7 @@ export class EventLog {
     this.#quota = new FairShareQuota(limits.perGroup);
   }
 
-  /** The offset from stored to consumer-visible positions. It grows at each recovery (E4). */
+  /** Added to the positions that consumers see, so that disaster recovery reuses none (E4). */
   get #jump(): number {
     return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }
@@ -171,11 +171,9 @@ export class EventLog {
   }
 
   /**
-   * Records that the consumer has handled every event before `position`. A position never goes
-   * back.
+   * Records that the consumer has handled all events before `position`. It never moves back.
    *
-   * @throws StoreError NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a position after the
-   *   end of the log.
+   * @throws StoreError NOT_FOUND for an unknown consumer; INVALID_ARGUMENT beyond the log's end
    */
   advance(args: IndexCommands['AdvanceEventConsumer']['args']): { readonly next: number } {
     const { bucketId, consumer } = args;

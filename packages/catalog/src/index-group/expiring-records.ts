@@ -6,16 +6,16 @@ import { chargeOf } from './metadata-charge';
 import type { Payer } from './metadata-charge';
 import { pastPrefix, plainKey } from './record-keys';
 
-/** Evictions per added record. More than one, so that an account converges to a reduced share. */
+/** Evictions per record that an account adds over its quota. Above one, so the excess shrinks. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-/** Evictions per `trim`: roughly the ratio of the largest record charge to the smallest. */
+/** Maximum evictions per `trim`: enough of the smallest records to offset one of the largest. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
 /** The owner of an expiry queue: an account, or the payer of a size quota. */
 export type Holder = string | Payer;
 
-/** The positions of the records of one holder, without gaps, and when the first one expires. */
+/** One account's or quota's expiry queue: its position range, and when its head expires. */
 type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
 /** For a queue under a size quota: the paying account and the bytes charged. */
 type Charge = readonly [account: string, bytes: number];
@@ -40,7 +40,7 @@ export class ExpiringRecords {
   readonly #quota: FairShareQuota;
   /** The non-empty expiry queues, keyed by `nameOf(holder)`. */
   readonly #queues = new Map<string, Queue>();
-  /** No record expires before this time. It only saves reading the queues. */
+  /** No record expires before this time, so `evict` need not search the queues until then. */
   #nextExpiryMs = 0;
 
   constructor(records: CheckedStore, rules: ExpiryRules) {
@@ -76,7 +76,7 @@ export class ExpiringRecords {
     this.#quota.add(account, 1);
   }
 
-  /** The sum of the charges for the records under a size quota. */
+  /** Returns the bytes that these records count against `payer`'s size quota. */
   sizeBytes(payer: Payer): number {
     return this.#queues.get(nameOf(payer))?.[3]?.[1] ?? 0;
   }

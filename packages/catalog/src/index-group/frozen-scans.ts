@@ -10,7 +10,7 @@ import { bucketBytes } from './record-keys';
 /** Maximum number of open scans. Each pins store files on disk, so idle ones also expire. */
 const SCANS_MAX = 32;
 const IDLE_MS_MAX = 10 * 60_000;
-/** The kinds of records that a recount reads, in their order in the store. */
+/** Key prefixes of the records that are read to recount a bucket's usage, in key order. */
 const COUNTED_KINDS = ['k', 'n', 'p', 'u', 'v'];
 const COUNT_PAGE_RECORDS = 1_000;
 
@@ -18,7 +18,7 @@ interface Scan {
   readonly range: CheckedRange;
   /** Settles when the last queued read ends. Reads are serialized: the range has one cursor. */
   tail: Promise<unknown>;
-  /** When the scan went idle: the log time of the first entry after its last read. */
+  /** When the scan went idle: the timestamp of the first Raft entry applied after its last read. */
   idleSinceMs: number | null;
 }
 

@@ -31,7 +31,7 @@ import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
-/** Metadata budget fraction for each history kind: tombstones, change counts, ended uploads. */
+/** Quota fraction that version tombstones, change counts and upload tombstones may each use. */
 const HISTORY_SHARE = 1 / 8;
 
 const HANDLERS: IndexHandlers = {
@@ -86,11 +86,13 @@ const HANDLERS: IndexHandlers = {
   },
 };
 
-/** The commands of an index group. */
 export class IndexCommandSet implements CommandSet {
   readonly respondsEarly = true;
   readonly state: IndexState;
-  /** Records that a budget may evict early. Not replica tombstones: deletes could be undone. */
+  /**
+   * Records that a size quota may evict before they expire. Tombstones of replicated versions are
+   * excluded: without one, a resent copy would undo a delete.
+   */
   readonly #history: readonly ExpiringRecords[];
   readonly #expiries: readonly ExpiringRecords[];
 

@@ -192,7 +192,7 @@ async function listUploads(
   }
 }
 
-/** Returns where the next page starts. An upload that has ended keeps its position for a day. */
+/** Returns where a ListUploads page starts, even if its marker's upload ended up to a day ago. */
 function uploadsAfter(
   state: IndexState,
   bucketId: string,

@@ -120,7 +120,7 @@ export class IndexState {
       readonly draft: VersionDraft;
       readonly partsCount: number;
       readonly uploadId?: string;
-      /** A new body, or the id of one that the caller has shared. */
+      /** The version's data, or the id of an existing body whose reference count was raised. */
       readonly body: VersionBody | number;
     },
     context: CommandContext,
@@ -129,7 +129,7 @@ export class IndexState {
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
     const { identity, origin } = this.#assignPosition(at, versioning, draft, context);
-    // A replica can come again after it was removed, while its first body is still held.
+    // A deleted version can be copied here again while its old body still occupies the default id.
     const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
@@ -187,7 +187,10 @@ export class IndexState {
     return identity.versionId;
   }
 
-  /** True when no object was ever at or below `head`. Replicas and imports can arrive below it. */
+  /**
+   * True if `head` is absent, or a delete marker that never covered an object. Always false once
+   * the bucket has replicated or imported versions, which can arrive late and sort below it.
+   */
   #hidesNothing(at: KeyAddress, head: VersionHead | undefined): boolean {
     if (head !== undefined && head.hidesNothing !== true) return false;
     return this.usage.read(at.bucketId).replicaMs === 0;
@@ -329,7 +332,7 @@ export class IndexState {
   #retire(at: KeyAddress, version: StoredVersion, context: CommandContext): void {
     const [{ head }, { tracking, nowMs }] = [version, context];
     const isKept = tracking?.hasWindow === true;
-    // No rewind needs a delete marker that hides nothing, so drop it and free its quota now.
+    // A delete marker that never covered an object is not worth recovering, so free its quota now.
     if (isKept && this.#hidesNothing(at, head)) return;
     if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
@@ -363,7 +366,7 @@ export function isCopy({ replica, imported }: Origin): boolean {
   return (replica ?? imported) !== undefined;
 }
 
-/** Returns the attributes to store for a draft. Keeps a foreign ETag only if it is not ours. */
+/** Returns a new version's attributes. A copy shows its source's ETag if ours differs from it. */
 function storedAttributes(draft: VersionDraft): VersionAttributes & Partial<VersionHead> {
   const { etag, foreignEtag = etag } = draft;
   if (!isCopy(draft) && draft.foreignEtag === undefined) return attributesOf(draft);

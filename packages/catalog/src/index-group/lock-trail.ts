@@ -33,19 +33,17 @@ export class LockRefusal extends StoreError {
 }
 
 /**
- * The decisions about the locks of an index group, in order.
+ * The audit trail of an index group's Object Lock decisions.
  *
- * T1 An entry is written in the apply that decides. No command changes or removes an entry.
- * T2 The hash of an entry covers the hash of the entry before it. So one saved hash proves all
- *    entries up to it.
- * T3 A version without lock attributes costs nothing. Only a purge from a window has an entry.
+ * T1 An entry is written atomically with its decision, and is never changed or removed.
+ * T2 Entries form a hash chain, so one saved hash proves all entries up to it.
+ * T3 A version without a lock gets an entry only if it is purged from the recovery window.
  * T4 Of the refusals for a version since its last allowed change, the first `REFUSALS_IN_FULL` get
- *    an entry, and then each that doubles their number. A refusal costs its sender nothing, so it
- *    must not cost the volume anything either. A flood hides no attempt on another version.
- * T5 Entries outlive their versions, so no count of versions bounds them. An account with a quota
- *    has an allowance for each day. Beyond it, the account can only release holds and delete.
- * T6 A recovery or a restore may undo decisions, and their entries with them. It always leaves an
- *    entry of its own.
+ *    an entry, and then each power of two. So a flood of refused requests neither fills the volume
+ *    nor hides an attempt on another version.
+ * T5 Entries outlive their versions, so an account with a quota has a daily limit of entries.
+ *    Beyond it, the account can only release holds and delete.
+ * T6 Disaster recovery or a restore may lose decisions and their entries, but always adds its own.
  */
 export class LockTrail {
   readonly #records: CheckedStore;
@@ -148,7 +146,7 @@ export class LockTrail {
   }
 }
 
-/** Trims a lock to one legal hold counter. A replica's 32 would make an entry 30 times larger. */
+/** Keeps one of a legal hold's per-region counters: all 32 make an audit entry 30 times larger. */
 function recorded({ retention, legalHold }: VersionLock): VersionLock {
   const counters = Object.entries(legalHold ?? {}).sort(([, a], [, b]) => (b % 2) - (a % 2));
   return { retention, legalHold: legalHold && Object.fromEntries(counters.slice(0, 1)) };

@@ -9,7 +9,7 @@ const RESERVATIONS_MAX = 1_024;
 
 export interface Meter {
   readonly bytes: number;
-  /** Number of corrections. 0 while `bytes` omits data written before the meter started. */
+  /** Increases each time `bytes` is recounted. 0 while it omits data from before metering began. */
   readonly revision: number;
   /** Net bytes added on each day of the last week that had a change. */
   readonly days: readonly (readonly [day: number, bytes: number])[];
@@ -33,7 +33,7 @@ export function withBytes(meter: Meter, bytes: number, nowMs: number): Meter {
   };
 }
 
-/** Adds a recount's correction. @throws StoreError PRECONDITION_FAILED for a stale revision */
+/** Fixes the byte count after a scan. @throws StoreError PRECONDITION_FAILED if it is outdated */
 export function corrected(
   meter: Meter,
   { revision, bytes }: IndexCommands['CorrectMeter']['args'],

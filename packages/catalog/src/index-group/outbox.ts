@@ -116,7 +116,6 @@ export function outboxRange(kind: OutboxKind, afterId: string | null): KeyRange 
   };
 }
 
-/** Returns the outbox id from the key of an outbox record. */
 export function idOfEntryKey(key: Buffer): string {
   return key.toString('latin1', 1, 2) + key.readBigUInt64BE(2).toString(16).padStart(14, '0');
 }

@@ -15,7 +15,7 @@ export class PlacementGroupFences {
     this.#records = records;
   }
 
-  /** Raises a placement group's fence. It never drops, so a replayed command cannot undo it. */
+  /** Raises the map version that commits need. It never drops, so a replay cannot undo this. */
   set({ pgId, mapVersion }: IndexCommands['FenceGroup']['args']): void {
     if (mapVersion <= this.#fenceOf(pgId)) return;
     this.#records.putRecord(keyOf(pgId), mapVersion);

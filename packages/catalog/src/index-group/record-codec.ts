@@ -27,7 +27,7 @@ import type {
  * node preserves fields that it does not know.
  */
 
-/** MessagePack of the fields that follow the inline bytes in most bodies: no blobs and no parts. */
+/** MessagePack for "no blobs, no parts", which follows the inline bytes in most bodies. */
 const NO_BLOBS_NO_PARTS = Buffer.from([0x90, 0xc0]);
 const TRUE = 0xc3;
 const TEXT_8 = 0xd9;
@@ -46,9 +46,7 @@ export interface StoredVersion {
   readonly olderSequence: number;
   /** The next newer version; 0 for the current version. */
   readonly newerSequence: number;
-  /**
-   * Set for the current version only: the sequence of the version `null`, which may be this one.
-   */
+  /** In a key's current version only: the sequence of the key's `null` version. */
   readonly nullSequence: number;
 }
 
@@ -135,7 +133,6 @@ export function decodeListEntry(key: string, content: Buffer): ListEntry {
   return listEntryOf(key, decodeRecord(listFieldsOf(content)) as ListFields);
 }
 
-/** The encoded {@link ListFields} of a version. */
 export function listFieldsOf(content: Buffer): Buffer {
   return content.subarray(2, 2 + content.readUInt16BE(0));
 }

@@ -105,7 +105,7 @@ export function pastAddress(kind: AddressKind, address: Buffer): Buffer {
   return pastKey(recordKey(kind, address.subarray(0, -TERMINATOR.length)));
 }
 
-/** Returns the object key, in UTF-8, from a record key of an address kind. */
+/** Extracts the object key, in UTF-8, from a record key that contains one. */
 export function keyBytesOf(recordKeyBytes: Buffer): Buffer {
   const start = 1 + BUCKET_ID_BYTES;
   let zero = recordKeyBytes.indexOf(0x00, start);
@@ -155,7 +155,7 @@ export function uploadOrderSuffix(initiatedMs: number, uploadId: string): Buffer
   return suffix;
 }
 
-/** A record key made of a letter and bytes that are not an address. */
+/** Builds a record key that contains no object key, from its kind letter and raw bytes. */
 export function plainKey(
   kind:
     | 'b'

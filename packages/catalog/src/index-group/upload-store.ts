@@ -17,7 +17,7 @@ const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
 
-/** Counts a key's changes while it has open uploads. A counter also reveals undone changes. */
+/** Counts a key's changes during open uploads, so that even a write since deleted is noticed. */
 type KeyActivity = readonly [openUploads: number, changes: number];
 
 /** An upload that has ended. `result` is null for an aborted upload. */

@@ -11,10 +11,9 @@ import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
 const LATER_NAMES_APPLY_VERSION = 28;
-/** Former names retained for an undeleted bucket. Each adds to the cost of authorization. */
+/** Former names kept for a bucket restored under new names. Each makes authorization slower. */
 const LATER_NAMES_MAX = 8;
 
-/** The commands for buckets. */
 export const BUCKET_COMMANDS = {
   CreateBucket(state, args, context) {
     const existing = state.get('bucket', args.name);
@@ -126,7 +125,7 @@ export const BUCKET_COMMANDS = {
   },
 } satisfies Partial<RootHandlers>;
 
-/** The length of the recovery window of a bucket; 0 when it has none. */
+/** Returns how long a bucket's deleted data stays recoverable; 0 without a recovery window. */
 export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowDays'>): number {
   const documents = { get: (name: string) => state.get('document', name)?.[1] };
   return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });

@@ -18,7 +18,7 @@ const OPERATOR_CONFIGURATIONS = [
 
 type Configurations = BucketRecord['configurations'];
 
-/** Returns a configuration's quota class, so that the owner's cannot crowd out the system's. */
+/** Returns a configuration's quota priority, so that tenants cannot crowd out system settings. */
 export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =

@@ -20,7 +20,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  // Not `deletedMs`: if the step back is the error, that would cut the recovery window short.
+  // Leave `deletedMs`: if the new time is wrong, clamping would end the recovery window early.
   clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
@@ -32,7 +32,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   }
   clamp('check', 'doneMs');
   for (const [name, check] of state.entries('check')) {
-    // The cursor is a blob time, and would skip the blobs that are written from now on.
+    // A check resumes at a blob creation time. One in the future would skip blobs written now.
     const fromMs = Math.max(0, nowMs - ORPHAN_AGE_MIN_MS);
     if (isAhead(check.fromMs))
       state.put('check', name, { ...check, fromMs, revision: check.revision + 1 });

@@ -63,13 +63,16 @@ export function reencryptSecrets(
     if (entry === null || !('sealedSecretKey' in entry.record)) continue;
     if (entry.record.sealedSecretKey !== from) continue;
     state.put(kind, name, { ...entry, record: { ...entry.record, sealedSecretKey: to } });
-    // A change that was planned with the old secret must not bring it back.
+    // Bump the revision, so that a concurrent update cannot write the old ciphertext back.
     for (const account of accountsOf(entry)) state.put('revision', account, index);
     state.counters.identityRevision = index;
   }
 }
 
-/** Returns the accounts that an identity affects. Account emails are cluster-wide: add SYSTEM. */
+/**
+ * Returns the accounts whose revision a change to this IAM record affects. An account's own record
+ * also affects SYSTEM, because email addresses are shared across the cluster.
+ */
 function accountsOf({ kind, record }: IdentityEntry): readonly string[] {
   if (!('accountId' in record)) return [SYSTEM];
   return kind === 'account' ? [record.accountId, SYSTEM] : [record.accountId];

@@ -1,9 +1,9 @@
 /**
- * Reclaims the part of an account's share that its deleted buckets hold. See decision 47.
+ * Frees the quota that an account's deleted, still recoverable buckets use. See decision 47.
  *
- * D1 No kept version becomes unrecoverable, and no recovery window ends or is lost to a new bucket.
- * D2 An undeleted bucket never grants more access than it did.
- * D3 Nothing is reclaimed unless that lets a command succeed.
+ * D1 No version becomes unrecoverable, and no recovery window is lost, even if the name is reused.
+ * D2 A restored bucket never grants more access than it did before its deletion.
+ * D3 Nothing is freed unless that lets a command succeed.
  */
 import type { Claim } from '@azimuth/common';
 import { hasApplyVersion, METADATA_CHARGES_SINCE } from '@azimuth/records';
@@ -72,7 +72,7 @@ function candidates(state: RootState, owner: string): readonly Deleted[] {
     );
 }
 
-/** True if a deleted bucket is empty and has no recovery window for a namesake to inherit (D1). */
+/** True if a deleted bucket has no data, and no recovery window to pass on if recreated (D1). */
 function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
   return isEmpty === true && windowDays === undefined;
 }

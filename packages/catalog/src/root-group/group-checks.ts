@@ -11,7 +11,10 @@ import type { CommandContext } from '../command-context';
 import { withoutField } from '../without-field';
 import type { RootHandlers, RootState } from './root-state';
 
-/** A verification begins this long before an outage was noticed, to cover the running writes. */
+/**
+ * The verification after a disk outage also covers blobs created this long before the outage was
+ * detected, since their writes may still have been running.
+ */
 const OUTAGE_MARGIN_MS = 60_000;
 /** Staggers periodic checks: the multiples of this number spread evenly over [0, 1). */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
@@ -62,7 +65,8 @@ function verifyGroup(state: RootState, pgId: number): void {
 
 /**
  * Wraps a handler to schedule checks of the placement groups whose disks it takes down or brings
- * back. A returning disk may be rolled back, so all blobs are compared; only recent ones are read.
+ * back. Recent blobs are read and verified. A returning disk may have been restored from an old
+ * copy, so its placement groups are also checked for missing shards of any age.
  */
 export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handler<Args, Result> {
   return (state, args, context) => {
@@ -87,7 +91,7 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
   };
 }
 
-/** Revokes an accepted loss when one of its disks returns: it must not cover new blobs. */
+/** Revokes an operator's consent to data loss once a lost disk returns, to protect new blobs. */
 function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => boolean): void {
   for (const group of [...state.all('group')]) {
     if (group.acceptedLoss?.some(isReadable) !== true) continue;
@@ -97,7 +101,7 @@ function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => bo
   }
 }
 
-/** Maps each readable disk to its node's incarnation. */
+/** Maps each readable disk to its node's incarnation, an id that changes at each restart. */
 function incarnations(state: RootState): ReadonlyMap<string, string> {
   const readable = new Map<string, string>();
   for (const disk of state.all('disk')) {

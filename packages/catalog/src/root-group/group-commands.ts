@@ -18,7 +18,6 @@ import { withoutField } from '../without-field';
 import { beginChecks, removeChecks } from './group-checks';
 import type { RootHandlers, RootState } from './root-state';
 
-/** The commands for placement groups. */
 export const GROUP_COMMANDS = {
   OpenGroups(state, { groups }, { nowMs }) {
     const map = state.hardware();
@@ -108,7 +107,7 @@ export const GROUP_COMMANDS = {
   },
 } satisfies Partial<RootHandlers>;
 
-/** True if the shard slot's backfill may switch disks, because its current target is unfit. */
+/** True if this shard slot is being backfilled to a disk that can no longer take it. */
 function isRetarget(
   state: RootState,
   { backfill, storageClass }: PlacementGroup,
@@ -118,9 +117,9 @@ function isRetarget(
   return backfill?.slot === slot && isUnfitTarget(map, backfill.targetDiskId);
 }
 
-/** Stores a placement group. Its disks stop being drained: an outage can reuse a leaving disk. */
+/** Stores a placement group, and clears its disks' `drainedMs`, since they hold shards again. */
 function putGroup(state: RootState, group: PlacementGroup): void {
-  // A reopened placement group takes new blobs, so it may need converting again.
+  // `isConverted` says that all blobs were moved out, but an active placement group gets new ones.
   const record = group.state === 'active' ? withoutField(group, 'isConverted') : group;
   state.put('group', String(group.pgId), record);
   const { slots, backfill } = group;

@@ -6,10 +6,10 @@ import { SYSTEM } from './root-quotas';
 import type { RootState } from './root-state';
 import { restartScans } from './scan-commands';
 
-/** How far a recovery advances placement group ids and lease and region epochs, to avoid reuse. */
+/** Disaster recovery adds this to id and epoch counters, to skip values that lost entries used. */
 const COUNTS_PER_RECOVERY = 1e6;
 
-/** Resets `root` to one metadata node, and skips all ids that the lost history may have used. */
+/** Disaster recovery: leaves one metadata node, and skips ids that lost entries may have used. */
 export function recoverRoot(
   state: RootState,
   { recovery, node }: RecoverArgs,
@@ -30,7 +30,7 @@ export function recoverRoot(
     const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
     state.put('node', each.nodeId, { ...each, ...down });
   }
-  // Touch the settings to send watchers the full map: no delta applies to a lost history's map.
+  // Rewrite the settings to send watchers a full map: theirs may have changes that are now lost.
   state.put('settings', '', state.map().settings);
 
   restartScans(state);

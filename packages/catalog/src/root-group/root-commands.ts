@@ -41,11 +41,13 @@ const HANDLERS: RootHandlers = {
   SaveBucketScan: saveScan,
 };
 
-/** The commands of the root group. */
 export class RootCommandSet implements CommandSet {
   readonly state: RootState;
   readonly watchLog = new WatchLog();
-  /** Term history and applied index, replaced together: a mismatch would look like a fork. */
+  /**
+   * The root log's recent terms and its applied index, which peers compare to detect a rollback.
+   * They are replaced together, because a mismatched pair would look like a diverged log.
+   */
   history: History = { epochs: [], index: 0 };
   #nowMs: number | undefined;
 

@@ -100,7 +100,7 @@ function listDeletedBuckets(
     );
 }
 
-/** Returns each bucket's window in ms, null during a rewind. Covers live and deleted atomically. */
+/** Returns the recovery window in ms of each bucket, live or deleted; null while it is rewound. */
 function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,
@@ -139,7 +139,7 @@ export function watchResult(
   const { state, watchLog } = commands;
   const version = state.counters.mapVersion;
   if (since === version) return { kind: 'unchanged', version };
-  // A greater version comes from another history or from an entry that is not applied here yet.
+  // Send the full map to a watcher that is ahead of us: we lag, or its version was rolled back.
   const changed = since === 0 || since > version ? null : watchLog.since(since);
   if (changed === null || (changed.has('settings') && !takesSettings)) {
     return { kind: 'full', version, map: fullDocument(state, withIdentities) };

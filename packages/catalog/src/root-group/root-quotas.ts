@@ -29,7 +29,7 @@ export interface Charge {
   readonly amounts: readonly (readonly [Limit, number])[];
 }
 
-/** A document of the cluster, and the account that it counts against. */
+/** A named, cluster-wide text record, and the account whose quota it counts against. */
 export type DocumentRecord = readonly [name: string, text: string, account: string];
 
 export function bucketCharge({ owner, configurations }: BucketRecord): Charge {

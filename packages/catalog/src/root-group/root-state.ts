@@ -30,9 +30,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import { bucketCharge, documentCharge, identityCharge, RootQuotas } from './root-quotas';
 import type { Charge, DocumentRecord } from './root-quotas';
 
-/**
- * The kinds of root records and their types. A key is a letter and a name. Values are MessagePack.
- */
+/** The root group's record types by kind. Keys are a letter and a name; values are MessagePack. */
 export interface RootRecords {
   readonly settings: ClusterSettings;
   readonly node: StorageNodeEntry;
@@ -113,9 +111,12 @@ const UNWATCHED: readonly RootKind[] = [
 export class RootState {
   readonly counters: Counters;
   readonly quotas = new RootQuotas();
-  /** The serial of the entry that is being applied. Watchers get it with each change. */
+  /** The `CommandContext.index` of the entry being applied. It versions changes for watchers. */
   entryIndex = 0;
-  /** The index of the last `MarkHistory` that this process has applied. Not part of the state. */
+  /**
+   * Log index of the last `MarkHistory` entry that this process applied. Such entries make a
+   * rollback of index groups visible in the root log. Not part of the replicated state.
+   */
   markIndex = 0;
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;

@@ -7,7 +7,6 @@ import type { RootState } from './root-state';
 
 type Args<Name extends keyof RootCommands> = RootCommands[Name]['args'];
 
-/** Name of the record of a scan. */
 export function scanName({ bucketId, purpose }: Pick<BucketScan, 'bucketId' | 'purpose'>): string {
   return `${bucketId}/${purpose}`;
 }
@@ -25,7 +24,7 @@ export function beginScan(
   const running = state.get('scan', name);
   if (running?.finishedMs === null) {
     if (!REPLICATION_SCANS.some((each) => each === purpose)) return running;
-    // Keep the revision, so that the curator can still save its progress.
+    // Run the scan again after this pass. A new revision would make this pass's checkpoints fail.
     const repeated = { ...running, isRepeated: true };
     state.put('scan', name, repeated);
     return repeated;
@@ -57,7 +56,7 @@ export function beginRewind(
       hint: 'wait for it, or cancel it',
     });
   }
-  // Scans are not watched, so touch the bucket record to wake the curator.
+  // Scan records notify no watcher, so rewrite the bucket record to wake the background worker.
   state.put('bucket', names.bucket, required(state.get('bucket', names.bucket), 'bucket'));
   return scan;
 }
@@ -87,8 +86,8 @@ export function removeScans(state: RootState, bucketId: string): void {
 }
 
 /**
- * Restarts all running scans after a recovery, since the index groups may be older than `root` and
- * lack their effects. A rewind keeps its start time, by which it recognizes its own changes.
+ * Restarts all running bucket scans after disaster recovery, since the index groups may have lost
+ * their effects. A rewind keeps its start time, by which it recognizes its own changes.
  */
 export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {

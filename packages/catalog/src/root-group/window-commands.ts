@@ -14,7 +14,7 @@ export const WINDOW_COMMANDS = {
   RequestRecoveryWindow(state, { scope, days }, { nowMs }) {
     const windowMs = currentMs(state, scope);
     if (windowMs === null) throw new StoreError('BUCKET_NOT_FOUND', { bucketId: scope });
-    // A bucket must not skip its delay by adopting a default that is about to shrink.
+    // A bucket that switches to the default window must wait if that default is about to shrink.
     const inherited = scope === DEFAULT_WINDOW ? 0 : pendingOf(state, DEFAULT_WINDOW)?.days;
     if (windowMsIn(state, { windowDays: days ?? inherited ?? undefined }) >= windowMs) {
       setWindow(state, scope, days);
@@ -23,7 +23,7 @@ export const WINDOW_COMMANDS = {
     const earlier = pendingOf(state, scope);
     const pending = earlier?.days === days ? earlier : { days, requestedMs: nowMs };
     const record = [pendingName(scope), JSON.stringify(pending), SYSTEM] as const;
-    // Not from the reserve: a stolen key must not use up the space that its revocation needs.
+    // Use tenant priority, so that a stolen key cannot fill the quota reserved for revoking it.
     if (earlier === null) state.quotas.require([], [documentCharge(record)], 'share');
     state.put('document', pendingName(scope), record);
     return { dueMs: pending.requestedMs + windowMs };
@@ -49,7 +49,7 @@ function bucketOf(state: RootState, bucketId: string) {
   return state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
 }
 
-/** Returns a scope's current recovery window; null if its bucket no longer exists. */
+/** Returns the recovery window of `scope`, a bucket id or the default; null for no such bucket. */
 function currentMs(state: RootState, scope: string): number | null {
   const bucket = scope === DEFAULT_WINDOW ? {} : bucketOf(state, scope);
   return bucket && windowMsIn(state, bucket);

@@ -5,7 +5,7 @@ import type { Random } from '@azimuth/common';
 import { elementsOf, encodeValue, textOf } from '@azimuth/s3-protocol';
 import type { S3ClientResponse, S3Call, S3Session } from '@azimuth/s3-protocol';
 
-/** Number of offsets at which bodies are cut from random bytes, to defeat deduplication. */
+/** Bodies start at this many different offsets of a random buffer, to defeat deduplication. */
 const BODY_OFFSETS = 1024 * 1024;
 const PAGE_KEYS = 1_000;
 
@@ -70,7 +70,7 @@ export class BenchBucket {
     return 0;
   }
 
-  /** Removes all that this run has written, with its versions, and a bucket that it has created. */
+  /** Deletes every version that this run wrote, and the bucket if this run created it. */
   async remove(): Promise<void> {
     const prefix = `prefix=${this.#encoded('')}`;
     for (let last = ''; ;) {

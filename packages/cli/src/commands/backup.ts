@@ -230,7 +230,7 @@ function renderRestorePlan(plan: Awaited<ReturnType<typeof planRestore>>): strin
   ];
 }
 
-/** The config sources that hold the root key offline: the environment, `--data` and `--config`. */
+/** Where an offline command looks for the root key: the environment, `--data` and `--config`. */
 export function keysOf(command: CliCommand): ConfigSources {
   const { data, config } = command.opts<{ data: string; config?: string }>();
   return { flags: { data }, file: config, env: command.context.env };

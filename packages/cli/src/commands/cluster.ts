@@ -10,7 +10,6 @@ import { repairCommand } from './repair';
 import { storageClassCommand } from './storage-class';
 import { traceCommand } from './trace';
 
-/** `azimuth cluster`: the commands that concern the cluster as a whole. */
 export function clusterCommand(context: CliContext): CliCommand {
   return new CliCommand('cluster', context)
     .summary('plan, trace, test and repair the cluster, and choose its erasure profiles')

@@ -19,7 +19,7 @@ export function addGatewayOptions(command: Command): Command {
     .option('--refuse-presigned-v2', 'refuse Signature Version 2 in URLs and POST forms');
 }
 
-/** The flags of a command that runs nodes. All other flags are settings. */
+/** The flags of a command that runs nodes. Any flag not declared here overrides a setting. */
 export interface RoleFlags extends Readonly<Record<string, unknown>> {
   readonly config?: string;
   readonly exitWithParent: boolean;

@@ -9,7 +9,7 @@ import { renderBytes, renderColumns, renderTable } from '../output/table';
 import { FROM, ID, keysOf } from './backup';
 import type { Choice } from './backup';
 
-/** `azimuth kms`: the operator's side of the keyring. Clients use `aws kms`. */
+/** `azimuth kms`: operator commands for the built-in KMS. Tenants use `aws kms` instead. */
 export function kmsCommand(context: CliContext): CliCommand {
   const kms = new CliCommand('kms', context);
   kms

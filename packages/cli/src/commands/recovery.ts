@@ -15,7 +15,6 @@ interface RecoverFlags {
   readonly yes: boolean;
 }
 
-/** Adds `azimuth metadata recover`. */
 export function addRecoverCommand(role: CliCommand): void {
   const { context } = role;
   const command = role

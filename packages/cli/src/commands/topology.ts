@@ -87,7 +87,7 @@ function changeTo(kind: IntentKind | null): Work {
   };
 }
 
-/** Returns a function that maps a step to the fraction of shard slots moved so far. */
+/** Returns a function that maps a progress report to the completed fraction of a data move. */
 function shareOfMove(): (step: TopologyStep) => number | undefined {
   let slots = 0;
   return (step) => {

@@ -7,9 +7,9 @@ import { ZONE_LABEL } from './kubernetes-objects';
 import type { Pod } from './kubernetes-objects';
 
 const TOPOLOGY_LABEL = 'topology.kubernetes.io/zone';
-/** Time for the kubelets to start the containers, so that all pods fail at the same moment. */
+/** Delay before a fault, so that all pods have started their fault container and fail together. */
 const LEAD_SECONDS = 6;
-/** Maximum duration of an unhealed kill fault. The liveness probe ends an unhealed freeze. */
+/** When a kill fault ends by itself. A freeze needs no limit, as the liveness probe ends it. */
 const KILL_SECONDS_MAX = 600;
 
 /** Shell script for each fault action. PID `-1` signals all other processes in the pod. */

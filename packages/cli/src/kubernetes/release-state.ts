@@ -66,7 +66,7 @@ export function claimsToExpand(
   });
 }
 
-/** Parses a Kubernetes quantity such as `10Gi`. Other forms give NaN, which skips the claim. */
+/** Parses a Kubernetes quantity with a binary suffix, such as `10Gi`. Other forms give NaN. */
 function bytesOf(quantity: string): number {
   const [, count, unit = ''] = /^(\d+)([KMGTP])i$/.exec(quantity) ?? [];
   return Number(count) * 1024 ** ('KMGTP'.indexOf(unit) + 1);

@@ -33,7 +33,7 @@ interface ControllerParts {
 
 interface Observation extends RolloutState {
   readonly controller: Workload;
-  /** The controller's own disruption budget. It also stores `rollingZone`. */
+  /** The controller's PodDisruptionBudget, which also records the zone being upgraded. */
   readonly budget: KubernetesObject | undefined;
   readonly deployments: readonly Workload[];
   readonly smallClaims: ReturnType<typeof claimsToExpand>;
@@ -89,7 +89,8 @@ export async function planRelease(
 }
 
 async function observe(api: KubernetesApi, control: StoreControl): Promise<Observation> {
-  // Read the disruption budget first, so that all other reads are at least as new as its version.
+  // Read the PodDisruptionBudget first. Each step does a compare-and-set on it, which then fails if
+  // another controller has begun a step during the reads below.
   const budgets = await api.list('poddisruptionbudgets');
   const store = await control.state();
   const [sets, deployments, pods, claims] = await Promise.all([

@@ -26,7 +26,7 @@ export interface StoreState {
 export interface RolloutState {
   readonly zones: readonly ZonePods[];
   readonly store: StoreState;
-  /** The zone that the controller upgrades. Any other maintenance is an operator's. */
+  /** The zone being upgraded. If another zone is in maintenance, an operator put it there. */
   readonly rollingZone: string | null;
 }
 
@@ -87,7 +87,7 @@ function unhealthyZones({ zones, store }: RolloutState): readonly string[] {
   return [...new Set([...unready, ...store.hurtZones])];
 }
 
-/** The evictions that are safe: any in `openZone`, and `maxUnavailable` in all others together. */
+/** The safe pod evictions: all in the vacated `openZone`, and `maxUnavailable` elsewhere. */
 export function allowedDisruption(state: RolloutState): {
   readonly openZone: string | null;
   readonly maxUnavailable: number;

@@ -11,7 +11,6 @@ import { describeSurvival } from '@azimuth/placement';
 
 import { renderColumns } from './table';
 
-/** Renders the durability statement as text. */
 export function renderDurability(statement: DurabilityStatement): string[] {
   const { losses, oneZone, profiles, metadata } = statement;
   return [

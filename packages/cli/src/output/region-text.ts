@@ -33,7 +33,6 @@ export function renderRegions(regions: readonly RegionStatus[]): string[] {
   ];
 }
 
-/** Renders the result of a region failover or switchover. */
 export function renderSwitch({ active, former, recoveryPoints }: SwitchReport): string[] {
   return [
     `${active} takes the writes now`,

@@ -9,7 +9,7 @@ import { renderBytes, renderTime } from './table';
 const REPORT_OLD_MS = 60_000;
 const STUCK_SHOWN_MAX = 5;
 
-/** Renders the remaining repair work, its expected duration and the state of the verification. */
+/** Renders the remaining repair work, its expected duration and shard verification progress. */
 export function renderRepair(
   repair: RepairRecord | null,
   outlook: RepairOutlook,
@@ -116,7 +116,7 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   const parts = blobsAtRisk.flatMap((blobs, losses) => {
     if (blobs === 0) return [];
     const what = blobs === 1 ? '1 blob is' : `${blobs} blobs are`;
-    // The curator counts the blobs that cannot be read now with those that survive no loss.
+    // The count at index 0 has both the blobs without redundancy and the unreadable ones.
     if (losses === 0) return [`${what} unreadable now or after 1 more node fails`];
     return [`${what} lost if ${losses + 1} more nodes fail`];
   });

@@ -38,7 +38,7 @@ const VERDICTS: Readonly<Record<Verdict, string>> = {
   'written-there': 'written there, and not here',
 };
 
-/** Renders a table of all rules. Below are the details of what is not copied. */
+/** Renders a table of all replication rules, followed by details of what is not replicated. */
 export function renderReplication(reports: readonly ReplicationReport[]): string[] {
   const rows = reports.flatMap((report) => report.rules.map((rule) => ({ ...report, ...rule })));
   if (rows.length === 0) return ['no bucket has a replication rule'];

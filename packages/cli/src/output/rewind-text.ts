@@ -156,7 +156,7 @@ export function describeKept({ versions, bytes }: Amount): string[] {
   return [`${counted(versions, 'removed version')} in the recovery window, ${renderBytes(bytes)}`];
 }
 
-/** Describes a recovery window change: applied, or pending until `dueMs`. */
+/** Describes a change of how far back a bucket can be rewound: applied, or due at `dueMs`. */
 export function describeWindow(
   whose: string,
   { days, dueMs }: ResultOf<'SetRecoveryWindow'>,

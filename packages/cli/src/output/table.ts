@@ -6,7 +6,6 @@ const COLUMN_WIDTH_MAX = 256;
 /** For each heading, how to get the cell of an item. */
 export type Columns<Item> = Readonly<Record<string, (item: Item) => Cell>>;
 
-/** Renders a table with a row for each item. */
 export function renderColumns<Item>(items: readonly Item[], columns: Columns<Item>): string[] {
   const rows = items.map((item) => Object.values(columns).map((cellOf) => cellOf(item)));
   return renderTable(Object.keys(columns), rows);

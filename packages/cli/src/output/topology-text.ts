@@ -7,7 +7,6 @@ import { renderBytes, renderColumns } from './table';
 /** Maximum moves listed individually. Longer lists are summarized by source and target disk. */
 const MOVES_SHOWN_MAX = 40;
 
-/** Renders the expected effects of a topology change. */
 export function renderForecast(forecast: ResultOf<'PreviewTopologyChange'>): string[] {
   const { change, moves, opened, emptied, lost, meanwhile, problems } = forecast;
   const known = moves.filter(({ sizeBytes }) => sizeBytes !== null);

@@ -4,8 +4,8 @@ import type { BucketUsage } from '@azimuth/records';
 import { renderBytes } from './table';
 
 /**
- * Renders the counted usage of a bucket. `versionsStored` is the number of versions and delete
- * markers that the metadata keeps with every write.
+ * Renders a bucket's usage as counted by a scan, and compares it with `versionsStored`, the
+ * metadata's running total of versions and delete markers.
  */
 export function renderUsage(usage: BucketUsage, versionsStored: number): string[] {
   const { objects, objectBytes, olderVersions, olderBytes, deleteMarkers } = usage;

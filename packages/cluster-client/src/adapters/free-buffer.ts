@@ -7,8 +7,8 @@ const { port1: closedPort } = new MessageChannel();
 closedPort.close();
 
 /**
- * Frees the memory of a buffer that nobody else uses. A cipher returns a new buffer for each call.
- * When the garbage collector frees them, each begins on cold pages, which doubles the cost.
+ * Frees a buffer that nobody else uses, such as a cipher's output, so that the next one reuses its
+ * warm memory. Waiting for the garbage collector means cold pages, which double the cost.
  */
 export function freeBuffer({ buffer, length }: Buffer): void {
   // Node 20 lacks ArrayBuffer.transfer. A message to a closed port detaches the memory too.

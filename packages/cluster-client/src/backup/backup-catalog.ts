@@ -8,11 +8,11 @@ import type { DocumentAccess } from '../view/documents';
 
 export const MINUTE_MS = 60_000;
 /**
- * How far a blob id's timestamp can be ahead of the backup that contains it. The snapshots follow
- * within minutes, and a gateway with over 15 minutes of clock skew accepts no signature.
+ * How far a blob id's timestamp can be ahead of the start of a backup that contains it: a few
+ * minutes until the snapshots, plus the 15 minutes of gateway clock skew that signatures allow.
  */
 export const BLOB_SKEW_MS = 20 * MINUTE_MS;
-/** Most catalog entries. More are rejected, since eviction would silently release shards. */
+/** Most backups in the catalog. More are rejected: an evicted one could lose its shards. */
 export const BACKUPS_MAX = 200;
 const CATALOG = 'catalog';
 
@@ -30,11 +30,11 @@ export interface BackupEntry {
   readonly id: string;
   /** The backup has every change before this time. Advances while the cluster is unchanged. */
   readonly asOfMs: number;
-  /** The elapsed time of `root` at `asOfMs`. Absent from release 1.0, where the two are equal. */
+  /** `asOfMs` on a clock that skips jumps and downtime. Absent in release 1.0: use `asOfMs`. */
   readonly elapsedMs?: number;
-  /** Set once the clock has stepped back past `asOfMs`. Either of the two times may be wrong. */
+  /** True once the clock has stepped back past `asOfMs`, so that the backup's age is unknown. */
   readonly isDateSuspect?: boolean;
-  /** The earliest creation time of its future-dated blobs, if it may have any. */
+  /** The earliest timestamp of the backup's blobs that a wrong clock dated in the future. */
   readonly futureBlobsFromMs?: number;
   /** The external location and its retention; null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
@@ -68,7 +68,7 @@ export interface Catalog {
   readonly served: number;
   /** The number of times that a backup was due. */
   readonly rounds: number;
-  /** True when the next backup must read back all that it reuses. */
+  /** True when stored chunks may be corrupt, so the next backup verifies all that it reuses. */
   readonly isSuspect: boolean;
   /** Why the last backup on the storage disks failed, lacks a copy, or is corrupt. */
   readonly failure: {

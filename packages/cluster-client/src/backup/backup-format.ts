@@ -16,7 +16,10 @@ import { fingerprintOf } from '../encryption/root-key';
 
 const FORMAT = 1;
 export const CHUNK_BYTES = 4 * 1024 * 1024;
-/** Largest backup object; fits one gRPC message. Such a manifest describes over 2 TiB. */
+/**
+ * Size limit of a backup's chunk or manifest, so that it fits one gRPC message. A manifest of this
+ * size describes over 2 TiB of snapshots.
+ */
 export const OBJECT_BYTES_MAX = 60 * 1024 * 1024;
 
 const MANIFEST_NAME = /^backup-([0-9a-f]{32})-([0-9a-f]{16})-(\d{8}T\d{9}Z-[0-9a-f]{4})$/;

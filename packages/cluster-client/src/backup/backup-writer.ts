@@ -30,7 +30,7 @@ export interface Snapshots {
 interface Copy {
   readonly store: BackupStore;
   readonly present: Set<string>;
-  /** The objects that were read back, now or by the last backup. */
+  /** Names of the store's objects that this backup or the previous one has read back intact. */
   readonly verified: Set<string>;
 }
 
@@ -44,7 +44,6 @@ interface Copy {
 export class BackupWriter {
   /** The metadata node that served the last backup. Only its files match the stored chunks. */
   previousNodeId: string | null = null;
-  /** The bytes that were written, in all copies. */
   writtenBytes = 0;
   /** The errors of the stores that have dropped out of this backup. */
   readonly failures: StoreError[] = [];

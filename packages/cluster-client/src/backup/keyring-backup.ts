@@ -46,7 +46,7 @@ export async function restoreKeyring(keyring: Keyring, text: string): Promise<st
   for (const key of valid.map((each) => keyring.rewrapped(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
-    // A key never loses its material, so a record without it has only taken the id of this key.
+    // A real key never loses its material, so a same-id record without any is a forgery.
     const isImpostor = ({ materials }: KeyRecord): boolean =>
       materials.length === 0 && key.materials.length > 0;
     const stored = await keyring.keys.update(key.keyId, (present) =>

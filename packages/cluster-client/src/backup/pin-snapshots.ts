@@ -32,7 +32,7 @@ export interface BackupContext extends Throttling {
   readonly rootKeys: Buffer;
   /** Returns a lower bound on the root leader's wall clock. */
   leaderNowMs(): number;
-  /** The clock by which backups age; see `Lease.elapsedMs`. */
+  /** Returns the cluster's time without clock jumps and downtime. It gives the age of backups. */
   elapsedMs(): number;
 }
 
@@ -41,8 +41,8 @@ interface PinnedSnapshots extends Snapshots {
 }
 
 /**
- * Returns a hash that changes with each change that a backup must have. The log of `root` also
- * grows in an idle cluster, so we take its content, without leases, progress and the catalog.
+ * Hashes the metadata, to detect that nothing has changed since the last backup. For the root Raft
+ * group it hashes records, not the log index, which leases and job progress advance even when idle.
  */
 export async function stateHashOf(context: BackupContext): Promise<string> {
   const { view } = context;

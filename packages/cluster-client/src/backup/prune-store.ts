@@ -35,7 +35,7 @@ export async function pruneStore(store: BackupStore, options: PruneOptions): Pro
     if (content === null) unknown.push(chunkPrefix(backup));
     else for (const name of chunksOf(decodeManifest(content))) needed.add(name);
   }
-  // `backup-…` sorts first, so that no manifest outlives its chunks.
+  // Delete manifests (`backup-…`, which sorts first) before the chunks that they reference.
   for (const name of names.sort()) {
     signal.throwIfAborted();
     if (needed.has(name) || unknown.some((prefix) => name.startsWith(prefix))) continue;

@@ -13,7 +13,7 @@ export interface Throttling {
 }
 
 export interface FoundBackup extends BackupName {
-  /** The stores that have its manifest, in the order of their names. */
+  /** The stores that hold the backup's manifest, sorted by name. */
   readonly stores: readonly BackupStore[];
 }
 

@@ -88,7 +88,7 @@ export async function takeBackup(
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-        // Redate the catalog entry (T1): the next node's snapshots may be hours newer.
+        // Redate the backup (T1): after a failover to another node, snapshots may be hours newer.
         [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
         await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;
@@ -108,7 +108,10 @@ export async function takeBackup(
   }
 }
 
-/** Finds the earliest future-dated blob, whose id wrongly suggests that the backup lacks it. */
+/**
+ * Finds the earliest blob id that a wrong clock dated in the future. Such a blob looks newer than
+ * the backup, so its shards would otherwise not be retained for it.
+ */
 async function findFutureBlobs(
   context: BackupContext,
 ): Promise<Pick<BackupEntry, 'futureBlobsFromMs'>> {

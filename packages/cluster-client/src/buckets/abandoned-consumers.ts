@@ -12,8 +12,8 @@ interface Consumer {
 
 /**
  * Returns a job that removes the event consumers whose rules are gone, so that no events are kept
- * for them. A rule can be younger than its consumer, or than our view of the buckets. So a run
- * removes only what the run before has found too.
+ * for them. A new consumer may be visible before its rule, so the job removes only consumers that
+ * two consecutive runs find without one.
  */
 export function abandonedConsumersJob(
   { metadata, view }: { readonly metadata: MetadataClient; readonly view: ClusterView },

@@ -55,8 +55,8 @@ export async function startMeters(
 }
 
 /**
- * Counts every version and part of a bucket, and corrects the bytes of its meters. `metered` has
- * the counters of the same state as `counted`, so writes during the count cause no difference.
+ * Recounts a bucket's versions and parts, and corrects its usage counters. Returns the true usage
+ * (`counted`) and the counters (`metered`) from one snapshot, so concurrent writes skew neither.
  */
 export async function recountUsage(access: IndexAccess, bucketId: string) {
   await startMeters(access, bucketId);

@@ -12,7 +12,6 @@ interface EventSource {
   /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
-  /** Name of the consumer. */
   readonly name: string;
   /** The bucket owner, whose event quota is charged. Required by `register`. */
   readonly owner?: string;
@@ -114,7 +113,7 @@ export class EventConsumer {
     while (cursor.position < cursor.end) {
       const { events, isGap } = await cursor.read(options);
       if (isGap) return null;
-      // The last commits may still be in progress. The next call finds them.
+      // The newest events may not be readable yet. The next `catchUp` handles them.
       if (events.length === 0) break;
       await handler.handle(events.filter(({ isMoved }) => !isMoved));
       await cursor.advance(cursor.position, options);
@@ -130,7 +129,7 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // Advancing to 0 is a barrier: later listings reflect all events before the returned end.
+    // `advance(0)` moves nothing, but returns a log end whose changes all later listings show.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -145,8 +144,8 @@ export class EventConsumer {
 }
 
 /**
- * Reads the events of one index group in their order, ahead of the position that the group stores.
- * So a consumer can work on many events at once, and record that it has handled the first ones.
+ * Reads one index group's event log in order. Reading does not move the consumer's stored position,
+ * so a consumer can work on many events at once, and acknowledge them later with `advance`.
  */
 export class EventCursor {
   readonly #metadata: IndexClient;

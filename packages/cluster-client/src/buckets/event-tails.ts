@@ -10,7 +10,10 @@ import { indexGroupsOf, overIndexGroups, parseIndexGroup } from '../view/index-g
 import { readEventLogs } from './read-event-logs';
 
 const POLL_MS = 250;
-/** Consumer rotation period. Two periods must be shorter than the curator's sweep interval (T3). */
+/**
+ * How often listeners switch to a new event consumer. Two periods must be shorter than the interval
+ * of the job that removes abandoned consumers, or it would remove one that is in use (T3).
+ */
 const PERIOD_MS = 10_000;
 /** Events per read, which bounds the memory that a slow listener holds. */
 const BATCH_EVENTS = 100;
@@ -29,7 +32,7 @@ interface TailParts {
 interface TailCursor {
   /** Position of the next event to read. */
   position: number;
-  /** The listener consumers that the log had at the last poll. */
+  /** The event consumers that listeners had registered in this log at the last poll. */
   consumers: readonly string[];
 }
 
@@ -137,7 +140,7 @@ class BucketTail {
   async *read(group: string, log?: EventLogSummary): AsyncGenerator<readonly VersionEvent[]> {
     const cursor = required(this.#cursors.get(parseIndexGroup(group).group), 'log cursor');
     const consumers = log === undefined ? [] : consumersOf(log);
-    // Without a consumer in common, the log may have ended and begun again with other positions.
+    // If no consumer survived since the last poll, the log may be a new one with new positions.
     const isSameLog = consumers.some((name) => cursor.consumers.includes(name));
     if (log === undefined || !isSameLog || log.first > cursor.position) throw eventsLost();
     cursor.consumers = consumers;
@@ -151,7 +154,7 @@ class BucketTail {
       const events = await this.#parts.metadata
         .queryIndex(group, 'ReadEvents', args, this.#options)
         .catch(nullIfTransient);
-      // The last commits may still be in progress.
+      // The newest events may not be readable yet. The next poll delivers them.
       if (events?.[0] === undefined) return;
       if (events[0].position > cursor.position) throw eventsLost();
       cursor.position += events.length;

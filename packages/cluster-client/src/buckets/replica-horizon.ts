@@ -1,4 +1,4 @@
-/** Prefix of the failure reason of a future-dated copy; see docs/operations/clocks.md. */
+/** Prefix of the reason for which a future-dated replica fails; see docs/operations/clocks.md. */
 import type { DocumentKind, RuleBacklog } from '@azimuth/records';
 
 const REASON_PREFIX = 'DstNeedsHorizon:';
@@ -10,17 +10,20 @@ interface NeededHorizon {
   readonly day: string;
 }
 
-/** The document in which the curator lists the needed horizons for `azimuth status`. */
+/**
+ * The document in which the curator lists, for `azimuth status`, the replication destinations that
+ * reject future-dated versions, and the date up to which each would have to accept them.
+ */
 export const NEEDED_HORIZONS: DocumentKind<
   readonly (NeededHorizon & { readonly bucket: string })[]
 > = 'needed-horizons';
 
-/** Returns the failure reason of a copy whose latest timestamp is beyond the horizon. */
+/** Returns the failure reason of a replica dated later than its destination bucket accepts. */
 export function horizonReason(timeMs: number): string {
   return REASON_PREFIX + new Date(timeMs).toISOString().slice(0, 10);
 }
 
-/** Returns, for each destination, the horizon that admits all copies that failed as future-dated. */
+/** Returns the date up to which each destination must accept its future-dated replicas. */
 export function neededHorizons(rules: readonly RuleBacklog[]): readonly NeededHorizon[] {
   const days = new Map<string, string>();
   for (const { destination, failed } of rules) {

@@ -13,7 +13,7 @@ export interface ReplicationBacklog extends CopyBacklog {
   readonly undated: readonly string[];
   /** The scans that queue existing versions for replication, running or finished. */
   readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
-  /** The last `verify --repair` that has found a gap, running or finished. */
+  /** The last `verify --repair` that found versions missing at a destination. It may still run. */
   readonly repair: BucketScan<'replication-repair'> | null;
 }
 
@@ -80,7 +80,7 @@ export function recoveryPointOf(
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;
-  // A scan makes new events for old versions, so the time of these events proves nothing.
+  // A scan queues old versions under new events, so a change may be older than `sinceMs`.
   const isScanned = scans.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
   return isScanned ? null : Math.min(sinceMs, readMs);
 }

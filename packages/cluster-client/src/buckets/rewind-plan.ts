@@ -30,7 +30,7 @@ export async function planRewind(
   });
   const pages = await overIndexGroups(view, async (groups) => {
     const firsts = await mapLimited(groups, GROUPS_IN_PARALLEL, (group) => plan(group));
-    // A key with a long history is read to its end only for the page that has it.
+    // If a group stopped amid one key's versions, read on only if that key is on this page.
     const end = lastKeyOf(firsts);
     return mapLimited(firsts, GROUPS_IN_PARALLEL, async (first) => {
       let page = first;

@@ -8,7 +8,10 @@ import { scanVersions } from './scan-versions';
 import type { VersionPage } from './scan-versions';
 
 const ATTEMPTS_MAX = 5;
-/** Deadline for opening a scan in all index groups: the hold time less a clock drift margin. */
+/**
+ * Time limit for opening a snapshot in all index groups. They show one moment only if all open
+ * while the first still delays its write responses. 10 % is a margin for clock drift.
+ */
 const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
 
 /**

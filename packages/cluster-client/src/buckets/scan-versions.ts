@@ -10,12 +10,11 @@ import { PageCursor } from '../storage/page-cursor';
 
 /** Limit for the versions in memory, over all index groups. */
 const VERSIONS_LOADED_MAX = 10_000;
-/** Most versions per page. Clients wait while the leader reads one; 250 is a third slower. */
+/** Most versions per page. Clients wait while the leader reads one; 250 slows scans by a third. */
 const PAGE_VERSIONS_MAX = 1_000;
 
 type VersionCursor = PageCursor<ListVersionEntry, VersionPosition>;
 
-/** Where a scan begins. */
 export interface VersionScan {
   /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];

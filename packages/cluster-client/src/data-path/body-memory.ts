@@ -8,16 +8,19 @@ import type { Allocation } from './stripe-pool';
 
 const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
-/** A sender with more reads gets no read-ahead, because they keep the disks busy without it. */
+/** An account with more concurrent reads than this gets no read-ahead: it keeps the disks busy. */
 const READS_WITH_READ_AHEAD_MAX = 128;
 /** Limits of the I/O buffer pool. They also bound this process's disk queue, and so latency. */
 const IO_BYTES_MAX = 48 * MIB;
 const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
-/** Account prefix for small and anonymous uploads, which may use half of the remaining memory. */
+/**
+ * Prefix of the name under which an account's small and anonymous uploads queue for memory. Such a
+ * queue may hold half of the memory that others do not hold.
+ */
 const HALF_SHARE = 'half ';
-/** Upload buffers that an account's large uploads leave free, so that all its queues leave one. */
+/** Buffers that one account's large uploads leave free for small uploads and other accounts. */
 const UPLOADS_LEFT_MIN = 4;
 
 type Direction = 'writing' | 'reading';
@@ -45,7 +48,7 @@ export class BodyMemory {
     const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
     const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));
     const shared = { arena, clock, share: 3 / 4 };
-    // Slow clients must not fragment the memory that I/O buffers need (B3).
+    // Keep client-paced buffers out of the I/O buffers' range, which they would fragment (B3).
     const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
     const budgetBytes = arena.freeBytes - ioBytes - readAheadBytes;
     const uploadsMax = Math.min(transfersMax, budgetBytes / MIB);

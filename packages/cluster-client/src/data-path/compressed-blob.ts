@@ -14,7 +14,7 @@ const ENTRY_BYTES = 4;
 const RATIO_MAX = 0.9;
 /** Compression is abandoned when this many leading frames save too little. */
 const TRIAL_FRAMES = 4;
-/** Frames that stay in memory between measuring and writing. Later ones are compressed twice. */
+/** Compressed frames cached from the sizing pass for the write. The rest is compressed twice. */
 const KEPT_FRAMES = 4;
 
 /** Pushes bytes `[from, to)` of a blob or stream into a sink. */

@@ -19,7 +19,7 @@ export interface StoredRange extends ByteRange {
 export interface WriteOptions {
   /** Exact length of the body. The source must deliver exactly this many bytes. */
   readonly sizeBytes: number;
-  /** The length without encryption tags. It selects how the body is stored. */
+  /** The length without encryption tags. Size thresholds, such as for inlining, apply to it. */
   readonly nominalBytes?: number;
   /** Index slot of the key (`indexSlotOfKey`). It becomes a part of the blob id. */
   readonly indexSlot: number;
@@ -32,13 +32,13 @@ export interface WriteOptions {
   readonly outagePolicy?: OutagePolicy | undefined;
   /** Zone redundancy; default `zones`. `one-zone` prefers this gateway's zone if it is healthy. */
   readonly spread?: Spread | undefined;
-  /** Selects the placement groups, if the class has its own. */
+  /** The S3 storage class. If it has dedicated placement groups, the body goes to one of them. */
   readonly storageClass?: string | undefined;
   /** True to store a non-empty body as a blob even when it is small enough to inline. */
   readonly isBlob?: boolean;
   /** The account whose memory share is charged. If absent, no share limit applies. */
   readonly sender?: string | undefined;
-  /** True for an anonymous upload. Its memory share is smaller, as it adds to the owner's. */
+  /** True for an anonymous upload. It gets a small memory share, on top of the bucket owner's. */
   readonly isAnonymous?: boolean;
   /** Limits the wait for memory, which comes before the first byte is read. Default: no limit. */
   readonly admission?: QueueTimeout | undefined;

@@ -22,7 +22,7 @@ import type { StoredRange } from './data-path';
 const STORED_CHUNK_BYTES = CHUNK_PLAIN_BYTES + CHUNK_TAG_BYTES;
 /** Decrypted bytes per push to the sink. Batching amortizes the cost of a socket write. */
 const BATCH_BYTES = 2 * CHUNK_PLAIN_BYTES;
-/** A final chunk below this size, typical of round body sizes, joins the preceding batch. */
+/** A final chunk below this size is pushed with the preceding batch, to save a socket write. */
 const TAIL_BYTES_MAX = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -41,7 +41,7 @@ export interface BodyKey {
 class Framing {
   readonly #keys: BodyKey;
   readonly #sizeBytes: number;
-  /** The nonce, and 4 zero bytes for the block counter of the inner layer. */
+  /** The GCM nonce and 4 zero bytes: together, the IV of DSSE-KMS's inner AES-CTR layer. */
   readonly #counter = Buffer.alloc(16);
   readonly #associated: Buffer;
 

@@ -19,7 +19,6 @@ export interface ErasureDataPath extends DataPath {
   waitingUploads(): number;
 }
 
-/** Creates the data path from a storage client and a codec. */
 export function createDataPath(options: DataPathOptions): ErasureDataPath {
   const { codec, clock } = options;
   const discarder = new BlobDiscarder(options);

@@ -6,7 +6,7 @@ const HEDGE_DELAY_MS_MAX = 750;
 /** Hedged reads as a fraction of all reads. Bounds the load added to an already slow cluster. */
 const HEDGE_RATIO = 0.05;
 const HEDGE_TOKENS_MAX = 20;
-/** Most hedge tokens that stalls and failures may overdraw. Other hedges wait for repayment. */
+/** How far stalled and failed reads may overdraw the budget for hedged reads, in requests. */
 const HEDGE_DEBT_MAX = 20;
 const SAMPLES = 256;
 const RECOMPUTE_EVERY = 32;
@@ -94,13 +94,13 @@ export class ReadHedging {
     return this.#counts;
   }
 
-  /** Adds HEDGE_RATIO of a token for each ordinary request. */
+  /** Credits the budget for hedged reads: HEDGE_RATIO of a token for each ordinary request. */
   earn(requests: number): void {
     this.#counts.primary += requests;
     this.#tokens = Math.min(HEDGE_TOKENS_MAX, this.#tokens + requests * HEDGE_RATIO);
   }
 
-  /** Takes hedge tokens for `requests` extra reads, or returns false. A stall may overdraw. */
+  /** Charges extra reads to the hedge budget; false if it is spent. Stalled reads may overdraw. */
   trySpend(requests: number, isStalled = false): boolean {
     const floor = isStalled ? -HEDGE_DEBT_MAX : 0;
     if (this.#tokens - requests < floor) return false;
@@ -144,7 +144,6 @@ export class ReadHedging {
     if (elapsedMs > known) this.record(diskId, lengthBytes, elapsedMs);
   }
 
-  /** Records the time of a completed read. */
   record(diskId: DiskId, lengthBytes: number, elapsedMs: number): void {
     const window = this.#windowOf(lengthBytes);
     const ratio = elapsedMs / Math.max(1, window.medianMs);

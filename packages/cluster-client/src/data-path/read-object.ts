@@ -32,8 +32,8 @@ interface ReadRequest {
 }
 
 /**
- * Reads the blobs of a body in order. The next window is read while the current one is pushed. The
- * bytes that are stored inline come last; they may be a small last part of the body.
+ * Pushes a range of a body into a sink: its blobs in order, with read-ahead, and then its inline
+ * bytes, which may be the small last part of a multipart upload.
  */
 export async function readObject(
   context: DataPathContext,
@@ -78,7 +78,7 @@ interface OpenWindow {
   readonly isRead: Promise<void>;
   /** The bytes of the blob that the window holds. */
   readonly range: ByteRange;
-  /** False when the window lies in an I/O buffer, which must not wait for the sink. */
+  /** False when the bytes are in a shared I/O buffer, which a slow client must never hold. */
   readonly isReadAhead: boolean;
 }
 
@@ -159,7 +159,7 @@ async function pushInPlace(
   }
 }
 
-/** Pushes a copy of the window, so that no I/O buffer waits for the sink (B3 of `BodyMemory`). */
+/** Pushes a copy of the fetched bytes, so that a slow client holds no I/O buffer (B3). */
 async function pushCopy(
   layout: StripeLayout,
   { reader, range }: OpenWindow,

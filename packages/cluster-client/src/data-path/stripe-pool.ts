@@ -23,7 +23,7 @@ export interface Allocation {
 
 /** Pool usage above which more read-ahead and double buffering add no throughput. */
 const TIGHT_BYTES_MAX = 64 * 1024 * 1024;
-/** How often a caller within the budget retries while the arena is fragmented. */
+/** Retry interval of an allocation that fits the budget, but finds no contiguous free range. */
 const RETRY_MS = 10;
 
 /** Allocates ranges of the codec's memory within a budget, through a fair queue. */

@@ -47,21 +47,19 @@ interface ShardRead {
 }
 
 /**
- * Reads one window of a blob into the codec's memory.
+ * Reads one window (the same byte range of each shard) of a blob into the codec's memory.
  *
- * R1: it succeeds only with every wanted data shard, either read and verified, or computed from k
- *     verified shards. In an unchecked window the caller verifies them.
- * R2: a failed shard, or one whose node is marked down meanwhile, is replaced at once. A slow shard
- *     is hedged within the budget.
- * R3: memory is freed only when no read can write into it any more.
- * R4: a shard is never read twice at the same time. The second read would write unverified bytes
- *     into the same memory after the first has ended and its bytes count as verified.
- * R5: a disk that is marked down is the last resort. It is read when the others are too few or have
- *     stalled, because its node may be held down, or be cut off from the root leader only.
- * R6: it allocates at most one I/O buffer, for all shards that it may yet need (B3 of
- * `BodyMemory`).
- *     A window with read-ahead memory frees that buffer when it is read. Any other window must be
- *     released without waiting for a client.
+ * R1 It succeeds only with every wanted data shard, either read and verified, or computed from k
+ *    verified shards. In an unchecked window the caller verifies them.
+ * R2 A failed shard, or one whose node is marked down meanwhile, is replaced at once. A slow shard
+ *    is hedged within the budget.
+ * R3 Memory is freed only when no read can write into it any more.
+ * R4 A shard is never read twice at the same time: one read could overwrite verified bytes.
+ * R5 A disk that is marked down is the last resort. It is read when the others are too few or have
+ *    stalled, because its node may be held down, or be cut off from the root leader only.
+ * R6 It allocates at most one I/O buffer, for all shards that it may need (B3 of `BodyMemory`). A
+ *    window with read-ahead memory frees that buffer when it is read. Any other window must be
+ *    released without waiting for a client.
  */
 export class StripeReader {
   readonly #context: DataPathContext;
@@ -127,7 +125,7 @@ export class StripeReader {
   /** Reads the window; always `release` it. Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. */
   read(): Promise<void> {
     const reading = this.#read();
-    // Free the I/O buffer on failure (R6): a read-ahead's `release` waits for the client.
+    // On failure, free the I/O buffer now (R6): a slow client may delay `release` for long.
     this.#running = reading.catch(() => this.#abortReads().then(() => this.#freeIo()));
     return reading;
   }
@@ -158,7 +156,7 @@ export class StripeReader {
     this.#isRead = true;
   }
 
-  /** Moves the first-read replica of a replicated blob, which may be in the I/O buffer. */
+  /** For a replicated blob, moves the bytes that were read out of the I/O buffer, to `offset`. */
   #moveCopyTo({ offset }: Allocation): void {
     if (this.#window.blob.profile.k > 1) return;
     const [first] = this.#done.values();
@@ -386,9 +384,9 @@ export class StripeReader {
   }
 
   /**
-   * Aborts reads of nodes that are marked down. A frozen node never ends a read, and the leader
-   * notices it before our timeout. A last resort (R5) gets the whole timeout, unless this process
-   * has just seen it fail: reads of an unreachable zone must not fill the memory.
+   * Aborts reads from nodes that were marked down meanwhile, rather than wait for their timeout. A
+   * last-resort read, sent to a node that was down already (R5), is aborted only if it stalls and
+   * its disk has failed recently: reads of an unreachable zone must not fill the memory.
    */
   #abandonDown(isStalled: boolean): void {
     const { view } = this.#context;

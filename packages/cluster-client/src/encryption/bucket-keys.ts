@@ -16,7 +16,7 @@ import type { KeyRecord, KeyringOptions } from './keyring';
 import type { Kms } from './kms';
 
 const KEY_BYTES = 32;
-/** Most bucket keys per bucket. Further KMS keys wrap data keys directly. */
+/** Most S3 Bucket Keys per bucket. Beyond that, a KMS key wraps each object's data key directly. */
 const KMS_KEYS_MAX = 200;
 /** How long an unwrapped bucket key stays cached. A keyring change invalidates it. */
 const KEY_CACHE_TTL_MS = 1_000;

@@ -13,7 +13,7 @@ export function newEtagKey(): Buffer {
   return secureBytes(ETAG_KEY_BYTES);
 }
 
-/** The secret of one version: one key (two for DSSE-KMS), and the key of an opaque ETag (E-5). */
+/** One version's data key (two for DSSE-KMS), and optionally a key that encrypts its ETag (E-5). */
 export class DataKey {
   /** The key material. A private field, so that it cannot end up in a log line. */
   readonly #secret: Buffer;
@@ -54,7 +54,7 @@ export class DataKey {
     );
   }
 
-  /** Returns the ETag. An opaque one is the encrypted MD5, which replication can recover. */
+  /** Returns the ETag: the MD5, encrypted if there is an `etagKey`. Replication can decrypt it. */
   etagOf(md5: string): string {
     const { etagKey } = this;
     return etagKey === null

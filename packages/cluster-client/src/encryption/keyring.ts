@@ -58,7 +58,7 @@ export interface KeyGrant {
   readonly grantId: string;
   readonly name: string;
   readonly createdMs: number;
-  /** The unique id of a user or role, or an account id. Likewise `retirer`. */
+  /** Who gets the grant: a user's or role's unique id, or an account id, as in `retirer`. */
   readonly grantee: string;
   readonly retirer?: string | undefined;
   readonly operations: readonly string[];
@@ -79,7 +79,7 @@ type NewKey = Pick<
 export interface KeyringOptions extends DocumentAccess {
   readonly view: DocumentAccess['view'] & Pick<ClusterView, 'knownBucket'>;
   readonly rootKey?: Buffer | null | undefined;
-  /** The key in the key server that protects the managed keys. */
+  /** The external key server's key that protects SSE-S3 and `alias/aws/s3`. */
   readonly defaultExternalKey?: string | undefined;
   readonly clock: Clock;
   readonly siblings?: Siblings | undefined;
@@ -178,7 +178,7 @@ export class Keyring {
 
   /** Returns the key with new material. The old material still decrypts. */
   rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
-    // Verify our root key first: with a wrong one, no other node could unwrap the new material.
+    // Test our root key on existing material: if it is wrong, no other node could unwrap ours.
     const witness = [key, ...this.keys.all().values()].find(
       ({ materials }) => materials.length > 0,
     );

@@ -17,7 +17,6 @@ interface ObjectName {
   readonly key: string;
 }
 
-/** The key that wraps a data key. */
 export type Wrapping =
   | { readonly mode: 'SSE-S3' }
   | { readonly mode: 'SSE-C'; readonly customerKey: Buffer }
@@ -118,7 +117,7 @@ export class ObjectKeys {
   }
 }
 
-/** The encryption context that policies and grants see (E-6). */
+/** Returns the KMS encryption context: the client's, plus the object's or bucket's ARN (E-6). */
 export function kmsContextOf(
   { bucket, key }: ObjectName,
   usesBucketKey: boolean,

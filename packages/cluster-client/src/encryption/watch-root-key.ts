@@ -7,7 +7,7 @@ import type { RootKey } from './root-key';
 
 /** A node that lacks a root key repeats its report this often. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** Initial check interval. Short: until the record exists, gateways may use different keys. */
+/** First poll interval. Short: until the cluster records its root key, gateways may disagree. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {

@@ -25,7 +25,7 @@ interface HistoryFileOptions {
  * metadata replicas. Losing the file loses only this protection.
  */
 export class HistoryFile {
-  /** The history that the file durably holds. Empty before `load` or a write. */
+  /** The metadata log position that the file durably holds. Empty before `load` or a write. */
   durable = NO_HISTORY;
   readonly #path: string;
   readonly #options: HistoryFileOptions;
@@ -38,7 +38,7 @@ export class HistoryFile {
     this.#options = options;
   }
 
-  /** Reads the file. The history is empty if it is missing, corrupt or from another cluster. */
+  /** Reads the saved log position. It is empty if the file is missing, corrupt or foreign. */
   read(): History {
     try {
       return this.#parse(this.#options.files.readFileSync(this.#path).toString());
@@ -55,8 +55,8 @@ export class HistoryFile {
   }
 
   /**
-   * Writes at once when `history` has new epochs or commits, or has reached `markIndex`. Writes
-   * other progress every 10 s. Does not wait for the disk.
+   * Saves the log position in the background, at most every 10 s. Saves at once when it has a new
+   * Raft term or new index group commits, or has just reached the log index `markIndex`.
    */
   update(history: History, markIndex = 0): void {
     const isDue =

@@ -46,10 +46,7 @@ export class LeaderReachability {
     }
   }
 
-  /**
-   * Forgets the nodes that were not queried, since they cannot count as unresponsive. A joining
-   * node is queried only after a request has discovered it.
-   */
+  /** Forgets the nodes that were not queried, such as joining ones: they are not unresponsive. */
   keepOnly(queried: readonly string[]): void {
     for (const nodeId of this.#lastContactMs.keys()) {
       if (!queried.includes(nodeId)) this.#lastContactMs.delete(nodeId);

@@ -15,7 +15,7 @@ export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
 /** Why a metadata node has stopped serving. */
 export interface Staleness {
   readonly reason: string;
-  /** The handshake of the peer with the newer history; null when it belongs to another cluster. */
+  /** The state reported by a peer whose log is ahead of ours; null if it is of another cluster. */
   readonly newer: Handshake | null;
 }
 

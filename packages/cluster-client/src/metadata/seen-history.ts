@@ -9,16 +9,19 @@ export const NO_HISTORY: History = { epochs: [], index: 0 };
  */
 export class SeenHistory {
   current = NO_HISTORY;
-  /** A root log index that the disks should persist soon, because objects changed before it. */
+  /**
+   * The index of the last root log entry that marks object changes (`MarkHistory`). It is saved to
+   * disk promptly, so that a rollback of the metadata to before these changes is detected.
+   */
   markIndex = 0;
 
-  /** The history that this process had seen before a metadata recovery replaced it. */
+  /** The last log position that this process saw before a disaster recovery replaced the log. */
   superseded: History | null = null;
-  /** Called after a recovery has superseded what the process had seen. */
+  /** Called when a disaster recovery has replaced the metadata log that this process followed. */
   onRecovery: () => void = () => undefined;
   readonly #listeners = new Set<() => void>();
 
-  /** Calls `listener` after each advance and mark, until the returned function is called. */
+  /** Calls `listener` when `current` or `markIndex` changes. Returns the unsubscriber. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -34,7 +37,7 @@ export class SeenHistory {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Adopts the position of `history` if it is newer. A later recovery epoch wins at any index. */
+  /** Adopts `history` if it is ahead of `current`, or comes from a later disaster recovery. */
   advance(history: History | undefined): void {
     if (history === undefined) return;
     const before = this.current;

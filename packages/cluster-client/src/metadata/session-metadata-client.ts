@@ -48,9 +48,9 @@ const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
 /** Retry rounds per doubling of the backoff, which keeps it short during an election. */
 const ROUNDS_PER_DOUBLING = 4;
-/** Retry rounds (about 1 s, over an election) among a Raft group's hosts before trying all. */
+/** Retry rounds (1 s, longer than an election) among a group's hosts before trying all nodes. */
 const ROUNDS_AMONG_HOSTS = 16;
-/** Most reissues of an expired command. Our clock and the cluster's may both step meanwhile. */
+/** Most resends with a new timestamp after COMMAND_EXPIRED. Several, as clocks may step again. */
 const REISSUES_MAX = 3;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
@@ -499,7 +499,7 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
-  /** The nodes to try: the Raft group's recorded hosts, later all, as it may still be moving. */
+  /** The nodes to try: the Raft group's known hosts, and later all, in case its hosts changed. */
   #candidates(group: string, { rounds }: Attempts): readonly string[] {
     if (rounds < ROUNDS_AMONG_HOSTS) return this.#sessions.hostsOf(group);
     return this.#sessions.byNode().map(([nodeId]) => nodeId);

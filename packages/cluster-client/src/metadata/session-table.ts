@@ -21,10 +21,7 @@ interface Entry {
   readonly address: NodeAddress | null;
 }
 
-/**
- * The sessions to the current metadata nodes. It starts with the nodes of the settings, and follows
- * the cluster when nodes join or leave.
- */
+/** Sessions to the metadata nodes: first the configured ones, then those the cluster reports. */
 export class SessionTable {
   readonly leaders: LeaderTable;
   readonly #entries: Map<string, Entry>;

@@ -13,8 +13,8 @@ interface OpenPoll {
 }
 
 /**
- * Lets the roles of a process share one long poll of `root`. The gateway sends it, because the
- * leader learns from the gateways' polls which changes are in force. Another role reuses the
+ * Lets the roles of a process share one long poll of the root Raft group. The gateway sends it,
+ * because its polls also tell the leader which changes it has applied. Another role reuses the
  * response when its own request would be the same, and otherwise polls for itself.
  */
 export class SharedWatch {
@@ -23,7 +23,7 @@ export class SharedWatch {
   /** Sends the gateway's long poll, and offers its response to the other roles. */
   async lead(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = { request, sentMs: clock.monotonicMs(), response: send(request) };
-    // Share only long polls: a gateway that polls without waiting may be partitioned.
+    // Share only long polls: a gateway sends others when it is stale, and so maybe partitioned.
     if (request.waitMs > 0 && request.withIdentities) this.#open = poll;
     try {
       return await poll.response;

@@ -9,10 +9,7 @@ const DOCUMENT_BYTES_MAX = 16 * 1024 * 1024;
 
 const NO_BYTES = Buffer.alloc(0);
 
-/**
- * Callbacks for the end of an exchange. Its owner returns the connection to the pool and passes the
- * result or the error to the caller.
- */
+/** Callbacks through which an HTTP exchange reports its progress, and its result or error. */
 export interface ExchangeEnd {
   resolve(document: Buffer): void;
   reject(error: StoreError): void;

@@ -22,10 +22,7 @@ export interface HeldSession extends BulkSessionKey {
   readonly receivedMs: number;
 }
 
-/**
- * The current time by the clock of the node. Signatures use it instead of our clock, so that
- * requests succeed when one of the two clocks is wrong.
- */
+/** The storage node's current time. Signatures use it, so that clock skew fails no request. */
 export function nodeTimeMs({ issuedMs, receivedMs }: HeldSession, monotonicMs: number): number {
   return Math.floor(issuedMs + monotonicMs - receivedMs);
 }

@@ -133,7 +133,7 @@ export class ConnectionPool {
     for (const connection of [...this.#open.keys()]) connection.destroy(error);
   }
 
-  /** The delay that our own writes cause by queueing at the disk. It is no sign of a failed disk. */
+  /** Estimates how long our own writes queue at the disk, so that timeouts can allow for it. */
   #queueingMs(): number {
     let queuedBytes = 0;
     for (const { deadlineMs, sentBytes } of this.#open.keys())

@@ -350,7 +350,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       if (pool.unusedSinceMs() < nowMs - POOL_UNUSED_MAX_MS) this.#pools.delete(key);
     }
     if ([...this.#pools.values()].some(({ isBusy }) => isBusy)) this.#scheduleSweep();
-    // When idle, sweep only every `BEAT_MS`: no new exchange has a shorter deadline.
+    // When idle, check timeouts only once a second: no new request can time out sooner.
     else if (this.#pools.size > 0) this.#scheduleSweep(untilBeatMs(this.#options.clock));
   }
 }

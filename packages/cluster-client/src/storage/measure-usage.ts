@@ -32,7 +32,7 @@ export async function measureUsage(
   const slotBytes = new Map<number, number>();
   for (const { pgId, slots } of map.groups.values()) {
     const responses = slots.flatMap((diskId) => groupsOfDisk.get(diskId) ?? []);
-    // Use the largest shard slot, because the others may lack shards that repair will add.
+    // Take the fullest of the group's disks: the others may lack shards that repair will add.
     const bytes =
       responses.length === 0
         ? (map.usage?.slotBytes.get(pgId) ?? 0)

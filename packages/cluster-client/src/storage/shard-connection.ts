@@ -32,7 +32,6 @@ export interface ResponseReceiver {
   bodyTarget(): Uint8Array;
   /** The first `count` bytes of the last `bodyTarget()` have been written. */
   onBody(count: number): void;
-  /** The response is complete. */
   onComplete(): void;
   /** The connection failed before the response was complete. Never called after `onComplete`. */
   onFailure(error: StoreError): void;
@@ -101,10 +100,7 @@ export class ShardConnection {
     return this.#exchange === null && this.#failure === null && this.#canStay && isFresh;
   }
 
-  /**
-   * True when the connection failed before the first byte of a response. The peer may have closed
-   * it while it was idle.
-   */
+  /** True when the connection failed before any response byte, as after an idle timeout. */
   get hasNoResponse(): boolean {
     return this.#hasNoResponse;
   }

@@ -36,10 +36,7 @@ export interface ShardSumRequest {
   readonly terms: readonly ShardSumTerm[];
 }
 
-/**
- * Largest range of one request. A node holds this range of every term in memory, so longer ranges
- * are read in pieces.
- */
+/** Largest range of one request for a sum of shards: the node buffers it for every shard. */
 export const SUM_RANGE_BYTES_MAX = 1024 * 1024;
 const TERMS_MAX = 31;
 const SHARD_INDEX_MAX = 31;

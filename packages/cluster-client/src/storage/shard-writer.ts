@@ -29,8 +29,7 @@ const noop = (): void => undefined;
 
 /**
  * Streams one shard. Blocks are sent from the caller's memory without a copy, so `write` resolves
- * when the operating system has taken them. The checksum table is sent together with the last
- * block.
+ * when the kernel has taken them. The checksum table is sent with the last block.
  */
 export class HttpShardWriter implements ShardWriter {
   readonly #options: ShardWriterOptions;

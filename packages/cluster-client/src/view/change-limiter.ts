@@ -15,10 +15,13 @@ import type { ClusterView } from './cluster-view';
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
 /** The bytes of a change that cost no tokens. Nearly all bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
-/** The cost of one part when a multipart upload ends, in equivalent bytes of record changes. */
+/** Rate limit charge, in bytes, per part when a multipart upload is completed or aborted. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
-/** Longest wait to end an upload. Large ones tend to end together, and may each cost over 2 s. */
+/**
+ * Longest wait for the rate limit when a multipart upload is completed or aborted. Large uploads
+ * tend to end together, and each may use over 2 s worth of the rate.
+ */
 const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
 /** Most changes in flight, over all accounts. */
 const CHANGES_MAX = 128;
@@ -37,9 +40,8 @@ export class ChangeLimiter {
     share: CHANGES_OF_ACCOUNT_MAX / CHANGES_MAX,
   });
   readonly #demand: Demand;
-  /** The rate limiter of each owner. */
   readonly #limiters = new Map<string, RateLimiter>();
-  /** Cached sizes of records in bytes: a rejected change must cost next to nothing. */
+  /** Cached record sizes, so that rejecting a change does not require serializing the record. */
   readonly #sizes = new WeakMap<BucketRecord, number>();
 
   constructor(parts: {
@@ -68,8 +70,8 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs the compare-and-set of a document. Those of one account run one at a time, because each
-   * conflict would be paid for by all.
+   * Runs a document's compare-and-set within the rate limit. Those of one account run one at a
+   * time, because retries after conflicts would load the metadata that all accounts share.
    *
    * @param documentOf returns the document as it is now
    * @throws StoreError OVERLOADED

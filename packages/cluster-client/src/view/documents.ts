@@ -5,7 +5,7 @@ import type { MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from './cluster-view';
 
 const ATTEMPTS_MAX = 20;
-/** Size limit of a tenant's document: 3/4 of `SetDocument`'s, so the system can still add. */
+/** Size limit of a tenant's document: 3/4 of the hard limit, leaving space for system updates. */
 const ACCOUNT_DOCUMENT_BYTES_MAX = 192 * 1024;
 
 export interface DocumentAccess {
@@ -36,8 +36,8 @@ export class RootDocuments<Value> {
   /**
    * Updates a document by compare-and-swap; null removes it. Repeats `change` after a conflict.
    *
-   * @param payerOf returns the account whose quota is charged. Without one, the change uses the
-   *   system reserve, so no tenant may be able to repeat its growth.
+   * @param payerOf returns the account whose quota is charged. Without one, the change uses space
+   *   reserved for the system, so it must not be one that tenants can trigger without bound.
    * @throws the errors of `change` and of the command `SetDocument`
    */
   async update<Next extends Value | null>(

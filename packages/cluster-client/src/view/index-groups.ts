@@ -46,8 +46,8 @@ export function parseIndexGroup(name: string): { readonly group: string; readonl
 }
 
 /**
- * Runs `work` on the names of all index groups, and again when one of them has split meanwhile. For
- * the requests of clients. A job needs no more than its own retry.
+ * Runs `work` on the names of all index groups, and again when one of them has split meanwhile.
+ * Meant for client requests: a background job can simply fail and run again.
  *
  * @throws StoreError WRONG_GROUP when the view does not show the split within 5 s
  */

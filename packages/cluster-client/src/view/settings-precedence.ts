@@ -9,7 +9,10 @@ import type { NodeAddress } from '../metadata/node-address';
 export class SettingsPrecedence {
   readonly #firstReported = new Map<string, string>();
 
-  /** True while the reported address is the first one seen. `isReplayed` resets that baseline. */
+  /**
+   * True while the cluster reports the same address for the node as at first, so the configured one
+   * wins. A report that may predate our startup (`isReplayed`) counts as the first.
+   */
   isOlderThanSettings({ nodeId, host, port }: NodeAddress, isReplayed = false): boolean {
     const address = `${host}:${port}`;
     const first = (isReplayed ? undefined : this.#firstReported.get(nodeId)) ?? address;

@@ -177,7 +177,7 @@ export class WatchedClusterView implements ClosableClusterView {
     if (result.kind === 'full') {
       this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
-      // Invalidate all versions seen so far: after a recovery, the map may reuse one of them.
+      // Invalidate caches keyed by map version: a disaster recovery may reuse version numbers.
       this.#changes.restart(Math.max(result.version, (before?.version ?? 0) + 1));
       this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
@@ -202,8 +202,8 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   /**
-   * Clears the suspicion on the disks of restarted nodes. The leader seals the reduced placement
-   * groups when a node returns, so writes would otherwise wait until the suspicion expires.
+   * Forgets the recent disk failures of restarted nodes. When a node returns, the leader closes the
+   * placement groups that bypassed it, so writes that still avoided its disks would have to wait.
    */
   #clearSuspicions(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
     for (const { nodeId, incarnation } of nodes) {

@@ -70,10 +70,7 @@ export const systemFiles: FileSystem = {
  */
 class SystemFile implements OpenFile {
   readonly #descriptor: number;
-  /**
-   * A second descriptor of the same file that bypasses the page cache, or null. A sync of either
-   * descriptor covers both.
-   */
+  /** An O_DIRECT descriptor of the same file, or null. A sync of either descriptor covers both. */
   readonly #direct: number | null;
   #isDirectRefused = false;
   #pendingCount = 0;
@@ -168,7 +165,7 @@ class SystemFile implements OpenFile {
         if (error == null) resolve(result as Result);
         else reject(error);
       });
-      // Count the call only now, because `start` throws for invalid arguments.
+      // Count the call as pending only after `start`, which may throw and never call back.
       this.#pendingCount++;
     });
   }
@@ -214,10 +211,7 @@ function closeDescriptor(descriptor: number): Promise<void> {
   return call((callback) => fs.close(descriptor, callback));
 }
 
-/**
- * Returns null when the file cannot be opened for direct writes. Direct I/O is only an
- * optimization, so every error is ignored.
- */
+/** Opens a file for direct writes; null after any error, as direct I/O is only an optimization. */
 async function openDirect(path: string): Promise<number | null> {
   if (O_DIRECT === undefined) return null;
   return openDescriptor(path, O_WRONLY | O_DIRECT).catch(() => null);

@@ -15,7 +15,6 @@ import { guardedLookup } from './credential-endpoints';
  */
 const BACKLOG = 4_096;
 
-/** The network of the operating system. */
 export const systemNetwork: Network = {
   createServer: (options) => createServer(options),
   createHttpServer: (options) => createHttpServer(options),
@@ -57,7 +56,6 @@ export function listenOn(server: Server, { host, port, path }: ListenOptions): P
   });
 }
 
-/** The port of a server that listens. */
 export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }

@@ -7,8 +7,8 @@ const ANNOUNCE_MS = 500;
 const ACTIVE_MS = 3 * ANNOUNCE_MS;
 
 /**
- * Divides rates among the workers that use them at the moment. So a limit holds for the server as a
- * whole, and a client with one connection can still use all of it. The caller bounds the keys.
+ * Splits each rate limit equally among the worker processes now using it. So it holds for the whole
+ * server, yet one connection can use all of it. Keys are never evicted: callers must bound them.
  */
 export class Demand {
   readonly #clock: Clock;

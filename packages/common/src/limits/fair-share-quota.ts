@@ -8,7 +8,7 @@ import { Tally } from '../tally';
  */
 export type Claim = 'share' | 'overhead' | 'reserve';
 
-/** The limits R1 to R4 of `FairShareQuota`, as fractions of its capacity. */
+/** The most that one account may hold, as a fraction of the quota (R1 of `FairShareQuota`). */
 const SHARE_MAX = 1 / 4;
 const SHARE_MIN = 1 / 1024;
 const SHARED = 3 / 4;

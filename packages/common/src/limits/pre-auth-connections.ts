@@ -33,7 +33,7 @@ export class PreAuthConnections {
     this.renew(socket);
   }
 
-  /** Treats an added socket as the newest one, and restarts its timeout. */
+  /** Restarts an unauthenticated socket's timeout, and makes it the last to be evicted. */
   renew(socket: Socket): void {
     this.release(socket);
     this.#releases.set(

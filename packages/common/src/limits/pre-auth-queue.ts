@@ -55,7 +55,6 @@ export class PreAuthQueue {
     [...this.#waiting].find(({ address }) => counts.get(address) === most)?.evict();
   }
 
-  /** Evicts all clients. */
   clear(): void {
     for (const client of [...this.#waiting]) client.evict();
   }

@@ -5,15 +5,15 @@ import { addTo, getOrAdd } from '../collections';
 const ROUND_MS_MAX = 20;
 /** Most time slices per event loop iteration, which bounds its cost however many callers wait. */
 const SLICES_PER_ROUND_MAX = 256;
-/** A time slice this long pauses its flow (T2). A garbage collection seldom takes this long. */
+/** A caller that runs this long is then paused for as long (T2). GC pauses are mostly shorter. */
 const LONG_SLICE_MS_MIN = 5;
-/** The longest pause that the scheduler imposes on a flow, however long it has run. */
+/** The longest pause that the scheduler imposes on an account or request for using the CPU. */
 const PAUSE_MS_MAX = 1_000;
 /** The CPU time after which background work pauses (T4). */
 const BACKGROUND_SLICE_MS = 4;
 /** The pause of background work, as a multiple of its CPU time (T4). */
 const BACKGROUND_PAUSE_FACTOR = 2;
-/** Most steps (work units of 1 to 2 ms at most) per flow and event loop iteration (T5). */
+/** Most work units (up to 2 ms each) per account or request in one event loop iteration (T5). */
 const STEPS_PER_ROUND_MAX = 8;
 
 /** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
@@ -52,7 +52,7 @@ export class ThreadScheduler {
   readonly #clock: Clock;
   /** The callers that wait for a slice. The flow that ran least recently is first. */
   readonly #runQueue = new Map<Flow, Set<() => void>>();
-  /** Callers over their step budget that wait for a later event loop iteration, by flow. */
+  /** Callers that have used up their work units for this event loop iteration, by flow. */
   readonly #stepQueue = new Map<Flow, (() => void)[]>();
   readonly #paused = new Set<Flow>();
   /** Each background flow's CPU time since its last pause. Bounded by the number of accounts. */
@@ -121,7 +121,7 @@ export class ThreadScheduler {
     while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
       this.#scheduledCount += 1;
       let [flow, startMs]: [Flow | null, number] = [null, 0];
-      // Two immediates time the slice: between them Node runs only its promise continuations.
+      // Time the caller with two immediates: between them, Node runs only its continuations.
       this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];

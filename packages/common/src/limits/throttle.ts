@@ -1,6 +1,5 @@
 import type { Clock } from '../clock';
 
-/** Maximum length of a pause, however long the work took. */
 const PAUSE_MAX_MS = 5_000;
 
 /**

@@ -10,7 +10,7 @@ import type { Process } from './process';
  * large one takes long, so a few kills in a row must not trigger it.
  */
 export const CRASHES_MAX = 5;
-/** Uptime that resets the crash count. LevelDB finds corruption sooner, mostly in compaction. */
+/** Uptime that resets the crash count. A corrupt LevelDB crashes before that, mostly compacting. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
@@ -41,7 +41,7 @@ export class CrashLoopDetector {
     this.#options = options;
   }
 
-  /** Runs `start` as a counted startup. When `isDue` is true, it must discard the store first. */
+  /** Runs `start`, counting it if it crashes. `isDue` tells it to discard a crash-looping store. */
   async guard<Opened>(start: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
       const opened = await start(await this.begin());

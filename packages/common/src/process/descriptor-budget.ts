@@ -1,7 +1,7 @@
 /** The fraction of a process's file descriptors that each use may take. Transfers get the rest. */
 const SHARES = {
   clientConnections: 3 / 8,
-  /** LevelDB's own cap for the whole process, beyond 1,000 mapped tables (`env_posix.cc`). */
+  /** Open LevelDB tables: its own process-wide cap, beyond 1,000 mmapped ones (`env_posix.cc`). */
   levelTables: 1 / 5,
   idleSegments: 1 / 20,
   /** Unauthenticated connections of each of the three control ports. */

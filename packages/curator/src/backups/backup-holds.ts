@@ -13,9 +13,12 @@ const LEADER_SKEW_MS = MINUTE_MS;
 export interface KeptGarbage {
   /** Every garbage entry up to this id is retained for a backup or already deleted. */
   afterId: string | null;
-  /** Shard bytes of the retained entries up to `afterId`. */
+  /** Total shard bytes of the garbage entries up to `afterId` that are retained for backups. */
   settledBytes: number;
-  /** `settledBytes` plus the retained entries behind one that waits for an unreachable disk. */
+  /**
+   * `settledBytes` plus the retained garbage beyond `afterId`. The cursor cannot reach that garbage
+   * while an earlier entry waits for an unreachable disk.
+   */
   totalBytes: number;
 }
 
@@ -30,7 +33,7 @@ export interface KeptGarbage {
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
-  /** Ids of backups whose holds were released to free space. The catalog write may have failed. */
+  /** Ids of backups that no longer block shard deletion, even if the catalog write failed. */
   #released: ReadonlySet<string> = new Set();
   #times = '';
   #garbage = new Map<string, KeptGarbage>();

@@ -5,7 +5,10 @@ import { isDiskWritable } from '@azimuth/placement';
 import type { ClusterMap } from '@azimuth/placement';
 import { isFutureDated } from '@azimuth/records';
 
-/** Short backup interval: before the first one, after a failure, or if the newest is deficient. */
+/**
+ * Shortened backup interval. It applies before the first backup, after a failed one, and when the
+ * newest needs replacing, for example after a root key rotation.
+ */
 const SOON_MS = 5 * MINUTE_MS;
 const CROWDED_BACKUPS = BACKUPS_MAX - 5;
 
@@ -30,7 +33,7 @@ export function isBackupDue(
   const newest = newestOnDisks(catalog);
   if (newest === undefined) return nowMs >= sinceMs + soonMs;
   if (newest.isDateSuspect === true) return true;
-  // After a root key rotation, the operator will discard the key of the newest backup.
+  // After a root key rotation, back up early: the operator will discard the old key.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const { failure } = catalog;
   // Back off, so that a full disk does not cause a full backup every few minutes.
@@ -45,11 +48,11 @@ export function isBackupDue(
 }
 
 /**
- * Returns the backups that stay in the catalog. The newest on-disk backup always stays, but without
- * a schedule its shard hold expires. While holds are being released, backups run every few minutes,
- * so a nearly full catalog is thinned to one per interval.
+ * Returns the backups that stay in the catalog. The newest on-disk backup always stays, but if
+ * scheduled backups are off, it stops retaining deleted shards once it expires. When space is
+ * short, backups run every few minutes, so a nearly full catalog is thinned to one per interval.
  *
- * Backups age by elapsed time, so no clock step removes one, even an accepted step.
+ * Age is measured in cluster uptime (`elapsedMs`), so no wall clock step expires a backup.
  */
 export function retainedBackups(
   catalog: Catalog,
@@ -62,7 +65,7 @@ export function retainedBackups(
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   const isRetained = (each: BackupEntry): boolean => {
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // A mostly stopped server gains little elapsed time, so a crowded catalog evicts by date.
+    // Backups age only while the cluster runs, so a nearly full catalog also evicts by date.
     const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
     return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
   };
@@ -86,8 +89,8 @@ export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
 }
 
 /**
- * Marks backups that a backward clock step has left future-dated, and clamps the failure time. The
- * backups keep their dates, because the step itself may be the error.
+ * Marks backups that a backward clock step has left future-dated, and clamps the time of the last
+ * failed backup to now. Backups keep their dates, because the step itself may be the error.
  */
 export function markSuspectDates(catalog: Catalog, nowMs: number): Catalog {
   const { failure } = catalog;

@@ -50,7 +50,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   });
   const [error] = errors;
   if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
-  // Unlike `error.reason`, the message names the disk or the group for the operator.
+  // Fall back to the message, which tells the operator where the failure occurred.
   const reason = String(error?.detail['reason'] ?? error?.message);
   await catalog.change((now) => {
     // This backup may have reused a chunk that was found corrupt in the meantime.
@@ -90,7 +90,7 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
   return failures;
 }
 
-/** True when each of the disks has the backup, and the chosen chunks are intact there. */
+/** True when every given disk has the backup, and the chunks selected for scrubbing are intact. */
 async function isIntactOn(
   context: BackupContext,
   disks: readonly DiskStore[],
@@ -107,7 +107,7 @@ async function isIntactOn(
   }
 }
 
-/** Deletes backups that the catalog omits. A zone keeps its last copy until it has a listed one. */
+/** Deletes backups absent from the catalog. A zone with no catalogued backup keeps its newest. */
 async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();

@@ -20,8 +20,8 @@ import { elapsedMsOf, markSuspectDates } from './backup-plan';
 const NOTABLE_SHARE = 0.05;
 
 /**
- * Bounds the deleted shards retained for backups, and exports the backup metrics. Above the bound,
- * the oldest backup releases its hold. When a disk is nearly full, all do.
+ * Limits the space of deleted shards retained for backups, and exports the backup metrics. Above
+ * the limit, the oldest backup stops retaining shards. When a disk is nearly full, all do.
  *
  * @param sinceMs when this curator became the leader; the origin of the age if no backup exists
  */
@@ -29,7 +29,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
-  // This job marks suspect dates, because backup holds depend on them and it cannot be paused.
+  // Mark future-dated backups in this unpausable job: safe shard deletion depends on the marks.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
@@ -49,7 +49,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
-  // `keptBytes` counts only garbage, but a bound of 0 also applies to strays and orphans.
+  // A limit of 0 also covers misplaced and orphaned shards, which `keptBytes` does not count.
   const keepsNothing = isTight || (bytesMax === 0 && holds.hasKept);
   if (keepsNothing || keptBytes > bytesMax) {
     const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);
@@ -69,7 +69,7 @@ function ageMsOf(backup: BackupEntry, context: CuratorContext): number {
 
 async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
   const map = view.map();
-  // A small disk, or one with a large reserve, refuses shards before it reports being nearly full.
+  // A disk that is small or has a large `lowSpaceBytes` can be `full` without `isNearlyFull`.
   for (const { diskId, state } of map.disks.values())
     if (state === 'full' && isDiskReadable(map, diskId)) return true;
   const disks = await findDisks(map, backups.openDisks, signal);

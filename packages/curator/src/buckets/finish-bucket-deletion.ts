@@ -7,18 +7,18 @@ import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 const GROUPS_AT_A_TIME = 8;
-/** Buckets unfenced per account and run. A tenant can have thousands of aborted deletions. */
+/** Most aborted bucket deletions cleaned up per account and run. A tenant can have thousands. */
 export const LIFTS_MAX = 16;
 
 /**
- * Finishes bucket deletions that a gateway has abandoned. Fences the bucket in every index group
- * again, then removes it, or unfences it if it still contains a version. A fenced bucket cannot
- * change, so a gateway that is still working reaches the same result.
+ * Finishes bucket deletions that a gateway has abandoned. Fences the bucket (blocks its writes) in
+ * every index group, then removes it, or unfences it if it still contains a version. A fenced
+ * bucket cannot change, so a gateway that is still working reaches the same result.
  *
  * A process that aborts a deletion may crash before it lifts all bucket fences, which would block
  * writes for ever. So each curator lifts them once more, newest first.
  *
- * @param lifted by bucket id, the deletion mark whose fences this curator has lifted
+ * @param lifted by bucket id, the deletion attempt (mark) whose fences this curator has lifted
  */
 export async function finishBucketDeletions(
   context: CuratorContext,
@@ -43,7 +43,7 @@ export async function finishBucketDeletions(
   }
 }
 
-/** Unfences a bucket whose deletion mark is already cleared. Fences of a later mark stay. */
+/** Unblocks a bucket's writes after an aborted deletion. A later deletion's fences stay. */
 function liftFences(context: CuratorContext, bucket: BucketRecord): Promise<void> {
   const { metadata, signal } = context;
   const fence = { bucketId: bucket.bucketId, isFenced: false, mark: bucket.deletionMark };

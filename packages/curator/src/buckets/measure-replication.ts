@@ -15,12 +15,15 @@ import { replicationOf } from '@azimuth/s3-protocol';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** Most needed replica horizons that `azimuth status` lists; `replication status` shows all. */
+/**
+ * Most destinations that `azimuth status` lists as rejecting versions dated too far in the future
+ * (beyond their replica horizon). `replication status` shows all.
+ */
 const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Cache of backlogs without pending or failed copies, valid until the bucket's next event. */
+/** Cache of replication backlogs that are empty, valid until the bucket's next event. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
 /** Reads each bucket's replication backlog. Idle buckets are served from a cache. */
@@ -61,8 +64,8 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
 }
 
 /**
- * Sets the gauges of each replication rule (R-13). The curator exports them, because a replication
- * worker that is dead cannot report its own lag. Also publishes the needed replica horizons.
+ * Sets the gauges of each replication rule (R-13), because a dead replication worker cannot report
+ * its own lag. Also publishes which destinations reject versions as dated too far in the future.
  */
 export async function measureReplication(
   context: CuratorContext,

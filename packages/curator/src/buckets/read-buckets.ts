@@ -5,7 +5,6 @@ import type { CuratorContext } from '../curator-context';
 
 const PAGE_BUCKETS = 500;
 
-/** Lists all buckets by name. */
 export async function* listBuckets(context: CuratorContext): AsyncGenerator<BucketRecord> {
   const { metadata, signal } = context;
   const query = { after: null as string | null, prefix: '', limit: PAGE_BUCKETS };

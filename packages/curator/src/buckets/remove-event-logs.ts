@@ -14,7 +14,7 @@ export async function removeEventLogs(context: CuratorContext): Promise<void> {
       logs.push({ ...log, indexGroup });
   }
   if (logs.length === 0) return;
-  // A bucket is created before its event log, so list buckets last or new ones would look deleted.
+  // List the buckets after the logs, or a bucket created in between would look deleted.
   const bucketIds = new Set<string>();
   for await (const { bucketId } of listBuckets(context)) bucketIds.add(bucketId);
   for (const { indexGroup, bucketId, consumers } of logs) {

@@ -160,7 +160,7 @@ async function* pagesOldestFirst(
   const at = { bucketId, prefix: key, delimiter: '', limit: PAGE_VERSIONS };
   const starts: (VersionPosition | null)[] = [];
   let after: VersionPosition | null = null;
-  // A key comes before all longer keys that begin with it.
+  // A prefix listing returns the exact key first, so stop at the first other key.
   do {
     starts.push(after);
     const query = { ...at, after };

@@ -49,7 +49,7 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // The leader's cursor also waits for other members' entries, in case those members exit.
+    // The leader's cursor must not pass other curators' entries: they may exit before finishing.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );

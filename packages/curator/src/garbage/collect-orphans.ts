@@ -21,14 +21,11 @@ interface Candidate {
   readonly sinceMs: number;
 }
 
-/**
- * Old unreferenced blobs by id, with the time when a scan first saw them. Dropping an entry only
- * delays its deletion.
- */
+/** Old unreferenced blobs, with when a scan first saw each. Forgetting one delays its deletion. */
 export class OrphanCandidates {
   readonly #seen = new Map<string, Candidate>();
 
-  /** Records that a blob was seen. Returns the time since the first sighting. */
+  /** Records that a scan saw the blob unreferenced. Returns the time since a scan first did. */
   ageMs(blobId: string, pgId: number, nowMs: number): number {
     const known = this.#seen.get(blobId);
     if (known !== undefined) return nowMs - known.sinceMs;
@@ -96,18 +93,17 @@ function hasWaited(
 }
 
 /**
- * Deletes shards of uploads that were never committed. A blob is an orphan only if all of these are
- * true:
+ * Deletes shards of uploads that were never committed. A blob is such an orphan only if:
  * - (a) By the leader's clock, its id is too old to be committed.
  * - (b) A linearizable read finds no reference.
- * - (c) A scan saw this for the first time at least one grace period ago. So this task never
- *   deletes garbage that the outbox still keeps for readers.
- * - (d) A majority of the replicas finds no reference either, each on its own disk.
- * - (e) No retained backup is older than that first sighting and may name it.
+ * - (c) A scan first saw it unreferenced at least one grace period ago. So this task never deletes
+ *   garbage that the outbox still keeps for readers.
+ * - (d) A majority of the metadata replicas finds no reference either, each on its own disk.
+ * - (e) No retained backup from before that scan may reference it.
  *
  * Condition (d) is necessary because no committed record marks a blob as an orphan. We only know
  * that a record is absent, and one corrupt byte can hide a record on one replica without an error.
- * Any error ends the scan of the group, because "unknown" must never count as "absent".
+ * Any error ends the placement group's scan, because "unknown" must never count as "absent".
  */
 export async function collectOrphans(
   context: CuratorContext,
@@ -144,10 +140,7 @@ export async function collectOrphans(
   return deleted;
 }
 
-/**
- * Returns the blobs for which a majority of the replicas confirms that there is no reference, and
- * no replica has one.
- */
+/** Returns the blobs that no metadata replica references, as confirmed by a majority of them. */
 export async function withWitnesses(
   context: CuratorContext,
   suspected: readonly ListedBlob[],

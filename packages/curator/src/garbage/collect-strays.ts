@@ -21,7 +21,7 @@ const POLL_INTERVAL_MS = 3_600_000;
 const REVISIT_MS = 24 * 3_600_000;
 
 interface Visit {
-  /** Fingerprint of the conditions at the last visit. A change triggers a new visit. */
+  /** Fingerprint of the state at the last search for stray shards. A change triggers another. */
   readonly state: string;
   readonly nextMs: number;
 }
@@ -78,7 +78,10 @@ export class StraySearch {
   }
 }
 
-/** True if an unknown placement group's shards must stay. Like orphans, they may be the last. */
+/**
+ * True if the shards of a placement group absent from the map must not be deleted now. They may be
+ * a blob's only copies, so pausing the `orphans` job protects them too.
+ */
 function areLeftoversHeld(context: CuratorContext, pgId: number): boolean {
   const { view, clock } = context;
   return areStraysHeld(context, { pgId, slots: [] }) || isPaused(view, 'orphans', clock.wallMs());
@@ -108,7 +111,7 @@ export async function collectStrays(
 ): Promise<void> {
   for await (const all of listGroup(context, group, [diskId])) {
     if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
-    // A hold forbids deletion, so read only the strays that their slot's disk lacks.
+    // While deletion is on hold, only shards missing from their assigned disk need any work.
     const page = areStraysHeld(context, group)
       ? await missingOnSlotDisks(context, group, all)
       : all;
@@ -181,7 +184,8 @@ async function collectPage(
   { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
-  // A hold stops deletion but not copying: a restored map may assign slots to their former disks.
+  // Stop only after copying: a metadata restore puts deletion on hold, but may also assign slots
+  // back to former disks that lack the shards.
   if (areStraysHeld(context, group)) return;
   const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {

@@ -4,10 +4,10 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** Watermarks kept per index group. Dropping one only makes its garbage entries look younger. */
+/** Most time samples kept per garbage queue. Dropping one only delays deletions. */
 const WATERMARKS_MAX = 32;
 
-/** Records that the garbage entries up to `lastId` already existed at the given times. */
+/** Records that all garbage entries up to `lastId` existed at one instant, read on two clocks. */
 interface Watermark {
   readonly lastId: string;
   readonly monotonicMs: number;

@@ -35,7 +35,7 @@ export class PartialDeletions {
   }
 }
 
-/** Returns the entry's bitmap name and bit. An outbox id ends in a hexadecimal serial number. */
+/** Returns the entry's bitmap name and bit. An outbox id ends in a hexadecimal counter. */
 function positionOf(indexGroup: string, { id }: OutboxEntry) {
   return { name: `${indexGroup}/${id.slice(0, -2)}`, bit: 1n << BigInt(`0x${id.slice(-2)}`) };
 }

@@ -67,7 +67,7 @@ export class LifecycleBatch implements LifecycleJob {
     this.#task = schedulerOf(context.clock).background(bucket.owner, context.signal);
   }
 
-  /** False once the lifecycle rules have changed, or the view is too stale to tell (L-18). */
+  /** False once the lifecycle rules have changed, or our cache is too stale to tell (L-18). */
   readonly mayContinue = async (): Promise<boolean> => {
     const { view, signal } = this.#context;
     const latest = await view.bucket(this.#bucket.name, signal);
@@ -79,7 +79,7 @@ export class LifecycleBatch implements LifecycleJob {
   };
 
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
-    // A daily pass must evaluate its own day, even if our last reading of the time is older.
+    // Our cached time may predate the scan's start. Use the later, or we could evaluate yesterday.
     const trustedMs = context.trustedNowMs();
     const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
     const planned = await this.#task.collect(this.#planner.plan(page, nowMs));
@@ -108,7 +108,7 @@ export class LifecycleBatch implements LifecycleJob {
       const action = dueAction(actions, nowMs);
       if (action !== null) due.push([head, action]);
     }
-    // Oldest first: a version whose successor is deleted becomes noncurrent at a later time (L-7).
+    // Oldest first: deleting a version first would reset its predecessor's noncurrent age (L-7).
     due.reverse();
     // Transitions use this process's memory, so all index groups share one concurrency limit.
     const movesBytes = due.some(([, { effect }]) => effect.kind === 'transition');
@@ -143,7 +143,7 @@ export class LifecycleBatch implements LifecycleJob {
       stamp: lifecycleStamp(head),
       abandoned: abandonedCopies(this.#bucket, head),
     };
-    // The rules digest omits the recovery window, which may have changed during this batch.
+    // Reread the bucket: its undelete (recovery) window can change without stopping this batch.
     const latest = view.knownBucket(this.#bucket.name) ?? this.#bucket;
     const tracking = trackingOf(latest, 'lifecycle', view.documents());
     const args = { ...version, ...tracking, owner, versioning, effect, condition, dueMs, data };

@@ -24,7 +24,7 @@ const PAUSE_MS_MIN = 5_000;
 /** Maximum fraction of time that a bucket spends in lifecycle passes beyond the daily one. */
 const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
-/** Retry delay of a lifecycle pass, as a fraction of the time since the day's first was due. */
+/** Retry delay of an incomplete lifecycle pass, as a fraction of how long its work is overdue. */
 const RETRY_SHARE = 0.25;
 /** Maximum buckets per account that get lifecycle passes beyond the daily one. */
 const TRIALS_MAX = 32;
@@ -42,7 +42,7 @@ const TRIALS_MAX = 32;
 export class LifecyclePasses {
   /** Cache of each bucket's next due time. Losing it only costs queries. */
   readonly #schedule: BucketSchedule;
-  /** The buckets that get extra lifecycle passes, by account. */
+  /** By account, the buckets whose lifecycle rules are new, and so run more often than daily. */
   readonly #trials = new Map<string, Trials>();
   /** Names of the buckets for which this curator may be exporting a lag gauge. */
   readonly #measured = new Set<string>();
@@ -57,7 +57,8 @@ export class LifecyclePasses {
   /** Returns one job partition for each bucket of this curator that has lifecycle work due. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
-    // During a clock jump, a pass would skip what is due and still count as the pass of its day.
+    // After a forward clock jump, actions still use the earlier, trusted time. A pass would then
+    // skip the new day's actions, yet count as that day's pass.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
     // Partition by 256 id suffixes, because tracking an owner per bucket would be expensive.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
@@ -85,13 +86,13 @@ export class LifecyclePasses {
   }
 }
 
-/** An account's buckets with the newest lifecycle rules, which get extra passes (L3). */
+/** An account's buckets with the newest lifecycle rules, which run more often than daily (L3). */
 class Trials {
   #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
 
   /**
-   * Returns when a bucket may start extra passes, or Infinity if newer rules have evicted it. A new
-   * entry waits briefly, because a new curator has not yet seen all newer rules.
+   * Returns from when a bucket may run lifecycle more often than daily; Infinity if `TRIALS_MAX`
+   * buckets have newer rules. A new entry waits briefly, as a new curator has not seen all buckets.
    */
   fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
     const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;
@@ -129,7 +130,7 @@ async function advance(
 }
 
 async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promise<boolean> {
-  // An import source applies its own rules, and the import would restore what ours expire.
+  // During an import, the source store applies its own rules. What ours expire would be reimported.
   if (isImporting(bucket)) return false;
   if (lifecycleOf(bucket) !== null) return true;
   const { metadata, signal } = context;
@@ -172,7 +173,7 @@ function isFinishedFor(bucket: BucketRecord, scan: LifecycleScan | null): scan i
   return scan?.finishedMs != null && scan.result?.rules === rulesDigest(bucket);
 }
 
-/** Returns when the next pass is due: the earliest of daily (L2), extra (L3) and retry (L4). */
+/** Returns when a lifecycle pass is next due: daily (L2), for new rules (L3) or to retry (L4). */
 function nextPassMs(
   { startedMs, finishedMs, result }: FinishedScan,
   { rulesMs, trialFromMs, dayMs }: Readonly<Record<'rulesMs' | 'trialFromMs' | 'dayMs', number>>,

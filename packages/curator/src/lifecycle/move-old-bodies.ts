@@ -8,9 +8,9 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const MOVES_AT_A_TIME = 32;
-/** Delay after a failed move before the scan of old inline bodies restarts from the beginning. */
+/** After an inline body fails to move to the disks, the delay until the scan starts over. */
 export const REWIND_AFTER_MS = 3_600_000;
-/** Interval of unconditional rescans, which cover other curators' failures but are expensive. */
+/** Interval of the expensive full rescan for inline bodies that other curators failed to move. */
 export const REWIND_ALWAYS_MS = 7 * 24 * 3_600_000;
 
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
@@ -37,7 +37,7 @@ export class OldBodies {
     while (await this.#moveRound(context, failed, round)) round += 1;
   }
 
-  /** Moves one page per index group. Returns true if any group has more. */
+  /** Moves one page of inline bodies per index group to the disks. Returns true if more remain. */
   async #moveRound(context: CuratorContext, failed: Set<string>, round: number): Promise<boolean> {
     const { view, share, clock, logger, signal } = context;
     let hasMore = false;
@@ -85,7 +85,7 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      // A cluster that has only its first zone has only one-zone placement groups.
+      // `strict` needs multi-zone placement groups, which a cluster in its first zone lacks.
       outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,
@@ -101,8 +101,8 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     await metadata.index(group, 'MoveBody', args, { signal });
     metrics.bodiesMoved.inc();
   } catch (error) {
-    // Never discard the blob here. A refusal has made it garbage, and after any other error the
-    // version may refer to it.
+    // Never discard the blob here. After PRECONDITION_FAILED it is already queued as garbage, and
+    // after any other error the version may refer to it.
     if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
   }
 }

@@ -17,7 +17,7 @@ import { moveBlobsOut } from './empty-groups';
 
 /** Delay before retrying a placement group in which a blob could not be converted. */
 const RETRY_MS = 60_000;
-/** Recheck interval for a converted placement group. An old upload may commit hours later. */
+/** Rescan interval of a placement group emptied by a profile change: uploads may commit late. */
 const RECHECK_MS = 3_600_000;
 
 /**
@@ -28,7 +28,7 @@ const RECHECK_MS = 3_600_000;
 export class Conversion {
   readonly #unfinished: RetrySchedule;
   readonly #finished: RetrySchedule;
-  /** By `pgId`, the start time of the last pass that left no referenced blob in the group. */
+  /** By `pgId`, the start of the last pass that left the placement group without live blobs. */
   readonly #clearedMs = new Map<number, number>();
   #obstacle: string | null = null;
 
@@ -49,7 +49,7 @@ export class Conversion {
       const { pgId, slots, isConverted = false } = group;
       const id = String(pgId);
       const schedule = isConverted ? this.#finished : this.#unfinished;
-      // In an outage there is no target group. The operator may also have reverted the profile.
+      // Stop if no placement group can take the blobs. The operator may also revert the profile.
       if (!hasWritableGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
       if (!schedule.isDue(id) || !isCurrent(context, group) || !ownsGroup(context, group)) continue;
       if (mustWait()) return;
@@ -73,7 +73,10 @@ export class Conversion {
     }
   }
 
-  /** The blobs to list: once converted, only recent ones. Backups may hold old shards for weeks. */
+  /**
+   * The creation times of the blobs to list. Once a placement group is converted, only late commits
+   * matter, so this skips the old shards, which backups may retain for weeks.
+   */
   #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
     const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;
     return { ...ALL_BLOBS, fromMs: Math.max(0, Math.floor(clearedMs - settings.sealedAgeMinMs)) };

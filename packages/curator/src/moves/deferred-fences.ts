@@ -1,7 +1,7 @@
 /**
- * Deferred placement group fences. A rebuild does not wait for a leaderless index group, which
- * therefore misses the fence and may later commit a blob that the backfill never saw. Once the
- * fence is set, comparing the group's disks turns any such blob into repair work.
+ * A backfill fences its placement group: index groups then reject commits made with an older map. A
+ * rebuild does not wait for a leaderless index group, which may thus later commit a blob that the
+ * backfill never saw. So its fence is set later, and a comparison of the disks finds such blobs.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
@@ -14,13 +14,13 @@ import { fenceLateWriters } from '../shards/fence-group';
 /** Pending placement group fences by `pgId`, with the map version at the end of the backfill. */
 const DEFERRED_FENCE: DocumentKind<number> = 'deferred-fence';
 
-/** Persists that the placement group still needs fencing. Call before its shard slot switches. */
+/** Records that stale writers must still be fenced off. Call before the slot switches disks. */
 export async function deferFence(context: CuratorContext, pgId: number): Promise<void> {
   const { version } = context.view.map();
   await new Documents(context, DEFERRED_FENCE).update(String(pgId), () => version);
 }
 
-/** Sets the deferred placement group fences. @throws StoreError if an index group is down */
+/** Fences stale writers where a backfill could not. @throws StoreError if an index group is down */
 export async function settleDeferredFences(context: CuratorContext): Promise<void> {
   const deferred = new Documents(context, DEFERRED_FENCE);
   for (const [name, version] of deferred.all()) {

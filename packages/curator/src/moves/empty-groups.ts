@@ -78,8 +78,8 @@ export async function moveBlobsOut(
 type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
- * Marks an interim placement group as emptied once no live blob remains, so it no longer limits the
- * cluster's fault tolerance. The group itself stays until its garbage is collected.
+ * Marks a placement group from the cluster's single-zone phase as emptied once no live blob
+ * remains, so it no longer limits fault tolerance. It stays until its garbage is collected.
  */
 async function confirmEmptied(
   context: CuratorContext,

@@ -8,11 +8,14 @@ import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
-/** Maximum concurrent backfills. Urgent ones get half: one per shard slot of a lost disk. */
+/**
+ * Maximum concurrent backfills. Those that replace failed disks get half, which is enough to
+ * rebuild all shard slots of one disk at once.
+ */
 export const BACKFILL_CONCURRENCY = 160;
 /** Maximum concurrent non-urgent backfills. Their data passes through the curator's memory. */
 const COPIES_IN_PARALLEL = 8;
-/** A move counts as stuck after this many attempts in a row that did not finish it. */
+/** A backfill counts as stuck after this many attempts in a row that did not finish it. */
 const ATTEMPTS_MAX = 3;
 
 interface Failure extends Pick<StuckMove, 'blobs'> {
@@ -54,7 +57,7 @@ export class Backfills {
     const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
     const isOut = (diskId = ''): boolean => hasFailed(map, diskId);
     const isUrgent = ({ slots, backfill }: PlacementGroup) => isOut(slots[backfill?.slot ?? 0]);
-    // A placement group moves one slot at a time, so prefer the moves that block a rebuild.
+    // Prefer placement groups with a failed disk: its rebuild must wait for their current backfill.
     const isInTheWay = ({ slots }: PlacementGroup) => Number(slots.some(isOut));
     const others = fresh
       .filter((group) => !isUrgent(group))
@@ -67,7 +70,7 @@ export class Backfills {
     }));
   }
 
-  /** Tries each stuck move once. A failed move does not stop the others. */
+  /** Tries each repeatedly failing backfill once more. A failure does not stop the others. */
   async retryStuck(context: CuratorContext): Promise<void> {
     const reported = this.#reported(context);
     const ids = new Set(groupsToBackfill(context).map(idOf));

@@ -1,12 +1,12 @@
 import type { GroupCheck } from '@azimuth/records';
 
 /**
- * The index groups that failed the last repair outbox scan, and the placement group checks that are
- * blocked only on them. Those checks stay due, but repeating them would find nothing new.
+ * The index groups that were unavailable at the last scan for repair work, and the placement group
+ * checks that wait only for them. Those stay due, but are not rerun until the outage changes.
  */
 export class IndexOutage {
   readonly groups: readonly string[];
-  /** The revision of each deferred check, by placement group and kind. */
+  /** By `pgId/kind`, the revision of each placement group check that waits for an index group. */
   readonly #deferred = new Map<string, number>();
 
   constructor(groups: readonly string[]) {

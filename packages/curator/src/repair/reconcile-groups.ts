@@ -12,7 +12,7 @@ import type { ShardDigest } from '../storage-control';
 import { findMissingShards } from './find-missing-shards';
 
 const GROUPS_IN_PARALLEL = 8;
-/** Most shards per digest. On a mismatch, the range is narrowed and then listed. */
+/** Most shards hashed at once to compare disks. A range that differs is narrowed, then listed. */
 const DIGEST_SHARDS_MAX = 16_384;
 const DIGEST_SHARDS_MIN = 256;
 const NARROWING = 8;

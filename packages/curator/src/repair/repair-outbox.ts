@@ -17,7 +17,7 @@ const REPAIRS_IN_PARALLEL = 8;
 /** Capacity of the repair queue for one scan. On overflow, the highest-risk entries are kept. */
 const QUEUE_ENTRIES_MAX = 20_000;
 const CHUNK_ENTRIES = 200;
-/** Number of entries with earlier failures that follow each chunk of new entries. */
+/** Previously failed repairs retried after each batch of new ones, so that neither starves. */
 const RETRIES_ENTRIES = 50;
 /** After this time the outboxes are read again, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
@@ -61,7 +61,7 @@ export async function repairOutbox(
       if (clock.monotonicMs() > endMs) return;
     }
   }
-  // Most remaining entries wait for a disk to return, which changes the cluster map.
+  // The repairs left mostly need a disk to return, so sleep until the cluster map changes.
   const restMs = Math.min(paidMs - clock.monotonicMs(), REST_MS_MAX);
   if (restMs >= REST_MS_MIN && fresh.droppedLevel === null && view.map().version === version)
     await view.waitForChange(restMs, signal);
@@ -109,7 +109,7 @@ export async function readRepairs(
   return { fresh, failed, entries, responded };
 }
 
-/** Lazily rereads the repair entries, up to a risk level, that did not fit in the queue. */
+/** Lazily rereads the pending repairs, up to a risk level, that overflowed the in-memory queue. */
 async function* overflow(
   context: CuratorContext,
   indexGroups: readonly string[],
@@ -139,7 +139,6 @@ async function* repairPages(
   }
 }
 
-/** Alternates between the two iterators until both end. */
 function* interleave<T>(first: Iterator<T>, second: Iterator<T>): Generator<T> {
   for (;;) {
     const next = [first.next(), second.next()].filter(({ done }) => done !== true);
@@ -162,9 +161,8 @@ async function repairChunk(
 }
 
 /**
- * True if at least one listed shard has a writable disk now. Also true if the group is being
- * emptied, because the blob may already have moved to another group. Its entry must then be
- * acknowledged, or it would keep the old group forever. Pure.
+ * True if a shard to repair has a writable disk now. Also true if its placement group is being
+ * evacuated: the blob may have left, and an unacknowledged entry would block the group's removal.
  */
 function canProgress(map: ClusterMap, entry: OutboxEntry): boolean {
   const group = map.groups.get(entry.blob.pgId);
@@ -187,7 +185,10 @@ async function repairEntry(
     .filter(({ diskId }) => isDiskWritable(map, diskId));
   try {
     const proven = await rebuildShards(context, entry.blob, group, targets);
-    if (entry.shardIndexes.every((index) => proven.has(index)) && isAtRest(context, group, entry)) {
+    if (
+      entry.shardIndexes.every((index) => proven.has(index)) &&
+      isPlacementStable(context, group, entry)
+    ) {
       await acknowledge(context, entry.indexGroup, [entry]);
       retries.forget(entry.id);
       return;
@@ -203,10 +204,14 @@ async function repairEntry(
 }
 
 /**
- * True if the entry's placement is stable. After a slot move, the rebuilt shard may be on the old
- * disk, and a move in progress may already have passed this blob.
+ * True if no shard slot has changed disks since `group` was read, and none that `entry` repairs is
+ * being backfilled. Otherwise the rebuilt shard may be missing from the slot's new disk.
  */
-function isAtRest(context: CuratorContext, group: PlacementGroup, entry: OutboxEntry): boolean {
+function isPlacementStable(
+  context: CuratorContext,
+  group: PlacementGroup,
+  entry: OutboxEntry,
+): boolean {
   const now = context.view.map().groups.get(group.pgId);
   const isMoving = now?.backfill != null && entry.shardIndexes.includes(now.backfill.slot);
   return !isMoving && now?.slots.every((diskId, slot) => diskId === group.slots[slot]) === true;

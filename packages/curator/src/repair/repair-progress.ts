@@ -30,7 +30,7 @@ export class RepairBacklog {
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
-  /** The result of the last scan, even if it lacks the index groups of `#indexOutage`. */
+  /** The backlog of the last outbox scan, even if that scan missed unavailable index groups. */
   #scanned: RepairBacklog | null = null;
   #indexOutage = new IndexOutage([]);
   /** The backlog that the running outbox scan is filling. */
@@ -45,7 +45,7 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
-  /** True once both the outboxes and the due checks were read, so a report would be complete. */
+  /** True once pending repairs and unverified placement groups are both known, as reports need. */
   get isKnown(): boolean {
     return this.#backlog !== null && this.#unverified !== null;
   }
@@ -77,13 +77,16 @@ export class RepairProgress {
     this.#unverified = null;
   }
 
-  /** Takes over the verification of the previous curator. */
+  /** Loads the progress of shard verification from the previous curator's last report. */
   restore(record: RepairRecord | null): void {
     this.#verification = record?.report?.verification ?? null;
     this.#isRestored = true;
   }
 
-  /** Corrects a future-dated verification. A finished one gets start 0, to match no request. */
+  /**
+   * Clamps the shard verification's times after a backward clock step. A finished one gets start
+   * time 0, so that it is not mistaken for the response to a new verification request.
+   */
   clampVerification(nowMs: number): void {
     const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
     if (isFutureDated(startedMs, nowMs))
@@ -128,7 +131,7 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // Our lease time may predate the request, and the requester waits for a start at or after it.
+      // Our cached clock may lag, and the requester ignores runs that started before its request.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,

@@ -3,7 +3,7 @@ import type { StuckMove } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 
-/** Reports the progress of repair to the root group when it has changed. */
+/** Reports the progress of repair to the root Raft group when it has changed. */
 export class ProgressReporter {
   #last = '';
 

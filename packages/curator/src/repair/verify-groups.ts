@@ -22,7 +22,7 @@ const VERIFY_SHARDS_MAX = 200;
 const GROUPS_IN_PARALLEL = 4;
 /** Corrupt-shard findings to fetch per disk: as many as a disk stores. */
 const FINDINGS_MAX = 10_000;
-/** Maximum lead of a gateway's clock. Beyond it signatures fail, so it creates no blob. */
+/** How far a gateway's clock, and so a blob id, can be ahead. Beyond it, signatures fail. */
 const GATEWAY_SKEW_MS = 15 * 60_000;
 
 /**
@@ -103,7 +103,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
     const { shards: shardsMissing } = await reportMissing(context, group.pgId, short, 'verify');
-    // A partial pass is repeated, and its blobs count then.
+    // A pass that has skipped blobs will be repeated, so counting now would count blobs twice.
     const count = pass.isPartial ? 0 : blobs.length;
     context.progress.counted({ blobs: count, shards: count * group.slots.length, shardsMissing });
     isIntact &&= shardsMissing === 0 && isUnchanged(context, group);

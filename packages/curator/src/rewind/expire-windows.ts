@@ -86,7 +86,7 @@ async function expireBucket(
       () => metadata.index(group, 'ExpireVersions', { bucketId, windowMs, versions }, { signal }),
       signal,
     );
-    // Nothing expired, so the index group's clock is behind ours.
+    // Due versions did not expire, so the index group's clock lags ours. Retry in the next run.
     if (expired.versions === 0) return false;
   }
   return true;

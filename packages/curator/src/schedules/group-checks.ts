@@ -9,7 +9,7 @@ import type { IndexOutage } from '../repair/index-outage';
 /** Checkpoint interval of a placement group check: the most work that a new curator repeats. */
 const SAVE_INTERVAL_MS = 10_000;
 
-/** One pass of a check over one placement group. It checkpoints to the root Raft group. */
+/** One scan of a placement group, such as for orphans. It checkpoints to the root Raft group. */
 export class CheckPass {
   readonly group: PlacementGroup;
   readonly #context: CuratorContext;
@@ -35,12 +35,12 @@ export class CheckPass {
     return this.#check.fromMs;
   }
 
-  /** True once a blob was skipped. The pass then stores no progress, so its check stays due. */
+  /** True once a blob was skipped. The pass then stores no progress, and so will be repeated. */
   get isPartial(): boolean {
     return this.#isPartial;
   }
 
-  /** True for a blob whose index group is unavailable. That makes the pass partial. */
+  /** True if the blob must be skipped because its index group is down. Sets `isPartial`. */
   readonly skips = (blobId: string): boolean => {
     const isSkipped = this.#outage.groups.includes(indexGroupOfBlob(this.#context, blobId));
     this.#isPartial ||= isSkipped;
@@ -53,12 +53,12 @@ export class CheckPass {
       await this.interrupt(fromMs);
   };
 
-  /** Checkpoints the pass. The check stays due, and resumes at blobs created at `fromMs`. */
+  /** Checkpoints the pass as unfinished, so that it resumes at blobs created at `fromMs`. */
   interrupt(fromMs: number): Promise<void> {
     return this.#save({ ...this.#check, fromMs });
   }
 
-  /** Marks the check as done. The next pass begins at blobs created at `fromMs`. */
+  /** Records the pass as complete. The next one begins at blobs created at `fromMs`. */
   finish(fromMs = 0): Promise<void> {
     return this.#save({ ...this.#check, fromMs, doneMs: Math.floor(this.#context.leaderNowMs()) });
   }

@@ -2,10 +2,7 @@ import type { Clock } from '@azimuth/common';
 
 const ENTRIES_MAX = 100_000;
 
-/**
- * Tracks when to retry unfinished work, by id. When full it evicts the oldest entry, which only
- * causes an earlier retry.
- */
+/** Tracks when to retry work, by id. When full, it evicts the oldest entry, which retries early. */
 export class RetrySchedule {
   readonly #clock: Clock;
   readonly #delayMs: number;

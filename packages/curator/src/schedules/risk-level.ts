@@ -7,9 +7,8 @@ import type { OutboxEntry } from '@azimuth/records';
 export const LEVEL_UNREADABLE = 1_000;
 
 /**
- * The number of node losses that the blob survives in the worst case. Shards that the entry lists
- * count as missing, and so do shards on unreadable disks. Blobs with the lowest level are repaired
- * first. Pure.
+ * How many node losses the blob survives in the worst case; the lowest is repaired first. Shards
+ * that the outbox entry lists count as missing, and so do those on unreadable disks. Pure.
  */
 export function riskLevel(
   map: ClusterMap,

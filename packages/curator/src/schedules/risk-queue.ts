@@ -1,9 +1,8 @@
 import { getOrAdd } from '@azimuth/common';
 
 /**
- * A queue that returns the items with the lowest risk level first, and within a level the oldest
- * first. The size is limited: when it is full, the newest item of the highest level is dropped, and
- * the next scan finds it again.
+ * A bounded priority queue: lowest risk level (most urgent) first, then oldest first. When full, it
+ * drops the newest item of the highest level, which the next scan finds again.
  */
 export class RiskQueue<Item> {
   readonly #itemsMax: number;

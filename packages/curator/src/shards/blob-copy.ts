@@ -43,7 +43,7 @@ async function readBlob(
   sink: (bytes: Uint8Array) => Promise<void>,
 ): Promise<void> {
   const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
-  // A window has whole blocks, and at least one.
+  // Decode a whole number of blocks at a time, and at least one.
   const windowBytesMax = Math.max(1, Math.floor(WINDOW_BYTES / blob.blockBytes)) * blob.blockBytes;
   const wanted = Array.from({ length: blob.profile.k }, (_, shardIndex) => shardIndex);
   const plan = { sources, wanted, windowBytesMax };
@@ -62,10 +62,7 @@ interface DataPiece {
   readonly lengthBytes: number;
 }
 
-/**
- * Lists the pieces of the data shards between shard offsets `from` and `to`, in the order of the
- * blob's bytes. Pure.
- */
+/** Lists the data shards' pieces between shard offsets `from` and `to`, in blob byte order. */
 export function dataPieces(layout: StripeLayout, from: number, to: number): readonly DataPiece[] {
   const { profile, blockBytes, fullStripes, tailBlockBytes, sizeBytes } = layout;
   const pieces: DataPiece[] = [];

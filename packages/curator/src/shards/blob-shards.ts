@@ -13,7 +13,7 @@ import type { BlobRef } from '@azimuth/records';
 
 import type { CuratorContext } from '../curator-context';
 
-/** Size of each shard's window in the codec's memory; a multiple of the page size. */
+/** Bytes of each shard that are decoded at a time; a multiple of the checksum page size. */
 export const WINDOW_BYTES = 256 * 1024;
 
 /** The attributes of a blob that are needed to read and write its shards. */

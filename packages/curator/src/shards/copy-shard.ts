@@ -6,9 +6,8 @@ import type { BlobShape } from './blob-shards';
 import type { RebuildTarget } from './rebuild-shards';
 
 /**
- * Copies a shard from a disk that still serves it. Every page is verified when it is read, and
- * again by the target before the shard is durable. If one of the disks fails, the shard must be
- * rebuilt from others. The caller learns that when it verifies the new shard.
+ * Copies a shard between disks, verifying every page at both ends. A failed copy is only logged:
+ * the caller must verify the new shard, and rebuild it from others if necessary.
  */
 export async function copyShard(
   context: CuratorContext,

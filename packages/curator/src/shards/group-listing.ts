@@ -38,7 +38,6 @@ export function disksOfGroup(group: PlacementGroup): readonly DiskId[] {
   return backfill === null ? slots : [...slots, backfill.targetDiskId];
 }
 
-/** Filters the disks that can be read now. */
 export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): readonly DiskId[] {
   return diskIds.filter((diskId) => isDiskReadable(map, diskId));
 }
@@ -101,7 +100,6 @@ function isOlder(a: BlobId, b: BlobId): boolean {
   return a !== b && ageOrderOf(a) < ageOrderOf(b);
 }
 
-/** The creation time of the last blob of a page. */
 export function lastMsOf(page: readonly ListedBlob[]): number {
   return createdMsOfBlob(required(page.at(-1), 'blob of a page').blob.blobId);
 }

@@ -9,10 +9,10 @@ import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**
- * Chooses a placement group to move a blob to, or null. It is not reduced, all its disks are
+ * Chooses a placement group to move a blob to, or null. It has the full profile, all its disks are
  * writable, and its kind (erasure or replica) fits the blob size. With `oneZoneFrom`, prefers
  * one-zone groups, first in that zone; they may be of either kind, because one zone's nodes often
- * allow only replicas. A blob in an interim group accepts any fully writable group.
+ * allow only replicas. A blob from the cluster's single-zone phase takes any fully writable group.
  *
  * @param isAvoided true for a disk that must get no shard
  */
@@ -42,14 +42,14 @@ function kindOfBlob({ settings }: ClusterMap, { sizeBytes }: BlobRef): GroupKind
 }
 
 /**
- * Moves a blob into another group. No step risks data: first all shards of the copy become durable,
- * then one compare-and-set replaces the blob in the manifest in the index group `indexGroup`. Only
- * that commit turns the old blob into garbage. If the outcome of the commit is unknown, nothing is
- * deleted here: the copy is either referenced, or an orphan that the collector deletes.
+ * Moves a blob into another placement group. First all shards of the copy become durable, then one
+ * compare-and-set in `indexGroup` replaces the blob in its manifest. Only that commit turns the old
+ * blob into garbage. If the outcome of the commit is unknown, nothing is deleted here: the copy is
+ * either referenced, or an orphan that the collector deletes.
  *
- * @param group null while no group can take the blob
+ * @param group null while no placement group can take the blob
  * @returns whether this call replaced the blob.
- * @throws StoreError UNAVAILABLE without a group
+ * @throws StoreError UNAVAILABLE if `group` is null
  */
 export async function moveBlob(
   context: CuratorContext,

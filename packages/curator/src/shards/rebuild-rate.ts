@@ -7,9 +7,8 @@ interface Sample {
 }
 
 /**
- * The speed of rebuilding: the average over the last minute, without the idle time before its first
- * rebuild. Operators use it to estimate when repair ends, so it must not jump, and must not sink
- * slowly after a pause.
+ * The rebuild rate, averaged over the last minute without leading idle time. Operators estimate the
+ * end of repair from it, so it must neither jump nor decay slowly after a pause.
  */
 export class RebuildRate {
   #samples: readonly Sample[] = [];

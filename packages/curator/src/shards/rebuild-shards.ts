@@ -21,7 +21,6 @@ export interface RebuildTarget {
   readonly diskId: string;
 }
 
-/** One shard to rebuild. */
 interface Rebuild {
   readonly blob: BlobShape;
   readonly group: PlacementGroup;

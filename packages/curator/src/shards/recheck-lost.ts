@@ -32,7 +32,7 @@ export async function recheckLost(
   return lost;
 }
 
-/** True if a recovered blob must still move, as its placement group's evacuation skipped it. */
+/** True if the blob's placement group is being evacuated, which skipped it while it was lost. */
 function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);
@@ -40,7 +40,7 @@ function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
   return group.interim === undefined ? isSuperseded(map, group) : isToBeEmptied(group);
 }
 
-/** The indexes of the shards that are not proven intact; null when they exceed the parity. */
+/** The indexes of the shards not proven intact; null if there are more than m, too many to fix. */
 async function repairableShards(
   { view, control, signal }: CuratorContext,
   { blobId, pgId, profile }: BlobRef,

@@ -29,9 +29,8 @@ export interface StrayPage {
 }
 
 /**
- * Finds the references to the blobs of a page, and checks whether the disks of their slots have the
- * found shards. Copies missing shards to their correct disks and reports them as repair work.
- * Deletes nothing.
+ * Looks up the references to a page of blobs. If a listed shard is missing on its assigned disk,
+ * copies it there and queues it for repair. Deletes nothing.
  */
 export async function restoreMisplacedShards(
   context: CuratorContext,
@@ -45,10 +44,7 @@ export async function restoreMisplacedShards(
   return { resolved, slotVerdicts };
 }
 
-/**
- * Asks the disks of the slots to verify the shards that were found on any disk. Returns the
- * verdicts by `shardKey`. `unknown`, or no entry, proves nothing.
- */
+/** Verifies shards on their assigned disks, by `shardKey`. `unknown` or no entry proves nothing. */
 async function verifyOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
@@ -74,10 +70,9 @@ async function verifyOnSlotDisks(
 }
 
 /**
- * Copies shards of referenced blobs to the disks of their slots if they are missing there. A write
- * that ran while slots moved may have left them on the old disks. If more than m shards of a blob
- * are misplaced, only this copy makes the blob readable again. Returns the shards that repair must
- * verify.
+ * Copies live shards to their assigned disks if they are missing there, as after a write that raced
+ * with a backfill. If more than m shards of a blob are misplaced, only this copy makes it readable
+ * again. Returns the shards that repair must verify.
  */
 async function copyToSlots(
   context: CuratorContext,

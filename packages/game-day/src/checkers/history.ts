@@ -22,7 +22,7 @@ export interface ListObservation {
 
 export interface HistoryVerdict {
   readonly operations: number;
-  /** Number of operations with a position in a Raft log. The replay checks these in log order. */
+  /** Number of operations whose Raft log position is known, so they are checked in log order. */
   readonly witnessed: number;
   readonly keys: number;
   /** The consistency violations found, one sentence each. */
@@ -31,7 +31,10 @@ export interface HistoryVerdict {
   readonly undecidedKeys: readonly string[];
 }
 
-/** Configurations after which a key's linearizability search gives up. The replay still runs. */
+/**
+ * Search states after which a key's linearizability search gives up. The key is still checked by
+ * replaying its operations in Raft log order.
+ */
 const CONFIGURATIONS_MAX = 400_000;
 
 /** The histories of independent objects of one kind, such as keys or uploads, by name. */
@@ -52,8 +55,8 @@ export class Registers<State, Input, Output> {
   }
 
   /**
-   * Runs two independent checks on each object: the replay in log order, and the search for a valid
-   * order. Returns the names for which neither reached a result.
+   * Checks each object twice: by replaying its operations in Raft log order, and by a
+   * linearizability search. Returns the names for which neither reached a verdict.
    */
   check(violations: string[]): string[] {
     const undecided: string[] = [];
@@ -113,10 +116,7 @@ export class History {
     };
   }
 
-  /**
-   * Each list must contain the keys that existed during the whole request, and no key that was
-   * absent during all of it.
-   */
+  /** Checks that listings have each key that existed throughout, and none absent throughout. */
   #checkLists(): string[] {
     const violations: string[] = [];
     for (const list of this.lists) {

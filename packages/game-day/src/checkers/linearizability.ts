@@ -5,10 +5,7 @@ import { required } from '@azimuth/common';
  */
 export interface HistoryOperation<Input, Output> {
   readonly input: Input;
-  /**
-   * Null when the outcome is unknown. The operation may then take effect at any time after its
-   * call, or never.
-   */
+  /** Null for an unknown outcome: the operation may apply any time after its call, or never. */
   readonly output: Output | null;
   readonly calledAt: number;
   /** When the operation returned. Ignored when the output is unknown. */
@@ -30,7 +27,7 @@ export interface SequentialModel<State, Input, Output> {
 export type LinearizabilityVerdict = 'linearizable' | 'not-linearizable' | 'undecided';
 
 export interface CheckOptions {
-  /** Memory bound in cached configurations; above it the verdict is `undecided`. Default: 4e6. */
+  /** Maximum cached search states; above it the verdict is `undecided`. Default: 4e6. */
   readonly configurationsMax?: number;
 }
 
@@ -127,7 +124,7 @@ class Search<State, Input, Output> {
     return required(this.#operations[entry.operation], 'operation');
   }
 
-  /** Linearizes an operation next. Returns false if that configuration was already visited. */
+  /** Appends a call to the linearization. Returns false if the search has been there before. */
   #take(call: Entry, after: State): boolean {
     const { operation } = call;
     const saved = { low: this.#low, high: this.#high, unknown: this.#takenUnknown };

@@ -23,8 +23,8 @@ export type ObjectOutput =
 type ObjectState = string | null;
 
 /**
- * The S3 specification of one key: a register with conditional writes (C-5, C-6, C-10). DELETE of a
- * missing key succeeds.
+ * Models an S3 key as a register with conditional writes (C-5, C-6, C-10 in docs/s3-rules.md).
+ * DELETE of a missing key succeeds.
  */
 export const OBJECT_MODEL: SequentialModel<ObjectState, ObjectInput, ObjectOutput> = {
   initial: null,

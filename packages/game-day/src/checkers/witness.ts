@@ -25,7 +25,7 @@ export interface ReplayResult<Operation> {
   readonly failedAt: Operation | null;
 }
 
-/** Maximum operations per key without a log position. More have too many orders to try. */
+/** Limit on a key's operations with unknown Raft log position, as all their orders are tried. */
 const FLOATING_MAX = 7;
 
 /**
@@ -72,7 +72,7 @@ function pointOf({ position }: WitnessedOperation<unknown, unknown>): number {
 
 interface Configuration<State> {
   readonly state: State;
-  /** Bit i is set when the i-th operation without a position has taken effect. */
+  /** Bit i is set once the i-th operation with unknown Raft log position has taken effect. */
   readonly happened: number;
 }
 
@@ -141,10 +141,7 @@ class Replay<State, Input, Output> {
     return bits;
   }
 
-  /**
-   * All possible configurations after any subset of the operations without a position that were
-   * called before `at`.
-   */
+  /** The states reachable through operations called before `at` with unknown log position. */
   #withFloating(at: number): readonly Configuration<State>[] {
     if (this.#floating.length === 0) return this.#configurations;
     const found = new Map<string, Configuration<State>>();

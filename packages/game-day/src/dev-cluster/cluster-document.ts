@@ -7,11 +7,10 @@ import { isSameProcess } from './process-start';
 import type { RootCredentials } from './root-credentials';
 
 /**
- * The content of `DIR/cluster.json`: a running development cluster, described for other programs.
- * `processes` lists the live processes. Only the owner can read the file, because it contains the
- * credentials.
+ * The content of `DIR/cluster.json`, which describes a running development cluster and its live
+ * processes to other programs. Only the owner can read the file, because it has credentials.
  *
- * The launcher updates the file and removes it when it stops. After a `kill -9` of the launcher the
+ * The launcher (`azimuth dev`) updates the file and removes it when it stops. After a `kill -9` the
  * file remains, so readers must check that the launcher is alive.
  */
 export interface ClusterDocument {
@@ -111,7 +110,6 @@ export function startHint(directory: string): string {
   return `name the directory of a server with --data, or run \`azimuth dev --data ${directory}\``;
 }
 
-/** Writes JSON with {@link writeAtomically}. */
 export function writeJsonAtomically(path: string, value: unknown, mode: number): void {
   writeAtomically(path, asJson(value), mode);
 }

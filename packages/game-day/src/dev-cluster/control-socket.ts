@@ -97,10 +97,9 @@ export async function openControlSocket(
 }
 
 /**
- * Sends a request to the launcher of `directory`. Resolves with the nodes that the launcher
- * changed.
+ * Sends a request to the `azimuth dev` process of `directory`. Returns the affected nodes.
  *
- * @throws StoreError UNAVAILABLE when no launcher runs there, or the error of the launcher.
+ * @throws StoreError UNAVAILABLE when no such process runs, or the error that it responds with.
  */
 export function sendControl(
   directory: string,

@@ -72,10 +72,9 @@ export interface DevClusterOptions
 }
 
 /**
- * The launcher of a development cluster. It starts all processes, describes them in `cluster.json`
- * and serves requests on the control socket. It does not restart a process that has crashed. It
- * reserves disk space for its own files, so that it survives a full disk and can start again on
- * one.
+ * The launcher of a development cluster. It starts all processes, lists them in `cluster.json` and
+ * serves the control socket. It does not restart crashed processes. It reserves disk space for its
+ * own files, so that it can run and restart on a full disk.
  */
 export class DevCluster {
   readonly regions: DevRegion[] = [];
@@ -102,15 +101,14 @@ export class DevCluster {
     return regions === 1 ? null : `http://${LOOPBACK}:${this.#activePort}`;
   }
 
-  /** The failover endpoint's port, one step after the last region's. */
+  /** The failover endpoint's port: the last region's port plus `REGION_PORT_STEP`. */
   get #activePort(): number {
     const { port, regions } = this.#options;
     return port + regions * REGION_PORT_STEP;
   }
 
   /**
-   * Starts the cluster and resolves when all of it is ready. After an error it stops everything
-   * again.
+   * Starts the cluster and resolves when all of it is ready. On an error, stops everything.
    *
    * @throws StoreError ALREADY_EXISTS when a cluster runs there, UNAVAILABLE when a port is taken
    *   or a process does not get ready, INVALID_ARGUMENT.
@@ -232,7 +230,7 @@ export class DevCluster {
     };
   }
 
-  /** Accepts a zone kill or start, or returns why not. Runs it after the response is sent. */
+  /** Schedules the console's request to kill or start a zone, or returns why it is refused. */
   #accept({ region, action, zone }: ZoneOrder): string | null {
     const document = this.regions.find(({ name }) => name === region)?.describe();
     if (document?.gateways.some((gateway) => gateway.zone === zone) !== true)
@@ -316,10 +314,7 @@ export class DevCluster {
     this.#write(join(this.#directory, 'prometheus-targets.json'), targets, 0o644);
   }
 
-  /**
-   * Writes a file that only informs other programs. A failure does not stop the cluster, because
-   * the next change writes the file again.
-   */
+  /** Writes a status file for other programs. Tolerates failure: the next change rewrites it. */
   #write(path: string, value: unknown, mode: number): void {
     try {
       writeJsonAtomically(path, value, mode);
@@ -341,9 +336,8 @@ export class DevCluster {
   }
 
   /**
-   * Waits for the processes of a killed launcher, then kills the remaining ones. They normally end
-   * by themselves, but frozen processes cannot. Two processes must never use the same data
-   * directory.
+   * Waits for a killed launcher's processes to exit, and kills those that remain, such as frozen
+   * ones. Two processes must never use the same data directory.
    */
   async #removeLeftovers(): Promise<void> {
     if (!existsSync(clusterDocumentPath(this.#directory))) return;
@@ -360,10 +354,7 @@ export class DevCluster {
     }
   }
 
-  /**
-   * True when `pid` runs with a configuration file of this directory. Needed because the kernel
-   * reuses process ids.
-   */
+  /** True when `pid` runs with a settings file of this cluster, which rules out PID reuse. */
   #isOurs(pid: number): boolean {
     try {
       const args = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');

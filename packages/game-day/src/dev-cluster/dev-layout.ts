@@ -147,7 +147,7 @@ export interface DevRegionPlan extends RootCredentials {
   readonly rootKey: string;
   readonly bulkMode: 'crc' | 'secure';
   readonly logLevel: string;
-  /** The `workers` of each server, when this many share the machine. */
+  /** Returns each server's worker process count when `serverCount` servers share the machine. */
   readonly workersOf: (serverCount: number) => number;
   readonly gateway: DevGatewaySettings;
   readonly endpointPorts: EndpointPorts;
@@ -177,7 +177,6 @@ export function isStateless({ role }: DevNode): boolean {
   return role !== 'metadata' && role !== 'storage';
 }
 
-/** The server that runs a node. */
 export function serverOf(plan: Placement, node: DevNode): DevServer {
   const { zone } = node;
   const owner = ownerOf(plan, node);
@@ -253,7 +252,7 @@ export function faultsPath(plan: DevRegionPlan, node: DevNode): string {
   return join(plan.directory, 'faults', `${name}.${node.role}.json`);
 }
 
-/** A metadata node's disk reserve. Small, because all development nodes may share one disk. */
+/** Disk space that a metadata node reserves. Small, as all development nodes may share a disk. */
 const DEV_RESERVE_BYTES = 64 * 1024 * 1024;
 
 function roleSettings(plan: DevRegionPlan, { role, nodeId }: DevNode): object {
@@ -263,7 +262,7 @@ function roleSettings(plan: DevRegionPlan, { role, nodeId }: DevNode): object {
   if (role !== 'gateway') return {};
   const portNames = Object.keys(endpointPorts) as (keyof EndpointPorts)[];
   return {
-    // A gateway keeps its URL when it moves to another server.
+    // Derive the ports from the node, so a gateway keeps its URL when it moves to another server.
     ...Object.fromEntries(
       portNames.map((name) => [name, plan.portOf(nodeId) + PORT_OFFSETS[name]]),
     ),

@@ -97,7 +97,7 @@ export class DevRegion {
     const { name: region, directory, shape, clusterSecret } = options.plan;
     // A fixed seed gives the same addresses at each startup, if they are free.
     const random = seededRandom(parseInt(clusterSecret.slice(0, 8), 16));
-    // Include removed nodes: a server keeps using the address of its owner node.
+    // Include removed nodes: a server keeps the ports of its original node after that is removed.
     const all = [...devNodes(shape), ...options.plan.nodes];
     const nodes = [...new Map(all.map((node) => [node.nodeId, node])).values()];
     const portOf = await assignPorts(nodes, options.reservedPorts, random);
@@ -147,7 +147,8 @@ export class DevRegion {
       this.#loadBalancers.push(await this.#openLoadBalancer(port, name as keyof EndpointPorts));
     }
     adoptNodes(this.#plan, this.#options.plan);
-    // Start the metadata servers first: on a busy machine, retries would starve their election.
+    // Start the metadata servers first: on a busy machine, the other nodes' retries would starve
+    // the Raft election of CPU.
     const first = serversOf(this.#plan, this.#nodesOf('metadata')).flatMap(({ nodes }) => nodes);
     for (const nodes of [first, this.#plan.nodes.filter((node) => !first.includes(node))]) {
       await this.#startServers(nodes);
@@ -180,10 +181,7 @@ export class DevRegion {
     );
   }
 
-  /**
-   * Stops all processes. Gateways and curators stop first because they use the metadata and storage
-   * nodes.
-   */
+  /** Stops all processes, gateways and curators first, because they depend on the others. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     for (const proxy of this.#loadBalancers) proxy.close();
@@ -241,7 +239,10 @@ export class DevRegion {
     return isStateless(node) || nodes.every((each) => each === node || isStateless(each));
   }
 
-  /** Gives nodes their own server. A stateful node stays put; its stateless neighbours move out. */
+  /**
+   * Isolates each node in a server, so that it can fail alone. A node with data cannot move, so the
+   * stateless nodes leave its server instead.
+   */
   async #separate(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const alone = nodes.filter((node) => this.#canBeAlone(node));
     for (const server of serversOf(this.#plan, alone)) {
@@ -293,12 +294,11 @@ export class DevRegion {
   }
 
   /**
-   * Adds a process to the region and starts it. Later starts of the region include it. A storage
-   * node joins the cluster by itself. A metadata node waits for `azimuth metadata add` or
-   * `replace`.
+   * Adds a node to the region for good, and starts it. A storage node joins the cluster by itself.
+   * A metadata node waits for `azimuth metadata add` or `replace`.
    *
-   * @throws StoreError UNAVAILABLE when the region has links, has never been ready, or the process
-   *   does not get ready.
+   * @throws StoreError UNAVAILABLE when the region was started with `--links`, has never been
+   *   ready, or the process does not get ready.
    */
   async addNode(role: AddableRole, zone: string): Promise<readonly string[]> {
     if (this.#links !== null) {
@@ -356,7 +356,7 @@ export class DevRegion {
     }
   }
 
-  /** Sets link rules. A metadata or storage node stands for all such nodes of its server. */
+  /** Sets link faults. One on a metadata or storage node hits all such nodes of its server. */
   setLinks(rules: readonly ScopedRule[]): Promise<void> {
     const endOf = (scope: string): string => {
       const node = this.#plan.nodes.find(({ nodeId }) => nodeId === scope);

@@ -19,7 +19,7 @@ import { readServerState } from './server-directory';
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 const SHAPE_DEFAULT = { zones: 3, storagePerZone: 2 };
-/** Storage node count from which each zone gets an index group; one would be a bottleneck. */
+/** From this many storage nodes on, create an index group per zone, to avoid a bottleneck. */
 const STORAGE_NODES_OF_MANY_GROUPS = 9;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
@@ -64,7 +64,7 @@ export function openRegionState(
     clusterSecret: random.bytes(32).toString('hex'),
     rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
     shape,
-    // Release 1.0 did not store this flag. Each of its storage nodes has its own identity.
+    // A stored state without this flag is from release 1.0, where each storage node ran alone.
     hasStorageServers: kept !== undefined || requested.separatesRoles || needsStorageServers(shape),
     isFormed: false,
     added: [],
@@ -78,7 +78,6 @@ export function openRegionState(
   return state;
 }
 
-/** All nodes of a region. */
 export function nodesOf({ shape, added, removed }: RegionState): readonly DevNode[] {
   return [...devNodes(shape), ...added].filter(({ nodeId }) => !removed.includes(nodeId));
 }
@@ -109,7 +108,6 @@ export function addRegionNode(
   return node;
 }
 
-/** Records that a process was removed from the region. */
 export function removeRegionNode(directory: string, nodeId: string): void {
   const state = readState(directory);
   const added = state.added.filter((node) => node.nodeId !== nodeId);
@@ -127,7 +125,10 @@ function defaultShape(requested: Partial<DevShape>): DevShape {
   return { zones, storagePerZone, indexGroups: requested.indexGroups ?? (isMany ? zones : 1) };
 }
 
-/** True if storage nodes need own servers: to fail apart in one zone, or to drain one of three. */
+/**
+ * True if each storage node needs its own server: in a single zone, so that the nodes can fail
+ * independently, and with three or more per zone, so that one can be drained.
+ */
 function needsStorageServers({ zones, storagePerZone }: DevShape): boolean {
   return storagePerZone > (zones === 1 ? 1 : 2);
 }

@@ -7,7 +7,7 @@ export interface RootCredentials {
 
 const ACCESS_KEY_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-/** Makes credentials that pass `requireStrongCredentials`. */
+/** Generates random root credentials that a server accepts as hard enough to guess. */
 export function generateCredentials(random: Random): RootCredentials {
   const accessKey = Array.from(
     { length: 18 },

@@ -16,7 +16,6 @@ export class StartupTimeout {
     this.#changedMs = nowMs;
   }
 
-  /** Call this when a process has made progress. */
   noteProgress(nowMs: number): void {
     this.#changedMs = nowMs;
   }

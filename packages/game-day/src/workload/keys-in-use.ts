@@ -20,10 +20,7 @@ export interface KeyInUse {
   readonly versions: { readonly versionId: string; readonly etag: string }[];
 }
 
-/**
- * The small set of keys that all clients share. A key that reaches its limits is replaced by a new
- * one.
- */
+/** The few keys that all clients share. Each is replaced before its history gets too long. */
 export class KeysInUse {
   readonly #prefix: string;
   readonly #limits: KeyLimits;

@@ -51,7 +51,7 @@ export class ObjectRequests {
     await this.#write(session, key, { kind: 'delete', ifMatch }, call);
   }
 
-  /** Copies an object if its ETag is the last seen, so the bytes are known without a response. */
+  /** Copies with If-Match on the source, so the bytes are known even if the response is lost. */
   async copy(session: S3Session, source: KeyInUse, target: KeyInUse): Promise<void> {
     const etag = source.lastEtag;
     // The copy of a multipart object has another ETag: the MD5 of its bytes.

@@ -8,7 +8,6 @@ import type { History, Registers } from '../checkers/history';
 import type { LogPosition } from '../checkers/witness';
 import type { KeyInUse } from './keys-in-use';
 
-/** The context that every request of a workload needs. */
 export interface RequestContext {
   readonly bucket: string;
   readonly versionedBucket: string;

@@ -21,7 +21,7 @@ export interface WorkloadOptions extends RequestContext {
 const KEYS_PER_CLIENT = 2;
 const VERSIONED_KEYS_PER_CLIENT = 1;
 const KEY_LIMITS = { operationsMax: 1_000, indeterminateWritesMax: 6 };
-/** Lower limits for versioned keys, whose model state holds every version. */
+/** Operation limits per versioned key. Low, because the checker's state holds every version. */
 const VERSIONED_KEY_LIMITS = { operationsMax: 300, indeterminateWritesMax: 4 };
 const PAUSE_AFTER_FAILURE_MS = 50;
 

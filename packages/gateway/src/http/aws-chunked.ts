@@ -7,7 +7,7 @@ import { EMPTY_SHA256, sha256Hex } from '@azimuth/iam';
 import type { ChunkSignatureChain } from '@azimuth/iam';
 import { invalidRequest, S3Error } from '@azimuth/s3-protocol';
 
-/** Minimum size of a signed chunk but the last (G-5). Tiny ones cost more to sign than to send. */
+/** Minimum size of each signed chunk except the last (G-5). It bounds the signatures per byte. */
 const SIGNED_CHUNK_BYTES_MIN = 8 * 1024;
 const LINE_BYTES_MAX = 512;
 const TRAILER_LINES_MAX = 16;

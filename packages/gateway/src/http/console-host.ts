@@ -10,7 +10,6 @@ import { clientFacts } from './client-facts';
 import { AdmissionTicket } from './limits/admission';
 import type { Pipeline, PipelineOptions } from './pipeline';
 
-/** Implements the gateway services that the console server depends on. */
 export function consoleHostOf(pipeline: Pipeline, options: PipelineOptions): ConsoleHost {
   const { requestIds, queryApi, trustedProxies, admission, clock } = options;
   const clientOf = (request: IncomingMessage) =>

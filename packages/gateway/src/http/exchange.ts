@@ -1,4 +1,3 @@
-/** Per-request pipeline state, and helpers that depend only on it. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 import type { CredentialName, Principal, SignatureFacts } from '@azimuth/iam';
@@ -55,9 +54,8 @@ export interface Exchange {
 }
 
 /**
- * Returns a context that attaches the requester and operation to bucket events. Needed if the
- * bucket has notifications, or if the event name, which live listeners see, depends on the
- * operation.
+ * Returns a context that records the requester and S3 operation in bucket events. They are needed
+ * if the bucket has notification rules, or if the operation determines the event's name.
  */
 export function attributed(
   context: OperationContext,
@@ -77,7 +75,7 @@ export function attributed(
   return { ...context, metadata: attributedMetadata(context.metadata, origin) };
 }
 
-/** Limits the body to what the operation reads. A body that no operation reads is verified here. */
+/** Applies the operation's body size limit. If it takes no body, verifies and discards any. */
 export async function prepareBody(
   operation: Operation,
   body: RequestBody,
@@ -105,7 +103,7 @@ export function canKeepConnection(exchange: Exchange): boolean {
   return Number(contentLength) - exchange.body.receivedBytes <= DISCARDED_BODY_BYTES_MAX;
 }
 
-/** Whether this is an S3 Control request. If the head is unparsable, a header decides. */
+/** Whether this is an S3 Control request. For an unparsable one, `x-amz-account-id` decides. */
 export function isS3Control({ head, request }: Exchange): boolean {
   return head === null ? 'x-amz-account-id' in request.headers : head.control !== null;
 }

@@ -34,7 +34,7 @@ export function logRequest(
   });
 }
 
-/** Counts an admission queue rejection for `status` and alerts. Rate limits are excluded. */
+/** Counts an overload rejection for cluster status and alerts, unless a rate limit caused it. */
 export function countRejection(
   { requestLog, metrics }: { readonly requestLog: RequestLog; readonly metrics: RequestMetrics },
   { detail }: StoreError,

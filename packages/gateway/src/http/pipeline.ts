@@ -184,8 +184,7 @@ export class Pipeline {
     let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
-      // Spare admin calls: operators need them most in an outage, and they have their own
-      // deadlines.
+      // Spare admin calls: operators need them most in an outage, and they have separate deadlines.
       if (notes.service === 'admin') continue;
       if (body.receivedBytes !== exchange.progressBytes) {
         exchange.progressBytes = body.receivedBytes;
@@ -264,7 +263,7 @@ export class Pipeline {
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
   }
 
-  /** Counts S3 requests, which keep Raft groups active. Console polling lets them quiesce. */
+  /** Counts in-flight S3 requests, which stop Raft groups from quiescing. Admin calls do not. */
   #countS3Requests(change: 1 | -1): void {
     this.#s3Requests += change;
     this.#options.leaders.noteRequests(this.#s3Requests);
@@ -551,8 +550,8 @@ export class Pipeline {
 
   /**
    * Whether to close the connection, so that the client retries at another gateway. A gateway that
-   * lost its root watch would reject the retry too. One that cannot reach one Raft leader still
-   * serves some keys, but requests for the others would stall on a keep-alive connection.
+   * gets no cluster map updates would reject the retry too. One that cannot reach one Raft leader
+   * still serves some keys, but requests for the others would stall on a keep-alive connection.
    */
   #shouldFailOver(status: number): boolean {
     return this.#isLeaderUnresponsive || (status === 503 && this.isCutOff);

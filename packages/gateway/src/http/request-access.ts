@@ -22,11 +22,10 @@ import { atTime, parsePointInTime } from '../s3/point-in-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
-/** Operations whose NoSuchKey refers to the copy source. They mask that error themselves (P-3). */
+/** Operations that themselves hide a missing source key from callers who may not list it (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
 
-/** A request that is to be authorized. */
 export interface AccessAttempt {
   readonly operation: string;
   readonly head: RequestHead;
@@ -195,9 +194,8 @@ function targetOf(
 }
 
 /**
- * P-3: only a caller who may list the bucket learns that an object is missing. All others get the
- * error that they would get for an existing object without access to it, whatever conditions their
- * request has.
+ * Turns a not-found error into AccessDenied unless the caller may list the bucket (P-3). Others
+ * then cannot tell a missing object from a forbidden one, even with a conditional request.
  */
 export async function concealMissing(
   error: unknown,

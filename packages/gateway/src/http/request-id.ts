@@ -4,9 +4,8 @@ const PREFIX_BYTES = 4;
 const COUNTER_LIMIT = 0x1_0000_0000;
 
 /**
- * Creates request ids in the format of AWS: sixteen upper-case hex digits. A random part for each
- * process and a counter make them unique, without reading entropy from the operating system for
- * every request.
+ * Creates request ids in AWS's format: sixteen upper-case hex digits. A random part per process and
+ * a counter make them unique, without reading the system's entropy for every request.
  */
 export class RequestIds {
   readonly #prefix: string;

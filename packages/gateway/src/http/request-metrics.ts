@@ -7,7 +7,6 @@ const SECONDS_BUCKETS = [
   0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300,
 ];
 
-/** The measurements of one finished request. */
 export interface RequestMeasure {
   readonly operation: string;
   readonly status: number;

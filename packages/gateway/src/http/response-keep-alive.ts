@@ -10,9 +10,8 @@ const INTERVAL_MS = 5_000;
 const HEADERS = { 'content-type': 'application/xml', 'x-accel-buffering': 'no' };
 
 /**
- * The early response of a long operation (G-22): status 200, then whitespace against idle timeouts,
- * and at last the result or the error. The XML declaration goes first, because nothing may precede
- * it.
+ * Keeps a long operation's connection from timing out (G-22). It sends status 200 and the XML
+ * declaration, which must come first, then periodic whitespace, and at last the result or error.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html
  */

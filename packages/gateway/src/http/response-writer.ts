@@ -25,7 +25,7 @@ const JOINED_WRITE_BYTES_MAX = 16 * 1024;
  * small chunk only once a third of the send buffer, possibly over a megabyte, has drained.
  */
 const WRITE_TIMEOUT_MS = 10 * 60_000;
-/** Write timeout while other downloads queue for a permit. They time out slightly later. */
+/** Timeout for a stalled download that blocks queued ones. It fires just before they time out. */
 const CONTENDED_WRITE_TIMEOUT_MS = 40_000;
 const CONTENTION_CHECK_MS = 2_000;
 const READ_GRACE_MS = 30_000;

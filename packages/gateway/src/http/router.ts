@@ -2,13 +2,11 @@ import { groupBy } from '@azimuth/common';
 import { COPY_SOURCE_HEADER, invalidArgument, S3Error } from '@azimuth/s3-protocol';
 import type { RequestHead } from '@azimuth/s3-protocol';
 
-/** The kind of resource that a request addresses. */
 type Scope = 'service' | 'account' | 'tags' | 'bucket' | 'object';
 
 /**
- * The method, scope and subresource of an operation. A subresource is the query parameter that
- * selects an API. A route without a subresource takes the requests that no other route of its
- * method takes.
+ * The method, scope and subresource (a query parameter such as `acl`) that select an operation. A
+ * route without a subresource takes the requests that no other route of its method takes.
  */
 interface Route {
   readonly operation: string;
@@ -168,7 +166,7 @@ export const ROUTES: readonly Route[] = [
 /** Scope and subresource, such as `object uploadId` → their routes. */
 const ROUTES_BY_TARGET = groupBy(ROUTES, ({ scope, subresource }) => `${scope} ${subresource}`);
 
-/** `uploadId` and `partNumber` select one API together. In a read, `partNumber` is a filter. */
+/** The only subresources that a request may combine: `uploadId` and `partNumber`. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);
 
 /** Extra query parameters allowed on writes and multipart reads, by scope or subresource. */

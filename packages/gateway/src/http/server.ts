@@ -48,7 +48,6 @@ export interface RequestHandler {
     response: ServerResponse,
     expectsContinue: boolean,
   ): Promise<void>;
-  /** Aborts every request in flight. */
   abortAll(): void;
 }
 

@@ -43,7 +43,6 @@ const PASSED_HEADERS: ReadonlySet<string> = new Set([
 ]);
 const NO_HEADERS: Headers = new Map();
 
-/** The state of one website request. */
 interface Visit {
   readonly request: IncomingMessage;
   readonly requestId: string;
@@ -75,7 +74,6 @@ export class WebsiteEndpoint {
     this.#options = options;
   }
 
-  /** Aborts every request in flight. */
   abortAll(): void {
     for (const visit of this.#visits) {
       visit.abort(new StoreError('UNAVAILABLE', { reason: 'this gateway is stopping' }));

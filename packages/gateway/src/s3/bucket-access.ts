@@ -60,7 +60,10 @@ export async function requireBucketNamed(
   return bucket;
 }
 
-/** Rejects this cluster's own import requests, which loop once the source's DNS points here. */
+/**
+ * Rejects requests from this cluster's own bucket import. If the DNS name of the store being
+ * imported is repointed to this cluster, they would loop forever.
+ */
 function refuseOwnImport({ headers }: S3Request, { view }: OperationContext): void {
   if (headers.get('user-agent') !== importUserAgent(view.map().settings.clusterId)) return;
   const message = 'The import source endpoint points to the importing cluster itself.';

@@ -12,10 +12,7 @@ const INT32_MAX = 2_147_483_647;
 /** The parameters that all listings of keys share. */
 export type ListingParameters = Readonly<ReturnType<typeof parseListingParameters>>;
 
-/**
- * Reads the common parameters. `limitName` is the query parameter for the page length: `max-keys`
- * or `max-uploads`.
- */
+/** Parses the query parameters common to all listings. `limitName` names the page size. */
 export function parseListingParameters(query: Query, limitName: 'max-keys' | 'max-uploads') {
   const encodingType = parseEncodingType(query);
   return {

@@ -24,8 +24,7 @@ export interface OperationContext extends DeliveryContext {
 
 /**
  * The handler of one S3 operation. `http/pipeline.ts` does the shared work: parsing,
- * authentication, authorization (see `iam/access/operation-access.ts`), error responses, metrics
- * and logs.
+ * authentication, authorization (`iam/access/operation-access.ts`), errors, metrics and logs.
  */
 export interface Operation {
   /** The S3 operation name, such as `PutObject`. */

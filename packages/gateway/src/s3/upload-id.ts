@@ -9,7 +9,6 @@ import type { S3Request } from './request';
 /** An upload id is a 6-byte time, so that uploads sort by start (M-9), and 16 random bytes. */
 const TIME_BYTES = 6;
 const RANDOM_BYTES = 16;
-/** Matches the upload ids that this store issues. */
 const UPLOAD_ID = new RegExp(`^[0-9a-f]{${2 * (TIME_BYTES + RANDOM_BYTES)}}$`);
 
 const TIME_MS_MAX = 2 ** (8 * TIME_BYTES) - 1;

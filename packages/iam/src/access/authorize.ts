@@ -15,7 +15,10 @@ export interface AccessTarget {
   readonly versionId: string | null;
   /** This request writes the object. Where ACLs are enabled, its writer will own it. */
   readonly isNew?: boolean;
-  /** True if only the unread body names the object or tags: checks whether any could be allowed. */
+  /**
+   * True if the object's key or tags are in the request body, which is not read yet. Authorization
+   * then asks only whether the action could be allowed for some object.
+   */
   readonly isUnknown?: boolean;
   /** ARN of the resource, for actions of other services than S3. */
   readonly arn?: string;
@@ -25,10 +28,7 @@ export interface AccessTarget {
     readonly policy: string;
     readonly grant: PrincipalMatch;
   };
-  /**
-   * The stored version. It is looked up only when a rule needs its ACL or its tags. Absent for
-   * actions on buckets. Null when there is no such version.
-   */
+  /** Looks up the version if a rule needs its ACL or tags; null if missing. Absent for buckets. */
   readonly object?: () => Promise<VersionHead | null>;
   /** The upload that the request names. It is looked up only when it matters who began it. */
   readonly upload?: () => Promise<UploadRecord | null>;
@@ -77,14 +77,13 @@ export interface AccessRequest {
 export const IMPLIED_KEY = 'azimuth:Implied';
 export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
 
-/** Decides whether an action is allowed. */
 export interface Authorizer {
   isAllowed(request: AccessRequest): boolean | Promise<boolean>;
 }
 
 /**
- * Decides on permissions for one request, with a fixed caller and fixed facts. So an operation can
- * also ask about the other objects that it touches (P-2: copy sources, each key of DeleteObjects).
+ * Checks permissions for one request's caller, so that an operation can authorize the other objects
+ * that it touches, such as a copy source or each key of DeleteObjects (P-2).
  */
 export interface RequestAccess {
   /** Requires permission for the action. @throws S3Error AccessDenied */
@@ -100,7 +99,7 @@ export function accessOf(
   facts: RequestFacts,
   clock: Clock,
 ): RequestAccess {
-  // Each request is its own scheduler flow, because it may check 1,000 keys.
+  // Each request gets its own fair share of the event loop, because it may check 1,000 keys.
   const flow = {};
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await schedulerOf(clock).step(flow);

@@ -9,8 +9,8 @@ const BUILT_IN_CREATED_MS = Date.UTC(2015, 1, 6, 18, 40, 0);
 const BUILT_IN_ACCOUNT = 'aws';
 
 /**
- * The managed policies of AWS that are useful here, with their names on AWS, because many scripts
- * attach them. Two more are for operators, and grant nothing outside the account of the cluster.
+ * The built-in managed policies. Most have their AWS names, because many scripts attach them. Two
+ * are for operators, and grant nothing outside the account of the cluster's root credentials.
  */
 const BUILT_IN: ReadonlyMap<string, PolicyRecord> = new Map(
   [

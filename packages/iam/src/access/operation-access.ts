@@ -30,7 +30,7 @@ interface OperationAccess {
   readonly required: readonly RequiredAccess[];
   /** Replaces `required` when the request names a version (V-13). */
   readonly requiredForVersion?: readonly RequiredAccess[];
-  /** Replaces `required` when the request names a time. Default: `requiredForVersion`. */
+  /** Replaces `required` for a point-in-time read. Default: `requiredForVersion`. */
   readonly requiredAtTime?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
@@ -82,10 +82,7 @@ function hasAclHeader({ headers }: RequestDetail): boolean {
 const TAGGING = 'x-amz-tagging';
 const OWNERSHIP = 'x-amz-object-ownership';
 
-/**
- * PutObject, CopyObject and CreateMultipartUpload can also set things that have their own
- * operations. Then the request needs the permissions of those operations too.
- */
+/** The further permissions that a write needs if its headers also set tags, an ACL or a lock. */
 function extraOfNewObject(request: RequestDetail): readonly RequiredAccess[] {
   const { headers } = request;
   const extra: RequiredAccess[] = [];
@@ -123,10 +120,7 @@ const PREPARES_OBJECT: OperationAccess = {
 
 const GET_OBJECT = ['GetObject', 'GetObjectVersion'] as const;
 
-/**
- * Get, Put and Delete of a bucket's configuration. Where AWS has no permission for Delete, Delete
- * needs the one for Put.
- */
+/** Permissions to get, put and delete a bucket configuration. Delete defaults to Put's action. */
 function configuration(operation: string, action: string, deleteAction = `Put${action}`): Entries {
   return [
     [`Get${operation}`, onBucket(`Get${action}`)],

@@ -16,14 +16,12 @@ export function requestTags(tags: Readonly<Record<string, string>>): Conditions 
   };
 }
 
-/** Returns the condition keys for requests that only name keys of tags. */
 export function tagKeys(keys: readonly string[]): Conditions {
   return keys.length === 0 ? {} : { 'aws:TagKeys': keys };
 }
 
 /**
- * The condition keys for the tags in a request: `s3:RequestObjectTag/<key>` and
- * `s3:RequestObjectTagKeys`.
+ * The `s3:RequestObjectTag/<key>` and `s3:RequestObjectTagKeys` values for a request's tags.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/tagging-and-policies.html
  */

@@ -11,7 +11,7 @@ export type FindHead = () => Promise<VersionHead | null>;
  */
 export type PermissionCheck = (object: FindHead) => Promise<void> | undefined;
 
-/** The part of a write that limits it to the version for which it was allowed. */
+/** A write's precondition: the object must still match the version that it was authorized on. */
 export interface DecisionCondition {
   readonly decidedOn?: VersionTraits | null;
 }
@@ -52,7 +52,7 @@ export class VersionDecision {
   }
 
   /**
-   * Repeats the decision for the found version, unless its traits are the same.
+   * Authorizes again for `found`, unless its owner, ACL, tags and kind match the version checked.
    *
    * @throws as `require`.
    */

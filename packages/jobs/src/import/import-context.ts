@@ -18,7 +18,7 @@ const BYTES_PER_PERMIT = 256 * 1024;
 /** Minimum rate per stream under a bandwidth limit. Storage nodes abort writes that stall. */
 const STREAM_BYTES_PER_SECOND_MIN = 1024 ** 2;
 
-/** The import's dependencies. It has no `importSource`, so the import sees only local data. */
+/** The import's dependencies. Without `importSource`, reads never fall through to the source. */
 export interface ImportContext extends ObjectContext {
   readonly authorizer: Authorizer;
   readonly network: Network;
@@ -131,7 +131,7 @@ export function workOn(
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };
-  // As its own sender, the import shares listing capacity fairly with clients and operators.
+  // With its own fair-queuing id, the import shares listing capacity with clients and operators.
   const caller = { principal, access, decision, signal, sender: 'import' };
   return { context, bucket, caller, there, link, remarks: new Set() };
 }

@@ -11,7 +11,7 @@ const NOTES_MAX = 50;
 const NOTE_LENGTH_MAX = 400;
 
 export interface SourceRecord {
-  /** The source's first endpoint, unchanged by a move. Imported identities are tagged with it. */
+  /** The source's original endpoint, kept if its address changes. Imported identities carry it. */
   readonly name: string;
   readonly endpoint: string;
   readonly region: string;
@@ -21,7 +21,10 @@ export interface SourceRecord {
   /** True to import all buckets, including those that the source gets later. */
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
-  /** Digests of the states that the last identity sync may have left, and its user count. */
+  /**
+   * Digests of the imported identities after each step of the last sync, which reveal local
+   * changes, and the source's user count at that sync.
+   */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
   /** False for a source whose ETags look like MD5 digests but are not. */
@@ -63,7 +66,7 @@ export interface Disagreements {
   readonly phantomKeys?: readonly string[];
 }
 
-/** One walk over all keys of both sides, and then over the keys that have a report. */
+/** One import scan: over all source and local keys, then over the keys with recorded problems. */
 export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
@@ -77,13 +80,13 @@ export interface Pass extends PassRequest, Disagreements {
   readonly counts: PassCounts;
 }
 
-/** The import of one bucket. Its disagreements are those of the last verification. */
+/** The import state of one bucket, with the listing errors that its last verification found. */
 export interface BucketImport extends Disagreements {
   readonly bucketId: string;
   readonly request: PassRequest;
   readonly running: Pass | null;
   readonly last: (Pass & { readonly endedMs: number }) | null;
-  /** The most versions that a pass has seen since deletions were last followed. */
+  /** The source's highest version count since deletions were last mirrored. Detects mass loss. */
   readonly peakVersions: number;
   /** The latest error, and the number of consecutive failures. */
   readonly failure: { readonly reason: string; readonly count: number } | null;

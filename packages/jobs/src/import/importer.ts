@@ -110,7 +110,7 @@ export class Importer {
       const isAwaited = kind === 'pass' && isRequested(record) && record.failure === null;
       return isAwaited || clock.monotonicMs() >= (dueMs.get(record.bucketId) ?? 0);
     });
-    // All buckets run as one account, which gets half of the job's slots: `BUCKET_SLOTS`.
+    // A job gives one account at most half of its slots, so `BUCKET_SLOTS` buckets run at once.
     return due.map(([name, { bucketId }]) => ({
       ...{ id: name, account: 'import' },
       run: async (signal) => {

@@ -1,4 +1,4 @@
-/** Serves from the source what has not arrived yet. See docs/decisions/0041-import.md. */
+/** Serves objects that are not imported yet from the source. See docs/decisions/0041-import.md. */
 import { listingGroupOf, overIndexGroups } from '@azimuth/cluster-client';
 import { FairSemaphore, groupBy, hasCode, withTimeout } from '@azimuth/common';
 import { locateObject } from '@azimuth/objects';
@@ -19,9 +19,9 @@ import type { SourceEntry } from './source/source-listing';
 import { SourceError } from './source/source-store';
 import { attributesIn, headVersion, isPlainKey, readVersion } from './source/source-version';
 
-/** Source client limits for read-through. Gateway admission is the real bound on sockets. */
+/** Limits for reading the source on behalf of clients. Admission control caps sockets first. */
 const LIMITS = { idleTimeoutMs: 10_000, socketsMax: 4_096 };
-/** After the source has failed a probe, requests do not wait for it for this time. */
+/** After the source fails a health probe, how long requests with a local fallback bypass it. */
 const DOWN_MS = 30_000;
 const DOWN_WITHOUT_COPY_MS = 1_000;
 const FETCHES_MAX = 32;
@@ -54,7 +54,7 @@ export class ReadThrough implements ImportSource {
   }
 
   async find(...[{ bucket, key }, { versionId, here }, signal]: Args<'find'>) {
-    // A version with an id never gets other bytes.
+    // A version with a real id is immutable, so a local copy of it needs no check at the source.
     if (!isPlainKey(key) || (here !== null && (versionId ?? 'null') !== 'null')) return null;
     const [state] = await this.#statesOf(bucket, [key], signal);
     if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
@@ -106,7 +106,7 @@ export class ReadThrough implements ImportSource {
         if ((pagesCount += 1) === LIST_PAGES_MAX)
           throw new SourceError('the source lists too many keys that were deleted here');
       }
-      // With more than `limit` items, the merged page ends before this one does.
+      // No truncation flag is needed: over `limit` items already truncate the merged listing.
       return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
     };
     return this.#request(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
@@ -114,15 +114,15 @@ export class ReadThrough implements ImportSource {
 
   async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
     const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
-    // Most writes create a key, and cost one HEAD. An ambiguous key needs a listing, unless the
-    // source is MinIO, which cannot store such a key and rejects it as a prefix.
+    // Most writes create a key, and cost one HEAD. A key that the source might normalize to another
+    // needs a listing, except on MinIO, which cannot store it and rejects it as a prefix.
     const isMissing = isPlainKey(at.key)
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
     if (!isMissing) return;
     const outcome = await this.#sync(at, waitMs);
     if (here !== null || outcome === null) return;
-    // The overwrite of a version that was not copied would leave no trace.
+    // Fail the write if the source's version was not copied: it would be lost without a trace.
     const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
     if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
@@ -171,7 +171,7 @@ export class ReadThrough implements ImportSource {
     fallback?: Result,
   ): Promise<Result> {
     const { clock, view } = this.#context;
-    // Restored metadata may have lost the end of the import. Our copy is then the newer one.
+    // After a metadata restore, the import may in fact have finished, so prefer our own data.
     if (fallback !== undefined && isDeletionHeld(view)) return fallback;
     let link: SourceLink | undefined;
     try {
@@ -190,7 +190,7 @@ export class ReadThrough implements ImportSource {
     }
   }
 
-  /** Marks the source as down only if a probe fails too: one tenant's object must not do that. */
+  /** Marks the source as down if a health probe fails. One tenant's bad object must not do that. */
   async #probe({ source }: SourceLink): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;

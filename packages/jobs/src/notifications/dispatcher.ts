@@ -12,16 +12,16 @@ import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
 /**
- * Subscriptions scanned per dispatch round, amortized. A full scan counts the backlog and registers
- * missing consumers; with more subscriptions, scans become rarer.
+ * A full scan of N subscriptions runs once in N / this many dispatch rounds, which bounds its
+ * average cost. The scan counts undelivered events and registers missing consumers.
  */
 const SCANNED_PER_ROUND = 500;
 /**
- * Backlog at which a log requests help from other gateways (`alone`), or keeps it (`shared`). The
- * hysteresis is wide because each ownership change repeats some events.
+ * Undelivered events in a log above which other gateways start to help (`alone`), or keep helping
+ * (`shared`). The hysteresis is wide because each handover delivers some events twice.
  */
 const BEHIND_EVENTS = { alone: 2_000, shared: 20 };
-/** The metric label for all blocked subscriptions, because tenants choose their target names. */
+/** One metric label for all missing or forbidden targets, since tenants can invent any names. */
 const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 
 /** A consumer of the events of one bucket. */
@@ -60,7 +60,7 @@ interface Reader {
 interface Subscribed {
   readonly all: readonly Subscription[];
   readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
-  /** One subscription for each account and target that it may use. */
+  /** One representative subscription for each pair of an account and a target that it may use. */
   readonly pools: readonly Subscription[];
 }
 
@@ -174,7 +174,7 @@ export class Dispatcher {
       ?.find((each) => each.consumer === consumer);
   }
 
-  /** Each subscription's backlog in one index group. A scan includes buckets without a log. */
+  /** Each subscription's backlog in one index group. `isScan` adds buckets with no event log. */
   #backlogsIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Backlog[] {
     const { byBucket } = this.#subscribed();
     const logOf = new Map(logs.map((log) => [log.bucketId, log]));

@@ -37,7 +37,11 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'part-stored': { UploadPartCopy: 'MultipartUpload:PartCopied' },
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
-/** Operations that change an event's name. Not DeleteObjects: 1,000 commands would carry it. */
+/**
+ * S3 operations whose name is sent with their metadata commands, because it determines the event
+ *    name. DeleteObjects is omitted, because up to 1,000 commands per request would have to carry
+ *    it.
+ */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)
     .flatMap((names) => Object.keys(names))
@@ -110,7 +114,7 @@ export function messageOf(
   return body && { id, key: `${bucket.name}/${key}`, body: JSON.stringify(body) };
 }
 
-/** What a listener asks for. `prefix` and `suffix` are not encoded. */
+/** The event filter of a ListenBucketNotification call. `prefix` and `suffix` are not encoded. */
 interface ListenerFilter {
   readonly events: readonly string[];
   readonly prefix: string;
@@ -118,9 +122,9 @@ interface ListenerFilter {
 }
 
 /**
- * The line of an event for a listener; empty when its filter leaves the event out. The record is
- * MinIO's: its name has `s3:`, and its key is not encoded. It never names who made the change,
- * because most requests tell that only in a bucket with notification rules.
+ * Formats an event for MinIO's ListenBucketNotification; empty if `filter` excludes it. As in
+ * MinIO, the event name starts with `s3:` and the key is not encoded. The requester is omitted,
+ * because most requests record it only in buckets with notification rules.
  */
 export function listenerLine(
   source: EventSource,

@@ -31,7 +31,6 @@ interface TargetsOptions extends DocumentAccess, NetworkContext {
   readonly connect?: typeof connectBroker;
 }
 
-/** The records of the cluster's notification targets. */
 export class TargetRegistry {
   readonly records: Documents<TargetRecord>;
 

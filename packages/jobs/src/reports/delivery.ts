@@ -32,7 +32,7 @@ import {
 } from '@azimuth/s3-protocol';
 import type { Headers, LoggingConfiguration } from '@azimuth/s3-protocol';
 
-/** The dependencies of a delivery. */
+/** The dependencies for writing a log, a report or a dead letter into a bucket. */
 export interface DeliveryContext extends ObjectContext {
   readonly accounts: AccountDirectory;
   readonly authorizer: Authorizer;
@@ -54,7 +54,7 @@ export interface Delivery {
     { readonly mode: 'SSE-S3' | 'SSE-KMS'; readonly keyId?: string } | undefined;
 }
 
-/** The delivery of the logs of a bucket. Its key is their prefix. */
+/** Describes where a bucket's access logs are written. `key` is the prefix of the log objects. */
 export function logDelivery(
   source: BucketRecord,
   { bucket, prefix }: LoggingConfiguration,
@@ -169,7 +169,7 @@ export async function requireMayDeliver(
     versionId: null,
   };
   if (await senderOf(delivery, context).asService('s3:PutObject', target)) return;
-  // Another account has no say over a bucket that the owner of the source may create later.
+  // Only the source's owner may name a missing destination, which that owner might create later.
   if (target.bucket === null && principal.canonicalId !== delivery.source.owner)
     throw new S3Error('AccessDenied');
   await access.require('s3:PutObject', target);

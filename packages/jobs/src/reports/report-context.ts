@@ -11,7 +11,6 @@ export const REPORT_KINDS = ['inventory', 'access-log', 'audit-trail', 'bucket-a
 export const REPORT_OUTCOMES = ['delivered', 'failed', 'dropped'] as const;
 const REASON_LENGTH_MAX = 300;
 
-/** The dependencies of the background work of a gateway. */
 export interface ReportContext {
   readonly context: DeliveryContext & { readonly targets: Targets };
   readonly files: FileSystem;
@@ -29,7 +28,7 @@ export interface ReportContext {
   ) => void;
 }
 
-/** A bucket that an operator has chosen. A later bucket with its name is another one. */
+/** A destination bucket that an operator chose. The id keeps a recreated bucket from matching. */
 export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
 
 /** Writes a report to an operator's bucket, unless it was recreated. @throws as `deliver` */

@@ -33,13 +33,13 @@ const SWEEP_MS = 30_000;
 const INVENTORY_SLOTS = 4;
 const INVENTORY_TRANQUILITY = 10;
 const FAILURE_PAUSE_MS = 10_000;
-/** How long the lease is held after the last configuration is removed, so sweeps can clean up. */
+/** How long the jobs keep their lease after work ends, to remove abandoned event consumers. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
 const LAST_FLUSH_MS = 3_000;
 
 interface ReportsOptions {
   readonly logIntervalMs: number;
-  /** Whether this worker competes for the lease. One per server is enough: candidates poll. */
+  /** Whether this worker polls for the lease on cluster-wide jobs. One per server is enough. */
   readonly mayLead: boolean;
 }
 
@@ -74,7 +74,7 @@ export class Reports {
       ...parts,
       count: (report, outcome, amount = 1) => reports.inc({ report, outcome }, amount),
     };
-    // An alert sees the first failure only when its counter has been at zero.
+    // Export each counter at zero first, or an alert on its increase would miss the first failure.
     for (const report of REPORT_KINDS)
       for (const outcome of REPORT_OUTCOMES) reports.inc({ report, outcome }, 0);
     this.#host = {
@@ -155,7 +155,7 @@ export class Reports {
       const notifications = this.#notifier.subscriptionsOf({ bucket, region, accountId });
       return [...notifications, ...this.#logs.subscriptionsOf(bucket)];
     };
-    // Notification targets are stored as documents, so those are a dependency too.
+    // Also recompute when `view.documents()` changes, because it holds the notification targets.
     return memoized(
       () => [sources(), view.documents(), view.identities()],
       () => sources().flatMap(subscriptionsOf),

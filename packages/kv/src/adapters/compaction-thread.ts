@@ -4,7 +4,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 /** Niceness for compaction: a tenth of a thread's CPU share. Starving it would stall writes. */
 const NICE_STEP = 10;
 
-/** Thread ids from before the first open. Null after the search for the compaction thread. */
+/** Thread ids from before LevelDB first opened, to spot its compaction thread. Null afterwards. */
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**

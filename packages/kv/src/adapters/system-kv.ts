@@ -31,8 +31,8 @@ const NO_KEY = Buffer.from([0]);
 const ALL_KEYS = [NO_KEY, Buffer.alloc(6, 0xff)] as const;
 const TABLE_BYTES = 2 * 1024 * 1024;
 /**
- * The native iterator reads only the low 32 bits of `limit`. With this added, it reaches its limit
- * and checks its status. Otherwise the JavaScript wrapper would stop one step earlier.
+ * Added to an iterator's `limit`, so that the JavaScript wrapper does not stop before the native
+ * iterator has checked for read errors. That one sees only the low 32 bits: the real limit.
  */
 const NATIVE_LIMIT_OFFSET = 2 ** 32;
 
@@ -45,7 +45,7 @@ export const systemKv: KvEngine = {
       writeBufferSize: WriteBuffer.backstopBytes(options.writeBuffer),
       maxFileSize: options.tableBytes ?? TABLE_BYTES,
       cacheSize: options.cacheBytes,
-      // Version heads resemble each other, so Snappy halves them.
+      // Object metadata records resemble each other, so Snappy halves their size.
       compression: true,
     });
     const database = databaseOf(level, options);

@@ -10,7 +10,7 @@ function threadPath(): string {
   return join(packages, 'metadata-raft', 'dist', 'planner-thread.bundle.js');
 }
 
-/** Starts the thread that plans for a large cluster. No simulated cluster has enough disks. */
+/** Starts the placement planner's thread. Only large clusters need it, so no simulation does. */
 export function startPlannerThread(): PlannerThread {
   // Do not inherit Node's flags: a test runner's could load our sources or its own hooks.
   const worker = new Worker(threadPath(), { execArgv: [] });

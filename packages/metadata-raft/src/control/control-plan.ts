@@ -6,7 +6,7 @@ import { spreadOf, STORAGE_CLASSES } from '@azimuth/s3-protocol';
 import { isStopping } from './node-monitor';
 import type { NodeSighting } from './node-monitor';
 
-/** A command for the root group, with the reason for the log. */
+/** A command for the root group, with a human-readable reason to log. */
 export type PlannedCommand = {
   readonly [Name in RootCommandName]: {
     readonly name: Name;
@@ -20,10 +20,10 @@ export interface ControlInput {
   readonly sightings: ReadonlyMap<string, NodeSighting>;
   /** Storage node incarnations whose process is known to have exited. */
   readonly ended?: ReadonlySet<string>;
-  /** The incarnations that failed a probe while their zone's metadata node was unresponsive. */
+  /** The storage processes that failed a probe while their zone's metadata node was silent. */
   readonly probed?:
     { readonly startedMs: number; readonly unresponsive: ReadonlySet<string> } | undefined;
-  /** When the leader first saw each incarnation in the map. Its heartbeat timeout starts then. */
+  /** When the leader first saw each storage process registered, which starts its timeout. */
   readonly registeredMs?: ReadonlyMap<string, number>;
   readonly nowMs: number;
   /** Earliest start of any heartbeat timeout: the election, or the end of a local stall. */
@@ -38,11 +38,11 @@ export const FAILED_PROBE = 'it failed a probe';
 
 /** The longest hold-down of a flapping node, counted from its last missed heartbeat. */
 const HOLD_DOWN_MAX_MS = 60_000;
-/** This many restarts cause no hold-down, for example one restart by an operator. */
+/** Recent restarts that do not count as flapping, so that an operator's restart costs no delay. */
 const RESTARTS_FORGIVEN = 1;
-/** The result of a probe is valid for this long, which is enough for an election. */
+/** How long a failed probe of a storage node counts: long enough to elect a leader that acts. */
 const PROBE_VALID_MS = 1_500;
-/** After this many recent downs, a failed probe is ignored and the full timeout applies. */
+/** A node marked down this often recently goes down only by timeout, not for a failed probe. */
 const QUICK_DOWNS_MAX = 2;
 /** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
 const WRITE_ZONES_MIN = 2;
@@ -108,7 +108,7 @@ const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
   return input.nowMs - unresponsiveSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
 };
 
-/** Marks a live node up once its hold-down ends (C3), or sooner if it cannot be spared (C7). */
+/** Marks a node up after enough steady heartbeats (C3), or at once if it is needed (C7). */
 const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
   if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
   if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
@@ -158,7 +158,7 @@ function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
   );
 }
 
-/** C3: true right after a repeated restart. A late heartbeat is no restart. */
+/** True if the node has just restarted again, and has not yet been stable for long enough (C3). */
 function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
   if (sighting.downs <= RESTARTS_FORGIVEN) return false;
   if (input.nowMs - sighting.restartedMs > input.heartbeatTimeoutMs) return false;
@@ -175,10 +175,7 @@ export function holdDownLeftMs(
   return Math.max(0, holdDownMs - (lastSeenMs - steadySinceMs));
 }
 
-/**
- * Adopts the disk states that nodes report. `fenced` and `lost` end only when the node registers
- * again.
- */
+/** Adopts reported disk states. A disk stays `fenced` or `lost` until its node registers again. */
 function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
   const commands: PlannedCommand[] = [];
   for (const { heartbeat } of sightings.values()) {
@@ -203,9 +200,7 @@ export type PlacementFacts = Pick<
   'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'
 >;
 
-/**
- * Plans the commands for placement groups. Use a map for which {@link planNodes} has nothing to do.
- */
+/** Plans placement group commands. Apply the commands of {@link planNodes} to `map` first. */
 export function planPlacement(map: ClusterMap, facts: PlacementFacts): PlannedCommand[] {
   const plan = planGroups(map, {
     ...DEFAULT_GROUP_PLAN_OPTIONS,

@@ -15,7 +15,7 @@ import { Planner } from './planner';
 const ROUND_MS = 500;
 /** If a round is this late, the process was stalled and heartbeats may be waiting unread. */
 const STALL_MS = 1_000;
-/** Delay before probing a disconnected node: the kernel closes a dead process's sockets in turn. */
+/** Delay before probing a disconnected node: a dying process may still have its port open. */
 const PROBE_DELAY_MS = 20;
 /** Fallback interval of the `placement` job, which normally runs when a control round wakes it. */
 const PLACEMENT_INTERVAL_MS = 3_600_000;
@@ -46,9 +46,9 @@ export class Controller {
   #listeningSinceMs: number | null = null;
   #lastRoundMs = 0;
   #registeredMs: ReadonlyMap<string, number> = new Map();
-  /** Incarnations that refused a connection since the last round. */
+  /** The storage processes, by incarnation id, that refused a connection since the last round. */
   #ended = new Set<string>();
-  /** The last probe of a suspected zone. */
+  /** Which storage nodes failed the last probe of a zone whose metadata node went silent. */
   #probed: ControlInput['probed'];
   /** Callers that wait for the end of a round that has not begun yet. */
   #waiting: (() => void)[] = [];
@@ -91,12 +91,12 @@ export class Controller {
     this.#rounds.start();
   }
 
-  /** Plans now, because something has changed. */
+  /** Runs the control loop now instead of at its next interval. */
   wake(): void {
     this.#rounds.wake('control');
   }
 
-  /** Plans now, and resolves when that round has ended, with whatever result. */
+  /** Runs the control loop now, and resolves when that run has ended, even if it failed. */
   runRound(): Promise<void> {
     if (this.#rounds.isClosed) return Promise.resolve();
     return new Promise((resolve) => {

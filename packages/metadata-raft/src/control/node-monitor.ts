@@ -8,7 +8,7 @@ export interface NodeSighting {
   readonly steadySinceMs: number;
   /** When the first heartbeat after the last restart arrived; -Infinity without a restart. */
   readonly restartedMs: number;
-  /** How often the node was marked down recently, or restarted before that happened. */
+  /** The node's recent flaps: times it was marked down, or restarted too quickly for that. */
   readonly downs: number;
   readonly lastDownMs: number;
   /** True when this incarnation was last marked down for a failed probe alone. */
@@ -48,7 +48,7 @@ export class NodeMonitor {
       return;
     }
     const isRestart = previous.heartbeat.incarnation !== heartbeat.incarnation;
-    // If the node was marked down after its last heartbeat, that has been counted already.
+    // A restart counts as a flap, unless the same outage already got the node marked down.
     const isCounted = previous.lastDownMs > previous.lastSeenMs;
     const flaps =
       isRestart && !isCounted && !isStopping(previous) ? countDown(previous, nowMs) : previous;

@@ -4,20 +4,20 @@ import type { Clock, Logger } from '@azimuth/common';
 import type { RootCommands } from '@azimuth/records';
 
 const RETRY_MS = 1_000;
-/** Refusals before a hint is logged. A new cluster briefly refuses its initial members too. */
+/** Failed registrations before a hint is logged. A few are normal while a cluster bootstraps. */
 const REFUSALS_BEFORE_HINT = 5;
 
 export interface NodeRegistrationOptions {
   readonly client: MetadataAdministration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called when the cluster knows this name with another log. The node must not run then. */
+  /** Called if this node's name is registered with a different Raft log. The node must stop. */
   readonly onRefused: (error: unknown) => void;
 }
 
 /**
- * Reports address and log of this node to `root`, and retries until `root` has stored them or
- * `signal` aborts. Never rejects.
+ * Records this node's address and the id of its Raft log in the root group. Retries until that
+ * succeeds or `signal` aborts. Never rejects.
  */
 export async function registerNode(
   identity: RootCommands['RegisterMetadataNode']['args'],

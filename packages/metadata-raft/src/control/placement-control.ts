@@ -30,19 +30,19 @@ interface PlanInput {
   readonly summary: string;
 }
 
-/** Keeps the placement groups as the planner wants them. It plans only after a change. */
+/** Plans and proposes placement group changes whenever the planner's inputs change. */
 export class PlacementControl {
   readonly #options: PlacementControlOptions;
   #knownNodes = 0;
   #lastJoinMs = 0;
-  /** The last input for which there was nothing to do. */
+  /** The last planner input that gave an empty plan, and so need not be planned again. */
   #rested: PlanInput | null = null;
 
   constructor(options: PlacementControlOptions) {
     this.#options = options;
   }
 
-  /** A new leader does not know when the last node has joined, so it counts from now. */
+  /** Restarts the wait for more nodes to join: a new leader does not know when the last one did. */
   beginTerm(): void {
     this.#lastJoinMs = this.#options.clock.monotonicMs();
     this.#rested = null;

@@ -35,7 +35,8 @@ export class Planner {
     } catch (error) {
       if (this.#running !== running) throw new StoreError('NOT_LEADER', {}, error);
       this.stop();
-      // Plan inline. That may stall Raft into an election, but no plan could stop all writes.
+      // Fall back to the main thread. That may stall Raft, but without a plan all writes could
+      // stop.
       this.#logger.error({ error }, 'the thread of the planner failed; planning without it');
       return planPlacement(map, facts);
     }

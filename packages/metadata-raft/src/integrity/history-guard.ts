@@ -16,11 +16,14 @@ import { planVotes, VOTERS_WAIT_MS } from './vote-plan';
 import type { GroupVote } from './vote-plan';
 
 const ROUND_MS = 1_000;
-/** Rounds between handshakes. They record each peer's progress, to detect a later rollback. */
+/** Seconds between handshakes, which record each peer's log index to detect a later rollback. */
 const ROUNDS_PER_HANDSHAKE = 5;
-/** The handshake interval is multiplied by the member count divided by this, rounded up. */
+/**
+ * Scales the interval between peer handshakes with cluster size: it is multiplied by `ceil(members
+ * / NODES_PER_HANDSHAKE)`.
+ */
 const NODES_PER_HANDSHAKE = 5;
-/** Rounds between handshakes while quiesced: nothing progresses, and each costs a TLS setup. */
+/** Seconds between peer handshakes in an idle cluster, where they would only waste TLS setups. */
 const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
 const POLL_INTERVAL_MS = 100;
 
@@ -40,21 +43,21 @@ export interface HistoryGuardOptions {
   readonly rpcPort: number;
   readonly clusterId: string;
   readonly dataDirectory: string;
-  /** An entry that must exist in the data directory, to detect a lost mount. See `HistoryFile`. */
+  /** A file that must exist in the data directory. If it is missing, the volume was unmounted. */
   readonly requiredName?: string;
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly driver: Pick<
     MetadataDriver,
     'isQuiesced' | 'logs' | 'droppedEnds' | 'setVoteFloor' | 'seekLeaders'
   >;
-  /** The newest `root` history that this process's other roles and their disks have seen. */
+  /** How far the `root` log had got, as seen by this process's other services and their disks. */
   readonly seen: SeenHistory;
   /** Sums the commit indexes of the Raft groups that this node does not host (H6). */
   readonly commitsElsewhere: () => number;
   readonly handshakes: Pick<HandshakeClient, 'exchange' | 'disconnect'>;
-  /** Receives the handshakes of nodes on the same history. */
+  /** Receives the handshake of each peer whose `root` log has not diverged from ours. */
   readonly onPeer: (handshake: Handshake) => void;
-  /** Called once if this node turns out to be stale. It serves no sessions from then on. */
+  /** Called once if this node's metadata proves to be rolled back. It then serves no requests. */
   readonly onStale: (staleness: Staleness) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -62,23 +65,23 @@ export interface HistoryGuardOptions {
 
 /**
  * Protects the cluster from a rolled-back replica: a node whose directory was restored from a copy.
+ * Nodes compare histories: the recent terms and the applied index of the `root` log.
  *
  * H1 Raft messages pass only between nodes whose histories have not forked.
  * H2 A node serves a session only when it has all that the caller had seen at the session's start.
  * H3 After startup, a node votes only for a log that is as new as those of the nodes it can reach.
  *    If it has provably lost entries, it must reach all voters of the Raft group. For a group that
  *    `root` has assigned to other hosts, it must reach a majority of those.
- * H4 A node that learns that it is stale stops serving.
- * H5 A node never gives up a committed entry. An index group may fork while `root` stands still,
- *    which no history shows. And `root` may fork after the handshake that opened a stream. The node
- *    then leaves Raft as in H4, and keeps its replica.
- * H6 Within two rounds after an index group has committed, `root` gets an entry. So the history of
- *    `root` also exposes a rollback that lost only objects.
- * H7 A replica from before a recovery is stale, whatever it has and whoever agrees with it.
+ * H4 A node that is stale (rolled back beyond what Raft can repair) stops serving once it knows.
+ * H5 A node whose leader contradicts a committed entry stops serving, leaves Raft, and keeps its
+ *    replica. This catches forks of an index group alone, and forks after a stream's handshake.
+ * H6 Within two `ROUND_MS` after an index group has committed, `root` gets an entry. So the history
+ *    of `root` also exposes a rollback that lost only objects.
+ * H7 A replica from before a disaster recovery is always stale, whoever agrees with it.
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
-  /** Persists the applied history, since a crash resets the state machine to an older snapshot. */
+  /** Persists how far `root` was applied, since a crash resets its state to the last snapshot. */
   readonly #file: HistoryFile;
   readonly #kept: History;
   readonly #keptEnd: LogPosition;
@@ -91,14 +94,14 @@ export class HistoryGuard {
   /** Each index group's last committed entry. Raft does not persist its commit index. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
-  /** The startup task that restricts this node's votes (H3); null once it has finished. */
+  /** The startup task that limits voting until a rollback is ruled out (H3); null once done. */
   #electing: Promise<void> | null = null;
-  /** The history advertised until the first handshakes end, so progress cannot mask a rollback. */
+  /** Our `root` position at startup. Peers see it first, so catching up cannot hide a rollback. */
   #historyAtStart: History | null = null;
   #roundCount = 0;
   /** True if the cluster has been active since the last handshake. */
   #wasActive = false;
-  /** The sum of the index groups' commit indexes at the last `MarkHistory` (H6). */
+  /** The sum of the index groups' commit indexes when their progress was last noted in `root`. */
   #markedSum = 0;
   #isMarking = false;
 
@@ -224,7 +227,7 @@ export class HistoryGuard {
     return false;
   }
 
-  /** Handles a `exchange` request, and returns this node's handshake. */
+  /** Processes a peer's `greet` request, and returns this node's handshake. */
   respond({ clusterId, greeting }: Extract<SessionRequest, { kind: 'greet' }>): Handshake {
     if (clusterId === this.#options.clusterId) {
       if (greeting !== null) this.hear(greeting);
@@ -241,14 +244,15 @@ export class HistoryGuard {
   }
 
   /**
-   * Returns the check for each request of one session (H2, H4). The check throws UNAVAILABLE.
+   * Returns a function to call before each request of a session. It throws UNAVAILABLE if this node
+   * was rolled back, or lacks `root` entries that the client has seen (H2, H4).
    *
-   * @param seen what the caller has seen; by default, what this process had seen before this node
+   * @param seen the client's position in `root`; by default, this process's when the node started
    */
   admission(seen = this.#seenAtStart): () => void {
     let isIncluded = false;
     return () => {
-      // A history only grows, so one success is enough.
+      // Applied entries stay applied, so once we have caught up with the client, stop comparing.
       isIncluded ||= includes(this.#applied(), seen);
       if (isIncluded && !this.isFenced) return;
       const reason = isForked(this.#applied(), seen)
@@ -281,7 +285,7 @@ export class HistoryGuard {
     return { ...(applied.index >= this.#kept.index ? applied : this.#kept), peers };
   }
 
-  /** Builds the history file's content: the `root` history and each index group's commit point. */
+  /** Returns what is persisted to detect a rollback: how far each Raft group has committed. */
   #record(): History {
     for (const { group, committed } of this.#options.driver.logs()) {
       const isNewer = committed.index > (this.#committed.get(group)?.index ?? 0);
@@ -307,7 +311,7 @@ export class HistoryGuard {
     const { root, logger } = this.#options;
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
-      // The node keeps running, so that the servers of a newer history can reach it.
+      // Stop serving but keep running, so that servers with the missing entries can reach us.
       this.#fences.add('older-than-disks');
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
@@ -334,7 +338,7 @@ export class HistoryGuard {
     this.#options.handshakes.disconnect();
   }
 
-  /** Shows the history to the other roles of this process, which record it on the disks. */
+  /** Passes our `root` position to this process's other services, which record it on disk. */
   #publish(): void {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
@@ -342,7 +346,10 @@ export class HistoryGuard {
     seen.mark(root.commands.state.markIndex);
   }
 
-  /** Proposes `MarkHistory` if an index group has committed since the last (H6). Never rejects. */
+  /**
+   * Proposes a marker entry in `root` if an index group has committed since the last marker, so
+   * that a rollback which loses only objects still shortens the `root` log (H6). Never rejects.
+   */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;
     const sum =
@@ -367,13 +374,13 @@ export class HistoryGuard {
     );
   }
 
-  /** Polls the peers and updates each vote floor, until every local log has reached it (H3). */
+  /** Lets this node vote only for logs as new as its peers', until its own have caught up (H3). */
   async #raiseFloors(): Promise<void> {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
     const held = new Map<string, GroupVote>();
-    // Decided in the first round. `root` may catch up before an index group, and erase the proof.
+    // Decide this once: the evidence, a short `root` log, may vanish while index groups still lag.
     let isRolledBack: boolean | undefined;
     const atStart = this.handshake();
     while (!signal.aborted && !this.#fences.has('stale')) {
@@ -395,7 +402,7 @@ export class HistoryGuard {
         if (vote.blockedBy.length > 0 && peers.length > 0) this.#logBlocked(vote.blockedBy);
       }
       if ([...votes.values()].every(({ isReached }) => isReached)) {
-        // Clear all floors, including those of Raft groups that moved away and may come back.
+        // Lift all vote restrictions, also for Raft groups that left this node and may come back.
         for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
         break;
       }

@@ -14,7 +14,7 @@ export function isForked(a: History, b: History): boolean {
   return ofA !== undefined && ofB !== undefined && !isSame(ofA, ofB);
 }
 
-/** True if `history` contains all of `part`, or is from a later recovery epoch. */
+/** True if `history` has all log entries of `part`, or supersedes it by a disaster recovery. */
 export function includes(history: History, part: History): boolean {
   const recoveries = recoveryEpochOf(history) - recoveryEpochOf(part);
   if (recoveries !== 0) return recoveries > 0;
@@ -41,7 +41,7 @@ export function isStale(own: Handshake, other: Handshake): boolean {
     return own.isAlone && other.history.index > lastIndexOf(own);
   }
   if (own.isAlone !== other.isAlone) return own.isAlone;
-  // The rolled-back side forks at a lower index than the original, or else at a later time.
+  // The rolled-back node is the one whose first unshared term began at a lower index, or later.
   const ours = branchOf(own.history, other.history);
   const theirs = branchOf(other.history, own.history);
   return ours.index === theirs.index
@@ -78,9 +78,9 @@ export interface GuardedGroup {
 }
 
 /**
- * Returns the Raft groups that the local node has, or should have. A replica rolled back past a
- * split or move lacks a group in which it may have voted. Or it has one that has moved away, and
- * two such replicas could elect each other.
+ * Returns the Raft groups in which a starting node restricts its votes: those that it has or should
+ * have. After a rollback it may lack a group in which it has voted. Or it may have one that was
+ * since reassigned to other nodes, and two such replicas could elect each other.
  */
 export function groupsToGuard(
   own: Handshake,
@@ -91,7 +91,7 @@ export function groupsToGuard(
   const held = self?.groups ?? responses.flatMap(({ logs }) => logs.map(({ group }) => group));
   const guardOf = (group: string): GuardedGroup => {
     const { voters = [] } = own.logs.find((log) => log.group === group) ?? {};
-    // Unlike `hostsOf`, with the nodes that leave: they vote until their groups have moved.
+    // Include nodes that are being removed: they vote until others have taken their replicas.
     const hosts = members.filter((node) => holdsGroup(node, group)).map(({ nodeId }) => nodeId);
     const isOurs =
       self === undefined ? members.every(({ groups }) => !groups) : holdsGroup(self, group);

@@ -35,9 +35,7 @@ export interface IntegrityGuardOptions {
   /** Everything that this node stores is read once in each period. */
   readonly periodMs: number;
   readonly findings: FindingsLog;
-  /**
-   * Returns the status of the other voters. Voters that do not respond are missing in the result.
-   */
+  /** Returns the statuses of the other voters, omitting those that do not respond. */
   readonly fetchPeerStatuses: () => Promise<readonly MetadataStatus[]>;
   /** Called when a record of `group` fails its checksum. The replica cannot be used any more. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
@@ -109,7 +107,7 @@ export class IntegrityGuard {
     await this.#running;
   }
 
-  /** Compares each local replica with its peers, and rebuilds it if it is outvoted (G1). */
+  /** Compares each local replica's state with its peers', and rebuilds it if most differ (G1). */
   async compare(): Promise<void> {
     const { nodeId, logger } = this.#options;
     const endpoints = this.#options.endpoints();
@@ -143,7 +141,7 @@ export class IntegrityGuard {
       const tail = required(tails.get(endpoint.name), 'tail');
       const views = viewsOf(peers).filter(({ group }) => group === endpoint.name);
       const leaders = [...views, ...this.#ownView(endpoint)];
-      // The log may still grow, so the next startup repeats this check before dropping it.
+      // Rebuilding drops our log, so peers must have its entries. The next startup checks again.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
     this.#verdicts = verdicts;
@@ -231,7 +229,7 @@ export class IntegrityGuard {
     await driver.rebuildReplica(group);
   }
 
-  /** An idle group begins one scan in each period of this node's clock; see C1 of `StateScan`. */
+  /** True once per period for an idle Raft group, which has no log entry to trigger its scan. */
   #isIdleAndDue(name: string, index: number): boolean {
     const { clock, periodMs } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -262,14 +260,13 @@ export class IntegrityGuard {
   }
 }
 
-/** Returns what this node reports about the members of a group. */
 export function membershipOf(membership: RaftMembership): GroupMembership {
   const { configuration, configurationIndex, isSettled, members } = membership;
   const { voters, learners } = configuration;
   return { configurationIndex, voters, learners, isSettled, members };
 }
 
-/** Returns what this node reports about its replica of a group. */
+/** Returns a local replica's state hashes and corruption flags, for comparison with its peers. */
 export function integrityOf({ group, machine }: AnyEndpoint): ReplicaIntegrity {
   return {
     isDamaged: group.status().isDamaged,

@@ -11,22 +11,22 @@ import type { GuardedGroup } from './history';
 
 /** How long a starting node waits for the other voters before it votes without their response. */
 export const VOTERS_WAIT_MS = 5_000;
-/** How long two voters wait to hear from a third, which a rolled-back replica may not know. */
+/** Wait before voting in a two-voter Raft group, in case a rollback made us forget a third. */
 const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
 /** What a starting node knows after one round of handshakes. */
 export interface VoteEvidence {
   readonly own: Handshake;
   readonly peers: readonly Handshake[];
-  /** The history that the other directories of this server had recorded at startup. */
+  /** How far the `root` log had got, according to this server's other directories at startup. */
   readonly seen: History;
-  /** True when, in the first round, a peer remembered a longer `root` log of this node. */
+  /** True if, at startup, a peer remembered this node's `root` log as longer than it is. */
   readonly isRolledBack: boolean;
-  /** Time since the first round began. */
+  /** Time since this node began to poll its peers at startup. */
   readonly waitedMs: number;
 }
 
-/** The vote restriction of one Raft group. */
+/** Which candidates a restarted node may vote for in one Raft group, in case it lost entries. */
 export interface GroupVote {
   /** The newest entry that any peer has reported as committed. */
   readonly committed: LogPosition;
@@ -45,7 +45,7 @@ const UNDECIDED: GroupVote = {
   blockedBy: [],
 };
 
-/** Returns the next restriction of each group that had not reached its floor in `previous`. */
+/** Recomputes the minimum log that earns our vote, for each Raft group where ours still lags. */
 export function planVotes(
   previous: ReadonlyMap<string, GroupVote>,
   evidence: VoteEvidence,
@@ -59,7 +59,8 @@ export function planVotes(
     const { committed, floor: known } = floorOf(group, before.committed, peers);
     const { isInformed, blockedBy = [] } = assess(group, guarded, evidence);
     const floor = isInformed ? known : ABSTAIN;
-    // Under load the others are always a little ahead, so the floor of the last round counts.
+    // This node may vote once its log reaches the position that its peers reported, now or in the
+    // previous round. Under load, their current position is always a little ahead.
     const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
     votes.set(group, { committed, floor, isReached, blockedBy });
   }

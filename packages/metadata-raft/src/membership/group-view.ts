@@ -2,9 +2,7 @@
 import { holdsGroup, isStaying } from '@azimuth/records';
 import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
-/**
- * A new voter may be this many entries behind. The leader of the group makes the final decision.
- */
+/** Most log entries by which a learner may lag to be promoted. Its Raft leader checks again. */
 const BEHIND_MAX = 1_024;
 
 /** A Raft group's status, as reported by its leader. */
@@ -23,7 +21,7 @@ export interface MetadataPlanInput {
   readonly short: ReadonlySet<string>;
   /** For each responding node, the bytes that it can store before it is low on disk space. */
   readonly spareBytes: ReadonlyMap<string, number>;
-  /** Nodes that have not responded for the grace period. */
+  /** Nodes that have been unresponsive for `nodeGraceMs`, so that their replicas are reassigned. */
   readonly gone: ReadonlySet<string>;
   /** The groups whose leader responded. */
   readonly groups: readonly GroupView[];

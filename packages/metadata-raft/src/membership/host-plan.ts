@@ -14,22 +14,20 @@ const FREE_SPACE_FACTOR = 2;
 /** Ranks the nodes that could host a replica. Lower is better. */
 const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasSpace: 3, isStuck: 4, hasNoSpace: 5 };
 
-/** A node, with the groups that it is to hold. */
+/** A metadata node, with the index groups that the plan assigns to it. */
 interface Host {
   readonly node: MetadataNodeEntry;
   readonly groups: Set<string>;
 }
 
 /**
- * Returns the nodes whose groups must change in the record. Until the first host joins, the record
- * names no groups, and each voter holds all.
+ * Assigns index groups to metadata nodes, and returns the node records that change. Until a node
+ * joins just to host index groups, nothing is assigned, and each `root` voter holds all.
  *
- * A1 In each zone, a group has as many replicas as `root` has voters. So it survives the same
- *    losses of zones.
- * A2 A replica leaves a node that leaves, or that has been unresponsive for the grace period. It
- *    stays in its zone.
- * A3 Other moves only make the nodes of a zone more even, so they end. A group makes one at a time,
- *    while all its replicas keep up, and a node takes part in one at a time.
+ * A1 In each zone, a group has as many replicas as `root` has voters, to survive the same outages.
+ * A2 A replica moves within its zone if its node is removed, or is silent for `nodeGraceMs`.
+ * A3 Other replica moves only balance a zone's nodes, so they converge. A group makes one at a
+ *    time, while all its replicas keep up, and a node takes part in one at a time.
  */
 export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const { nodes } = input;
@@ -48,7 +46,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
   const votersOf = (some: readonly Host[]): number =>
     some.filter(({ node }) => !isIndexHost(node)).length;
-  // Too few voters means that a zone has lost its own. Its index hosts keep one replica meanwhile.
+  // If `root` is short of voters, a zone has lost its voter. Still keep one replica in that zone.
   const seatsMin = votersOf(staying) < VOTERS_WANTED ? 1 : 0;
   for (const zone of zones) {
     for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));
@@ -109,7 +107,7 @@ function evenOut(input: MetadataPlanInput, zones: readonly (readonly Host[])[]):
   }
 }
 
-/** The nodes that give or take a replica of the group now. */
+/** Returns the nodes that are currently gaining or losing a replica of this Raft group. */
 function moversOf({ nodes }: MetadataPlanInput, { group, membership }: GroupView): string[] {
   const wanted = hostsOf(nodes, group);
   return [...wanted, ...membership.voters].filter(

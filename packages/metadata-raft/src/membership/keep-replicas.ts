@@ -59,9 +59,8 @@ export async function keepReplicas(options: KeepReplicasOptions): Promise<void> 
 }
 
 /**
- * True when the leader proves that the group needs nothing of a replica whose log ends at `last`:
- * its committed members are others, and the replica has no later entry, such as
- * one that made it a member again. Pure.
+ * True if a local replica whose log ends at `last` may be deleted: its leader reports a committed
+ * configuration without this node, and the replica has no later entry that could re-add it. Pure.
  */
 export function isUnneeded(nodeId: string, last: LogPosition, view: GroupView): boolean {
   const { isSettled, voters, learners } = view.membership;

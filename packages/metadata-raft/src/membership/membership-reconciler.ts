@@ -28,9 +28,9 @@ const ROUND_MS = 1_000;
 const QUIESCED_ROUND_MS = 6_000;
 const STEP_TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 1_500;
-/** Leaders are evened out only after none has changed for this long. */
+/** Raft leaders are rebalanced across nodes only after none has changed for this long. */
 const STEADY_MS = 30_000;
-/** Maximum number of steps per round. They run concurrently. */
+/** Maximum membership changes and leadership transfers that are started concurrently. */
 const STEPS_MAX = 16;
 
 export interface MembershipReconcilerOptions extends SweepOptions, KeepReplicasOptions {
@@ -153,8 +153,8 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    // No grace period runs in a zone that is entirely down: its first node back would get all
-    // groups.
+    // Time out no node of a zone that is entirely down, or the first to return would be assigned
+    // all of the zone's replicas.
     const zones = new Set(statuses.map(({ zone }) => zone));
     const gone = this.#goneOf(
       state.nodes.filter((node) => !spareBytes.has(node.nodeId) && zones.has(node.zone)),
@@ -211,8 +211,8 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // Record the split only once the child serves a read, which takes a majority with its state. A
-    // group that this split did not create rejects the split-qualified name.
+    // Record the split only once the new index group serves a read, which proves that a majority
+    // has its state. The request names the split, so an unrelated group of that name rejects it.
     await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;

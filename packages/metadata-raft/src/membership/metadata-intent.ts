@@ -34,7 +34,7 @@ export function planIntent(
   }
   const voters = nodes.filter((node) => !isIndexHost(node));
   const plan = planChange(voters, intent, alive, zones);
-  // A host that becomes a voter keeps its log and its groups.
+  // A node promoted to voter of `root` keeps its Raft log and its index groups.
   const promote = (node: MetadataNodeEntry): MetadataNodeEntry => {
     const host = hostOf(node.nodeId);
     if (host?.state === 'draining') refuse(`${host.nodeId} is leaving`);
@@ -63,7 +63,10 @@ export function requireLeaders(
   }
 }
 
-/** Plans adding or removing index hosts. No quorum check: each group moves only when it is safe. */
+/**
+ * Plans adding or removing nodes that vote only in index groups. It needs no quorum check, because
+ * each index group changes its members only when that is safe.
+ */
 function planHostChange(
   nodes: readonly MetadataNodeEntry[],
   { add, remove }: Extract<MetadataIntent, { kind: 'change' }>,
@@ -162,7 +165,7 @@ function planChange(
   };
 }
 
-/** False for a joining node that has not reported its log. No group knows such a node yet. */
+/** False for a joining node that has not registered yet, and so is in no Raft configuration. */
 function isKnown({ state, incarnation }: MetadataNodeEntry): boolean {
   return state !== 'joining' || incarnation !== null;
 }
@@ -195,9 +198,7 @@ function requireNames(
   }
 }
 
-/**
- * True when the same change was requested before. The operator may have missed the first response.
- */
+/** True if this change is already in progress, as when an operator retries the request. */
 function isUnderWay(
   nodes: readonly MetadataNodeEntry[],
   add: readonly MetadataNodeAddress[],
@@ -235,9 +236,8 @@ function isTakenBack(
 }
 
 /**
- * Cancels a change: joining nodes are removed, and leaving nodes stay. Some groups may have made
- * the change already and must go back. There, a node that stays is a learner first, because it has
- * missed entries.
+ * Cancels a membership change: joining nodes are removed, and leaving nodes stay. A Raft group that
+ * has already dropped a leaving node takes it back as a learner first, as it has missed entries.
  */
 function planCancel(nodes: readonly MetadataNodeEntry[], remove: readonly string[]): IntentPlan {
   const joining = nodes.filter(({ state }) => state === 'joining');

@@ -5,7 +5,7 @@ import { hostsOf, isAtRest, isCaughtUp, isSameSet } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 import { planHosts } from './host-plan';
 
-/** One step towards the state that the operator wants, with the reason for the log. */
+/** One membership, leadership or node record change, with a human-readable reason to log. */
 export type MetadataStep = { readonly reason: string } & (
   | {
       readonly kind: 'members';
@@ -23,19 +23,18 @@ export type MetadataStep = { readonly reason: string } & (
 );
 
 /**
- * Plans what the root leader should do now about members and leaders of the groups. Pure.
+ * Plans the root leader's next changes to the members and leaders of all Raft groups. Pure.
  *
- * P0 The record gives each group its hosts before any group changes.
- * P1 Each group takes one step at a time, starting from the configuration that its leader reports.
- *    New nodes become learners first. Then one joint change adds all new voters and removes all
- *    leaving ones. If the operator changes the plan halfway, each group can continue from its
- *    present configuration. A new voter of `root` votes nowhere before it has caught up in all its
- *    groups. Otherwise a small group would depend on it for the hours in which a large one is
- *    transferred.
- * P2 The record of a change is closed when every group has reported the final configuration.
- * P3 A leader moves at once when its node may not lead. Leaders are evened out only when no other
- *    change is needed, one at a time. A move must make the nodes more even, or the zones more even
- *    and the nodes no less even. The moves therefore end, and no leader moves back.
+ * P0 A group's target nodes are recorded in `root` before its membership changes.
+ * P1 Each group takes one step at a time from the configuration that its leader reports, so the
+ *    operator may change the plan halfway. New nodes become learners first. Then one joint change
+ *    adds all new voters and removes all leaving ones. A new voter of `root` votes nowhere before
+ *    it has caught up in all its groups, or a small group would depend on it for the hours in which
+ *    a large one is transferred.
+ * P2 Nodes stay marked as joining or leaving until every group reports its final configuration.
+ * P3 Leadership leaves a node that may not lead at once. Leaders are rebalanced only when no other
+ *    change is needed, one at a time. A transfer must improve the balance of nodes, or that of
+ *    zones without harming that of nodes. So transfers converge, and no leader moves back.
  */
 export function planMetadata(input: MetadataPlanInput): MetadataStep[] {
   const put = planHosts(input);
@@ -61,9 +60,9 @@ function nextMembers(input: MetadataPlanInput, view: GroupView): MetadataStep | 
   const step = { kind: 'members' as const, group, expectedIndex };
   const outside = input.nodes.filter(({ nodeId }) => !voters.includes(nodeId));
   const newcomers = outside.filter(({ nodeId }) => target.includes(nodeId));
-  // Index hosts are learners of `root`, which they need for as long as they hold a group.
+  // Nodes that vote only in index groups still need the state of `root`, so they are its learners.
   const followers = group === 'root' ? outside.filter(isIndexHost) : [];
-  // A node that has not reported its log yet may not be running.
+  // Leave out nodes that have never registered, since they may not be running.
   const knownOf = (some: readonly MetadataNodeEntry[]): string[] =>
     some.filter(({ incarnation }) => incarnation !== null).map(({ nodeId }) => nodeId);
   const wanted = knownOf([...newcomers, ...followers]);

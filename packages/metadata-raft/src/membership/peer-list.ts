@@ -14,7 +14,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 export const PEERS_FILE_NAME = 'peers.json';
 
 interface Kept {
-  /** The log index of the change in `root` that named the peers; 0 means the settings. */
+  /** The `root` log index that this peer list is from; 0 if it is from the node's settings. */
   readonly index: number;
   readonly peers: readonly RaftPeer[];
 }
@@ -54,7 +54,7 @@ export class PeerList {
     return this.#peers;
   }
 
-  /** True when `root`, whose last change is at `index`, is older than the known list. */
+  /** True if this peer list is newer than the `root` state as of log index `index`. */
   isAheadOf(index: number): boolean {
     return index < this.#index;
   }

@@ -136,7 +136,7 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // A replication worker may write only its own root key report.
+  // A replication worker may write one document only: its own report on the root encryption key.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`

@@ -1,8 +1,8 @@
 import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
-/** Window for sampling thread load. It spans several batches of body moves and their pauses. */
+/** Window for sampling thread load. It spans several bursts of moving inline data to blobs. */
 export const LOAD_SAMPLE_MS = 2_000;
-/** Maximum inline body bytes whose move a node defers. Every 32 MiB hold one file open. */
+/** Most inline data that a busy node delays moving to blobs. Each 32 MiB keeps one file open. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
 
 export interface BodyKeeper {

@@ -55,13 +55,14 @@ const RANGE_QUERIES_MAX = 4;
 /** Queue timeout for range queries. The gateway has given up by then, so the work is wasted. */
 const RANGE_WAIT_MS_MAX = 10_000;
 const WATCH_MS_MAX = 10_000;
-/**
- * Watches end at multiples of this time, so that watches with the same end share one confirmation.
- */
+/** Long polls time out at multiples of this interval, so that many share one ReadIndex round. */
 const WATCH_GRID_MS = 2_000;
 /** Added to watch timers. One that fired early would cost another wait and ReadIndex round. */
 const TIMER_SLACK_MS = 5;
-/** How long a stopping node waits for gateways to see its stop. Its own gateway never will. */
+/**
+ * How long a stopping storage node waits for gateways to stop using it. The wait is short, because
+ * the gateway on the same server never acknowledges the change.
+ */
 const STOP_SETTLE_MS_MAX = 250;
 
 /** Commands whose response waits until the gateways have the change: {@link WatcherProgress}. */
@@ -128,7 +129,7 @@ export interface SessionServiceOptions {
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
   /** Handles an operator's request to skip an entry, on the leader of its group. */
   readonly onSkip: IntegrityGuard['skipEntry'];
-  /** Resolves when the controller has acted on the heartbeats so far. */
+  /** Called when a storage node announces its stop. Resolves once the control loop has reacted. */
   readonly onStopping: () => Promise<void>;
   readonly onHandshake: (request: RequestOf<'greet'>) => Handshake;
   /** Called when a read found a corrupt record. The replica cannot be used any more. */
@@ -159,7 +160,7 @@ export class SessionService {
       mapVersion: () => options.root.commands.state.counters.mapVersion,
     });
     options.root.group.onLeadershipChange(({ role, term }) => {
-      // Before the first term, no gateway can have a view from another leader.
+      // Give the previous leader's watchers time to reconnect. Term 1 has no previous leader.
       if (role === 'leader' && term > 1) this.#watchers.lead();
     });
   }
@@ -260,7 +261,8 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
-      // Hold before ReadIndex, or a write could be acknowledged without the scan seeing it.
+      // Delay write responses before ReadIndex, or a write that the scan misses could be
+      // acknowledged.
       if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
@@ -270,7 +272,7 @@ export class SessionService {
         endpoint.requireReadable();
         const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
         const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
-        // Await only if needed: entries applied meanwhile void the log index, which backups need.
+        // Backups need the read's exact log index, which is lost if entries apply during an await.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
         return result;
@@ -359,7 +361,7 @@ export class SessionService {
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
-      // No confirmation is needed before the wait, because nothing is served before it.
+      // Leadership is confirmed after this wait, so the local belief in it is enough here.
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);

@@ -3,7 +3,7 @@ import type { Clock } from '@azimuth/common';
 /** A watcher that is unresponsive for this long is gone or has found another leader. */
 const WATCHER_IDLE_MS_MAX = 3_000;
 const SETTLE_MS_MAX = 1_000;
-/** The time in which watchers notice that their leader has changed, and find the new one. */
+/** How long a new leader allows for the watch clients of the old leader to reconnect to it. */
 const GATHER_MS = 1_250;
 
 interface Progress {
@@ -55,7 +55,7 @@ export class WatcherProgress {
     if (this.#watchers.delete(watcher)) this.#release(watcher, Infinity);
   }
 
-  /** Called when this node becomes the leader. */
+  /** Called on becoming leader: starts the wait for watchers to reconnect to this node (W2). */
   lead(): void {
     this.#gatheredMs = this.#clock.monotonicMs() + GATHER_MS;
   }

@@ -14,23 +14,23 @@ export interface SplitPlanInput extends Pick<MetadataPlanInput, 'nodes' | 'short
   >;
   /** The replicas that have lost log entries or have a corrupt file. */
   readonly unsound: readonly { readonly nodeId: string; readonly group: string }[];
-  /** A group with more versions than this splits by itself. */
+  /** An index group with more object versions than this splits automatically. */
   readonly versionsMax: number;
 }
 
-/** `split`: the parent must split. `record`: it has split, and `root` must say so. */
+/** `split`: split an index group. `record`: note a finished split in the root group. */
 export type SplitStep =
   | { readonly kind: 'split' | 'record'; readonly split: number }
   | { readonly kind: 'wait'; readonly reason: string };
 
 /**
- * Plans the next step; null when the cluster has the groups that it needs.
+ * Plans the next step of splitting index groups; null when there are enough of them.
  *
  * P1 One group splits at a time, and only while all its replicas can clone it.
- * P2 A split that a group has made is always recorded. A split that `root` has recorded is always
- *    made: the survivor of a recovery may lack its entry.
- * P3 No group splits while another has the name of its child. That one would own half of the keys,
- *    and say that their blobs are unreferenced.
+ * P2 Every split is eventually recorded in `root`. A recorded split is repeated if disaster
+ *    recovery has lost it from the parent's log.
+ * P3 No group splits while an unrelated group has its child's name. That one would own half of the
+ *    keys, and say that their blobs are unreferenced.
  */
 export function planSplit(input: SplitPlanInput): SplitStep | null {
   const { indexGroups, foundedIndexGroups = indexGroups, wantedIndexGroups = 0 } = input.settings;
@@ -50,7 +50,10 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
   return reason === null ? { kind: 'split', split } : { kind: 'wait', reason };
 }
 
-/** Reports a group that has the child's name (P3). 1.0.0 made one if `indexGroups` was raised. */
+/**
+ * Returns why a split must wait if its new index group's name is taken (P3), else null. Release
+ * 1.0.0 created such empty groups when the `indexGroups` setting was raised.
+ */
 function strangerOf({ groups }: SplitPlanInput, split: number): string | null {
   const { child } = groupsOfSplit(split);
   const isTaken = groups.some(({ group, slots }) => group === child && slots?.split === 0);

@@ -8,19 +8,25 @@ import type { Quota } from '@azimuth/s3-protocol';
 
 import type { UsageAccess } from './account-usage';
 
-/** Fewest index groups for which allowances are used. Below it, each write can query them all. */
+/** Fewest index groups for reserving quota in bulk. With fewer, each write can query them all. */
 const INDEX_GROUPS_MIN = 4;
-/** How long an allowance is usable. Its reservation lasts longer, for late commits and readers. */
+/**
+ * How long writes may draw on quota that was reserved in bulk. The reservation itself lasts longer,
+ * so that it still covers slow commits and usage reads.
+ */
 const SPENDING_MS = RESERVATION_MS / 3;
-/** Minimum time between a process's requests for a quota allowance on one bucket. */
+/** Minimum time between a process's bulk quota reservations for one bucket. */
 const REQUEST_INTERVAL_MS = 2_000;
 const WRITES_MIN = 4;
-/** A new quota allowance is this multiple of the amount written since the last request. */
+/** A bulk quota reservation is this multiple of the amount written since the previous one. */
 const DEMAND_FACTOR = 4;
-/** Free quota needed to grant an allowance, as multiples of it and of all reservations. */
+/**
+ * Quota is reserved in bulk only if the free quota covers the new amount times the first factor,
+ * plus all existing reservations times the second.
+ */
 const ALLOWANCE_HEADROOM_FACTOR = 1_024;
 const RESERVED_HEADROOM_FACTOR = 16;
-/** Fraction of the metadata limit above which allowances, which do not cover metadata, stop. */
+/** Fraction of the metadata limit at which bulk quota reservations stop: they ignore metadata. */
 const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
 
@@ -37,14 +43,14 @@ interface Parts extends UsageAccess {
   readonly random: Random;
 }
 
-/** This process's quota allowance state for one bucket. */
+/** The quota that this process has reserved in bulk for its writes to one bucket. */
 interface Writer {
   /** The reservation id. It is reused, since each commit rewrites all the bucket's reservations. */
   readonly id: string;
   readonly group: string;
-  /** The allowance amounts that the reservation covers, with their request times. */
+  /** The amounts of quota recently requested, and when. The reservation is their sum. */
   requested: readonly (Amount & { readonly atMs: number })[];
-  /** The writes since the last allowance request. Null while such a request is in flight. */
+  /** The writes since quota was last reserved in bulk. Null while a reservation is in flight. */
   demand: { amount: Amount; writes: number; readonly sinceMs: number } | null;
   allowance: { left: Amount; readonly untilMs: number; readonly limits: readonly Limit[] } | null;
 }
@@ -63,14 +69,14 @@ interface Writer {
  */
 export class QuotaAllowances {
   readonly #parts: Parts;
-  /** Allowance state by bucket id. An entry expires a minute after its last allowance request. */
+  /** Bulk quota reservations by bucket id. An entry expires a minute after its last renewal. */
   readonly #writers = new Map<string, Writer>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
   }
 
-  /** True if an unexpired allowance covers `growth`. Any quota change invalidates the allowance. */
+  /** True if unexpired, pre-reserved quota covers `growth`, and no quota has changed since. */
   covers(bucketId: string, growth: Amount, limits: readonly Limit[]): boolean {
     const allowance = this.#writers.get(bucketId)?.allowance;
     return (
@@ -81,7 +87,7 @@ export class QuotaAllowances {
     );
   }
 
-  /** Deducts an imminent commit from the allowance. If false, the caller must reserve quota. */
+  /** Deducts a write from pre-reserved quota. If false, the caller must reserve its own. */
   async spend(bucketId: string, growth: Amount, limits: readonly Limit[]): Promise<boolean> {
     const { view, clock } = this.#parts;
     if (view.map().settings.indexGroups < INDEX_GROUPS_MIN) return false;
@@ -142,7 +148,8 @@ export class QuotaAllowances {
       if (await isFarBelow(limits, amount, nowMs))
         writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, limits };
     } catch (error) {
-      // Abandon this reservation id: the failed command may still apply, and overwrite a later one.
+      // Drop the writer, so that the next quota reservation gets a new id. The failed command may
+      // still be applied, and would overwrite a newer reservation with the same id.
       this.#writers.delete(bucketId);
       if (!(error instanceof StoreError)) throw error;
     } finally {

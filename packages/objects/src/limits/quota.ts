@@ -26,7 +26,7 @@ const GROUP_BUDGET_BYTES_MIN = 256 * 1024;
  */
 const CLEANUP_FACTOR = 3;
 
-/** Returns the argument that makes an index group charge the metadata of a command. */
+/** Returns a command's `budget`: one index group's share of the metadata that quotas allow. */
 export function budgetOf(
   bucket: BucketRecord,
   { view, accountQuotas }: Pick<ObjectContext, 'view' | 'accountQuotas'>,
@@ -60,7 +60,7 @@ export async function refuseChangeOverQuota(
 /** Which keys a DELETE without a version id may name: any, those with an object, or none. */
 export type DeletableKeys = 'any' | 'existing' | 'none';
 
-/** Returns which keys the metadata quota allows to delete. Deletes can add markers and events. */
+/** Returns which keys may be deleted under the quota. Delete markers and events use metadata. */
 export async function deletableKeys(
   bucket: BucketRecord,
   context: ObjectContext,
@@ -177,10 +177,10 @@ async function commitReserved<Result>(
   throw new S3Error('SlowDown');
 }
 
-/** Throws if `growth` exceeds the quota. False if it does so only with others' reservations. */
+/** Throws if `growth` exceeds the quota. Returns false if only others' reservations block it. */
 async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
   const metered = await usage(nowMs);
-  // Count retained versions too, or a tenant could fill the cluster through its recovery window.
+  // Count deleted versions kept for recovery too, or a tenant could fill the cluster with them.
   const used = sumAmounts([metered, metered.kept]);
   if (exceedsQuota(quota, used, growth)) throw new S3Error('QuotaExceeded');
   if (metadataLoadOf(quota, metered) >= 1) throw metadataQuotaExceeded();

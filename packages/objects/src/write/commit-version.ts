@@ -28,9 +28,8 @@ export interface VersionCommit {
 type CommitArgs = Omit<IndexCommands['CommitVersion']['args'], 'data'>;
 
 /**
- * Makes a version the current version of its key. `send` sends the command. The bytes are already
- * durable at this point. So a crash before the commit leaves garbage for the collector, but never a
- * key without its data.
+ * Makes a version current, through the command that `send` sends. Its bytes are already durable, so
+ * a crash before the commit leaves garbage to collect, but never a key without its data.
  *
  * @throws S3Error ConditionalRequestConflict, and as `preserveUncopied` and `writeDecided`.
  */
@@ -63,9 +62,9 @@ export async function commitVersion<Result>(
     );
   } catch (error) {
     if (precondition === null || !hasCode(error, 'KEY_NOT_FOUND', 'KEY_CHANGED')) throw error;
-    // The condition held at the early check. When the object of If-Match is missing now, a DELETE
-    // came in between. This is a conflict and not a 404 (C-7), and so is a change of the key during
-    // a multipart upload (C-11). A condition that fails stays PreconditionFailed.
+    // The precondition held before the body was read. If the If-Match object is missing now, a
+    // DELETE came in between. That is a conflict, not a 404 (C-7), and so is a write to the key
+    // during a multipart upload (C-11). A condition that fails stays PreconditionFailed.
     const Condition = precondition.ifMatch === null ? 'If-None-Match' : 'If-Match';
     throw new S3Error('ConditionalRequestConflict', { Condition, Key: key }, { cause: error });
   }

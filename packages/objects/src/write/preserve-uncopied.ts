@@ -5,7 +5,7 @@ import { sourceOf } from '../import-source';
 import type { Caller, ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
 
-/** The first metadata apply version that understands `mayReplaceUncopied`. */
+/** The first metadata state machine version that accepts the `mayReplaceUncopied` argument. */
 const UNCOPIED_APPLY_VERSION = 28;
 
 /**

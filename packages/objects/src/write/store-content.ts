@@ -68,7 +68,7 @@ export async function storeContent(
       outagePolicy: outagePolicyOf(bucket),
       spread: spreadOf(storageClass),
       storageClass,
-      // Never inline later parts: completion reads all parts, and 10,000 inline ones are 80 MB.
+      // Only part 1 may be inline in metadata: completion loads all parts, and 10,000 are 80 MB.
       isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
       // The ETag needs the MD5.
       digests: algorithm === null || algorithm === 'MD5' ? ['MD5'] : ['MD5', algorithm],

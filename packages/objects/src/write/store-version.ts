@@ -27,7 +27,6 @@ export interface NewVersion extends KeyChoice {
   };
 }
 
-/** A version that a caller wants to store. */
 export interface VersionIntent extends NewVersion {
   readonly source: ContentSource;
   /** Algorithm of the checksum to store; null for none. */

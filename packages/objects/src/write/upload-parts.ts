@@ -9,7 +9,6 @@ import { openVersionKey } from '../version-key';
 import { commitOrDiscard, storeContent } from './store-content';
 import type { ContentSource } from './store-content';
 
-/** A part that a caller wants to store. */
 export interface PartIntent {
   readonly upload: UploadRecord;
   readonly partNumber: number;
@@ -22,10 +21,7 @@ export interface PartIntent {
 
 export type StoredPart = Pick<PartRecord, 'etag' | 'checksum' | 'lastModifiedMs'>;
 
-/**
- * Stores the bytes of a part and adds them to their upload. They replace an earlier part with the
- * same number (M-7).
- */
+/** Stores a part and adds it to its upload, replacing any part with the same number (M-7). */
 export async function storePart(
   location: ObjectLocation,
   { upload, partNumber, source, algorithm, customerKey }: PartIntent,

@@ -20,7 +20,7 @@ export interface OutageRates {
   /** Fraction of time in which a disk has failed and is not rebuilt yet. */
   readonly diskDown: number;
   readonly zoneOutagesPerYear: number;
-  /** P3: the longest interruption after the loss of a zone. */
+  /** The longest interruption of reads after the loss of a zone (P3). */
   readonly readFailoverSeconds: number;
   readonly writeFailoverSeconds: number;
 }

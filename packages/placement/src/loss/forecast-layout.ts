@@ -80,9 +80,8 @@ export function forecastLayout(
 }
 
 /**
- * Returns the profile for objects that may be in a single zone, in a cluster with the profile
- * `normal`. It is the widest profile that the nodes of a zone allow. Null when these objects are
- * spread like all others. See `planOneZone`.
+ * Returns the widest profile that one zone's nodes allow for one-zone objects, given the cluster's
+ * profile `normal`. Null when they must span zones like all others. See `planOneZone`.
  */
 export function profileInOneZone(normal: Profile, hardware: Hardware): Profile | null {
   const { zones, nodesPerZone, disksPerNode } = hardware;
@@ -146,7 +145,7 @@ function forecastPlaced(
       { ...layout, nodesPerZone, disksPerNode, votersPerZone: spread(hardware.voters, zones) },
       outageRates(conditions, rates),
     ),
-    /** Hours to repair a lost disk, node or zone. One-zone data cannot survive the last: null. */
+    /** Hours to repair a lost disk, node or zone. `zone` is null for one-zone data. */
     repairHours: isOneZone ? { ...repairHours, zone: null } : repairHours,
     /** True when a lost disk is rebuilt on other disks of its zone, and waits for no new one. */
     isSelfHealing,

@@ -4,7 +4,7 @@ import { absorptionOf } from './absorbing-chain';
 import type { AbsorbingChain } from './absorbing-chain';
 import type { Profile } from '../cluster-map';
 
-/** The distribution of the shards of one object. Only the numbers matter. */
+/** How many shards of one object each zone and node holds. */
 export interface ObjectLayout {
   readonly profile: Profile;
   /** Number of shards in each zone that has any. */
@@ -134,10 +134,7 @@ function* transitions(
   yield { rate: rates.repairs, to: repaired, event: 'repair' };
 }
 
-/**
- * Returns the zone with the most lost shards, where the next shard is rebuilt. -1 when no single
- * shard has to be rebuilt.
- */
+/** Returns the zone with the most lost shards, which is repaired next; -1 if none needs it. */
 function mostLost(state: GroupState): number {
   let worst = -1;
   for (const [index, zone] of state.entries()) {
@@ -158,8 +155,7 @@ function* zoneTransitions(
   const intact = shards - lost - corrupt;
   yield [rates.diskFailures * intact, withLost(zone, 1, 0), 'disk'];
   yield [rates.diskFailures * corrupt, withLost(zone, 0, 1), 'disk'];
-  // A lost node takes up to `shardsPerNode` shards with it. The model removes good shards first,
-  // which is the worse case.
+  // A lost node takes up to `shardsPerNode` shards with it. Assume the worst: intact ones first.
   const nodes = Math.ceil((intact + corrupt) / shardsPerNode);
   const fromIntact = Math.min(shardsPerNode, intact);
   const fromCorrupt = Math.min(shardsPerNode - fromIntact, corrupt);

@@ -15,9 +15,7 @@ export interface RaftConfig {
    */
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /**
-   * Most bytes of uncommitted entries on a leader. It refuses further proposals with OVERLOADED.
-   */
+  /** Most uncommitted bytes on a leader. Further proposals fail with OVERLOADED. */
   readonly uncommittedBytesMax: number;
   /** Most ReadIndex rounds that may wait for a quorum. */
   readonly pendingReadsMax: number;

@@ -31,7 +31,6 @@ export class ConfigurationLog {
     return this.#last().index;
   }
 
-  /** Returns the configuration in force at log index `index`. */
   at(index: LogIndex): Configuration {
     const found = this.#known.findLast((known) => known.index <= index);
     assert(found !== undefined, 'the configuration is compacted away');

@@ -49,8 +49,7 @@ export function campaign(state: RaftState, kind: 'PreVote' | 'RequestVote' | 'tr
 
 export function handleVoteRequest(state: RaftState, request: VoteRequest): void {
   const isPreVote = request.type === 'PreVote';
-  // Paper, section 5.2: one vote per term, first come, first served. A pre-vote does not use up the
-  // vote.
+  // Paper, section 5.2: one vote per term, first come, first served. Pre-votes do not count.
   const hasVote =
     state.votedFor === request.from ||
     (state.votedFor === null && state.leaderId === null) ||
@@ -66,8 +65,7 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): void 
     state.votedFor = request.from;
     state.electionElapsedTicks = 0;
   }
-  // A node that forgot its vote in a crash could vote twice. So send the vote only after `votedFor`
-  // is durable.
+  // Send the vote only once `votedFor` is durable, or a crash could let this node vote twice.
   state.ready.messagesAfterSync.push({
     type: isPreVote ? 'PreVoteResponse' : 'RequestVoteResponse',
     from: state.id,
@@ -106,9 +104,7 @@ function becomeLeader(state: RaftState): void {
   broadcastAppend(state);
 }
 
-/**
- * True when the node heard from its leader recently. It must then not help to depose that leader.
- */
+/** True if the node heard from its leader recently, and so must not help to depose it. */
 export function hasLiveLeader(state: RaftState): boolean {
   return (
     state.leaderId !== null && state.electionElapsedTicks < state.config.electionTimeoutTicksMin

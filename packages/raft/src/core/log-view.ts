@@ -35,9 +35,7 @@ export class LogView {
   readonly #storage: LogReader;
   readonly #configurations: ConfigurationLog;
   #commitIndex: LogIndex;
-  /**
-   * Entries from `#unstableFrom` on. They hide any entries that the storage has at these indexes.
-   */
+  /** Entries not yet durable, from `#unstableFrom` on. They override stored ones there. */
   #unstable: Entry[] = [];
   #unstableFrom: LogIndex;
   /** Entries up to here were handed out for writing and have not been replaced since. */
@@ -66,7 +64,6 @@ export class LogView {
     return this.#configurations.currentIndex;
   }
 
-  /** Returns the configuration in force at log index `index`. */
   configurationAt(index: LogIndex): Configuration {
     return this.#configurations.at(index);
   }
@@ -137,7 +134,6 @@ export class LogView {
     return result;
   }
 
-  /** Adds entries to the end of the log. */
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       assert(entry.index === this.lastIndex + 1, 'a gap in the log');
@@ -155,8 +151,7 @@ export class LogView {
     const conflict = entries.findIndex((entry) => this.term(entry.index) !== entry.term);
     if (conflict === -1) return;
     const first = entries[conflict]?.index ?? 0;
-    // Raft never replaces a committed entry. If it would happen, stop instead of letting the logs
-    // diverge.
+    // Raft never replaces a committed entry, so crash rather than let the logs diverge.
     assert(first > this.#commitIndex, 'a committed entry would be truncated');
     this.#truncateFrom(first);
     this.append(entries.slice(conflict));

@@ -34,7 +34,7 @@ export interface VoteRequest extends Envelope {
   readonly type: 'PreVote' | 'RequestVote';
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /** True if the leader requested this election. Voters then respond although it is alive. */
+  /** True if the leader requested this election, so nodes vote even though they have a leader. */
   readonly leadershipTransfer: boolean;
 }
 
@@ -72,13 +72,14 @@ export interface AppendEntriesResponse extends Envelope {
 export interface Heartbeat extends Envelope {
   readonly type: 'Heartbeat';
   readonly leaderCommit: LogIndex;
-  /**
-   * The leader's last log index. A damaged follower is repaired once its log reaches this index.
-   */
+  /** The leader's last index. A follower that lost entries is repaired once it reaches this. */
   readonly lastLogIndex: LogIndex;
   /** The latest ReadIndex round. The response repeats this number. */
   readonly readContext: number;
-  /** If non-zero, readmits the rejoining follower that sent this nonce. See `readmission.ts`. */
+  /**
+   * If non-zero, tells a follower that rejoined after disk loss, and sent this nonce, that it
+   * counts in quorums again. See `readmission.ts`.
+   */
   readonly rejoinNonce: number;
 }
 

@@ -33,7 +33,7 @@ export class Progress {
   snapshotIndex: LogIndex = 0;
   /** The nonce of a follower that rejoined after disk loss, else 0. See `readmission.ts`. */
   rejoinNonce = 0;
-  /** A rejoined follower counts in quorums once the others have committed up to this index. */
+  /** After disk loss, the follower counts in quorums once the others have committed this index. */
   readmitIndex: LogIndex = 0;
   #isProbeSent = false;
   #inflight: Inflight[] = [];
@@ -66,7 +66,6 @@ export class Progress {
     );
   }
 
-  /** Records that an AppendEntries was sent. */
   sent(lastIndex: LogIndex, sizeBytes: number): void {
     if (this.state === 'probe') {
       this.#isProbeSent = true;
@@ -127,7 +126,6 @@ export class Progress {
     return this.isRecentlyActive || this.wasRecentlyActive;
   }
 
-  /** Ends the current CheckQuorum round and begins the next one. */
   endRound(): void {
     this.wasRecentlyActive = this.isRecentlyActive;
     this.isRecentlyActive = false;

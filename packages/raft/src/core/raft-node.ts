@@ -84,7 +84,7 @@ export interface RaftMembership {
   }[];
 }
 
-/** The index of the first appended entry and its term, or the reason why nothing was appended. */
+/** The index and term of the first appended entry, or why nothing was appended. */
 export type ProposalOutcome =
   { readonly firstIndex: LogIndex; readonly term: Term } | { readonly refused: ProposalRefusal };
 
@@ -199,9 +199,8 @@ export class RaftNode {
   }
 
   /**
-   * Gives up this node's pre-vote if `rival` asks for one too and may win. Otherwise each would
-   * grant the other's pre-vote, and they would split the votes. It is as if the responses had been
-   * lost.
+   * Abandons this node's pre-vote if `rival` also asks for one and may win, to avoid a split vote.
+   * This is safe: it is as if the responses had been lost.
    */
   yieldTo(rival: VoteRequest): void {
     const state = this.#state;
@@ -256,7 +255,7 @@ export class RaftNode {
     return differs({ index, term }) || entries.some(differs);
   }
 
-  /** Returns the last and the committed log position, from which peers compute vote floors. */
+  /** Returns the last and committed positions. Restarted peers vote only for logs this new. */
   logEnds(): { last: LogPosition; committed: LogPosition; canLead: boolean } {
     const { log } = this.#state;
     return {
@@ -365,9 +364,7 @@ export class RaftNode {
     );
   }
 
-  /**
-   * The next work for the driver. The caller must call {@link advance} before it calls this again.
-   */
+  /** Returns the next writes and messages. Call {@link advance} before calling this again. */
   ready(): Ready {
     assert(this.#readyInProgress === null, 'advance() was not called');
     const { ready, log, id } = this.#state;
@@ -419,7 +416,7 @@ export class RaftNode {
     return Math.max(0, Math.min(log.commitIndex, log.stableIndex) - lastApplied);
   }
 
-  /** The index of a durable snapshot that the state machine must install before it applies more. */
+  /** Index of a durable snapshot that the state machine must install before it applies more. */
   get snapshotToInstall(): LogIndex | null {
     if (this.#state.log.pendingSnapshot !== null) return null;
     return isSnapshotNeeded(this.#state);

@@ -32,7 +32,7 @@ export interface RaftState {
   votedFor: NodeId | null;
   /** The index to which a damaged log must be restored before the node votes; 0 if intact. */
   repairIndex: LogIndex;
-  /** The term of the leader that last set `repairIndex`. 0: no leader has set it yet. */
+  /** The term of the leader that told this damaged node how much log to refetch; 0 if none has. */
   repairTerm: Term;
   /** This log matches the current leader's log up to this index. 0: unknown. */
   agreedIndex: LogIndex;
@@ -56,7 +56,7 @@ export interface RaftState {
   /** Index of the no-op of this term. */
   termStartIndex: LogIndex;
   uncommittedBytes: number;
-  /** The committed configuration entry that `settleConfiguration` has already handled. */
+  /** Index of the last configuration entry whose commit this leader has already acted on. */
   settledConfigurationIndex: LogIndex | null;
   lastReadContext: number;
   pendingReads: PendingRead[];
@@ -129,7 +129,7 @@ export function isPromotable(state: RaftState): boolean {
   return isVoterForNow(state) && !isDamaged(state) && state.log.pendingSnapshot === null;
 }
 
-/** True when the node is promotable and would vote for its own log. */
+/** True if the node could lead, and its own log is new enough to get its vote (`voteFloor`). */
 export function mayCampaign(state: RaftState): boolean {
   const { lastTerm: term, lastIndex: index } = state.log;
   return isPromotable(state) && isAtLeast({ term, index }, state.voteFloor);

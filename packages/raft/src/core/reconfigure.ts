@@ -16,11 +16,10 @@ import {
   sendTimeoutNow,
 } from './replication';
 
-/** Why a change of membership was refused. */
 export type MembershipRefusal =
   | 'not-leader'
   | 'transferring'
-  /** Another change is not committed yet, or this leader has not committed an entry in its term. */
+  /** Another change is uncommitted, or this leader has committed no entry in its term yet. */
   | 'pending'
   | 'unchanged'
   /** A new voter was not a learner before, or its log is too far behind. */
@@ -117,8 +116,7 @@ export function settleConfiguration(state: RaftState): void {
   if (state.settledConfigurationIndex === index) return;
   if (index > log.commitIndex || log.commitIndex < state.termStartIndex) return;
   state.settledConfigurationIndex = index;
-  // Tell the removed nodes that their removal is committed. They receive nothing afterwards
-  // (pitfall 16).
+  // Tell removed nodes that their removal is committed. It is their last message (pitfall 16).
   const members = membersOf(state.configuration);
   for (const id of state.progress.keys()) {
     if (id !== state.id && !members.has(id)) sendHeartbeat(state, id);
@@ -132,9 +130,8 @@ export function settleConfiguration(state: RaftState): void {
 }
 
 /**
- * A leader that is no longer a voter steps down after its removal is committed. It hands over to
- * the voter with the longest matching log. If there is none, the others hold an election (thesis,
- * 4.2.2).
+ * Steps down once this leader's removal is committed. It hands over to the voter with the longest
+ * matching log. If there is none, the others hold an election (thesis, 4.2.2).
  */
 function stepDown(state: RaftState): void {
   const successors = [...state.progress].filter(([id]) => isVoter(state.configuration, id));

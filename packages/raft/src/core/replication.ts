@@ -14,7 +14,6 @@ import { quorumIndex } from './quorum';
 import type { RaftState } from './raft-state';
 import { isDamaged } from './raft-state';
 
-/** Why a proposal was refused. */
 export type ProposalRefusal = 'not-leader' | 'transferring' | 'overloaded';
 
 /** Leader: appends one entry per item of `data` in the current term. Returns the first index. */
@@ -46,8 +45,7 @@ export function followMembers(state: RaftState): void {
   for (const id of [...progress.keys()]) if (!followed.has(id)) progress.delete(id);
   for (const id of followed) {
     if (progress.has(id)) continue;
-    // A new leader knows nothing about the other logs. Acknowledgements to earlier leaders do not
-    // count.
+    // Start from scratch: acknowledgements to earlier leaders do not count.
     progress.set(id, new Progress(config, log.lastIndex + 1));
   }
 }
@@ -140,9 +138,7 @@ export function sendHeartbeat(state: RaftState, to: NodeId): void {
   });
 }
 
-/**
- * Leader: false for a follower that lost its disk and is not readmitted yet. See `readmission.ts`.
- */
+/** Leader: false for a follower that lost its disk and does not count in quorums yet. */
 export function isCounted(state: RaftState, id: NodeId): boolean {
   const progress = state.progress.get(id);
   return progress === undefined || progress.readmitIndex <= state.log.commitIndex;
@@ -161,7 +157,7 @@ export function quorumShortage(state: RaftState): number {
   const { id: self, progress, configuration } = state;
   const shortages = Array.from(progress, ([id, { shortage }]) => (id === self ? 0 : shortage));
   const worst = Math.max(state.shortage, ...shortages);
-  // A newly elected leader has not heard from every member yet, so it may not know a shortage.
+  // No member has reported low disk space, though a new leader may not have heard from all.
   if (worst === 0) return 0;
   const headroom = quorumIndex(configuration, (id) => {
     if (id === self) return worst - state.shortage;
@@ -297,8 +293,8 @@ function noteLoss(state: RaftState, heartbeat: Heartbeat): void {
 }
 
 /**
- * Ends the rejoining phase. From now on the node is repaired like one that only lost its log, and
- * it knows how long that log must become.
+ * Handles the leader's notice that this node counts in quorums again after losing its disk. The
+ * node still may not vote until its log has reached the leader's last index.
  */
 function takeReadmission(state: RaftState, heartbeat: Heartbeat): void {
   if (state.rejoinNonce === 0 || heartbeat.rejoinNonce !== state.rejoinNonce) return;
@@ -307,10 +303,7 @@ function takeReadmission(state: RaftState, heartbeat: Heartbeat): void {
   state.repairTerm = heartbeat.term;
 }
 
-/**
- * Ends the repair once the durable log matches the leader's log up to `repairIndex`. The node may
- * vote again from then on.
- */
+/** Lets a node that lost entries vote again, once it has durably refetched up to `repairIndex`. */
 export function finishRepair(state: RaftState): void {
   if (!isDamaged(state) || state.rejoinNonce !== 0) return;
   if (state.repairTerm !== state.currentTerm) return;

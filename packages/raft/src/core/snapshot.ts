@@ -14,8 +14,7 @@ export function handleInstallSnapshot(state: RaftState, request: InstallSnapshot
     return;
   }
   if (log.term(index) === term) {
-    // The log already contains this entry. Keep the log, so that the entries after it need not be
-    // sent again (paper, section 7).
+    // The log has the snapshot's last entry, so keep it and what follows (paper, section 7).
     log.commitTo(index);
   } else {
     assert(request.configuration !== null, 'a snapshot without a configuration');

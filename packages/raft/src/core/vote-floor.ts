@@ -1,7 +1,7 @@
 /**
- * The vote floor that every log reaches. A node votes only for logs that reach its floor. A
- * rolled-back replica has lost what it acknowledged, so its own log is too weak a test: with a
- * lagging node, it would elect a leader without committed entries. A refusal is always safe.
+ * The vote floor that restricts nothing. A vote floor is the least log position that a candidate
+ * needs for our vote. A node restored from an old copy needs one: judging by its own log, it could
+ * elect a leader that lacks committed entries. Refusing a vote is always safe.
  */
 import type { LogPosition } from './message';
 

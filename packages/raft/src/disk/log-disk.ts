@@ -36,8 +36,8 @@ export class LogDisk {
     options?: LogDiskOptions,
   ): Promise<LogDisk> {
     const created = await files.mkdir(directory, { recursive: true });
-    // Each new directory must be durable in its parent (pitfall 7). The last two, as in
-    // `snapshots/GROUP`, may be from a process that was killed before it synced them.
+    // Sync each new directory's parent (pitfall 7). Always do so for the last two path components,
+    // which a killed process may have created without syncing.
     const topLength = Math.min(created?.length ?? Infinity, dirname(directory).length);
     for (let at = directory; at.length >= topLength && at !== dirname(at); at = dirname(at)) {
       await syncDirectoryAt(files, dirname(at));

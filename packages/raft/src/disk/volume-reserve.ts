@@ -6,17 +6,17 @@ import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 export interface Volume {
   /** Measures the volume. `freeBytes` is the space that this process may still use. */
   space(): Promise<{ readonly capacityBytes: number; readonly freeBytes: number }>;
-  /** Enlarges the reserve towards `sizeBytes`, by at most `limitBytes`. Returns its new size. */
+  /** Grows the ballast file towards `sizeBytes`, by at most `limitBytes`. Returns its size. */
   hold(sizeBytes: number, limitBytes: number): number;
-  /** Frees up to `sizeBytes` of the reserve. Returns its new size. */
+  /** Frees up to `sizeBytes` of the ballast file that reserves disk space. Returns its size. */
   release(sizeBytes: number): number;
 }
 
 export interface VolumeReserveOptions {
   readonly volume: Volume;
-  /** The size of the reserve. On a small volume it is at most a quarter of the volume. */
+  /** Disk space to set aside for essential writes. Capped at a quarter of the volume. */
   readonly reserveBytes: number;
-  /** The space that compactions need besides the reserve, while a snapshot keeps the old tables. */
+  /** Extra free space that compactions need while a snapshot pins the tables they replace. */
   readonly snapshotBytes: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -27,21 +27,21 @@ const POLL_MS = 250;
 const SLOW_POLL_FREE_BYTES = 16 * 1024 ** 3;
 const SLOW_POLL_MS = 2_000;
 const SHARE_MAX = 1 / 4;
-/** The number of steps in which the reserve is filled. */
+/** The ballast file, which reserves disk space, regrows in this many steps, one per poll. */
 const STEPS = 16;
 /** Hysteresis: the level returns to `ample` only at this multiple of the required free space. */
 const MARGIN = 1.25;
-/** A volume with less free space is full. Whatever filled it cannot write any more. */
+/** Below this much free space a volume counts as full, so whatever was filling it has stopped. */
 const FULL_BYTES = 1024 * 1024;
 
 /**
- * Keeps free space on the volume of a metadata node for work that must always continue: votes,
+ * Reserves space on the volume of a metadata node for work that must always continue: votes,
  * deletions, and the snapshots and compactions that free space after deletions.
  *
- * V1 A file holds the reserve, so the space is kept whichever process fills the volume.
- * V2 Work that needs more space is refused before the reserve is used.
- * V3 No reserve is released while the volume fills fast. The cause is then a copy or a download,
- *    which would use all of it. It ends when the volume is full.
+ * V1 A ballast file holds the space, so it is kept whichever process fills the volume.
+ * V2 Work that adds data is refused before the reserved space is used.
+ * V3 Nothing is released while the volume fills fast. The cause is then another process's copy or
+ *    download, which would use it all up, but which fails once the volume is full.
  */
 export class VolumeReserve {
   readonly #options: VolumeReserveOptions;
@@ -81,7 +81,10 @@ export class VolumeReserve {
     return this.#level === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
   }
 
-  /** The current size of the reserve. Data that the node buffers in memory must fit into it. */
+  /**
+   * The disk space set aside for when the volume fills up. Data that the node buffers in memory
+   * must fit in it, so that it can still be flushed.
+   */
   get reserveBytes(): number {
     return this.#reserveBytes;
   }
@@ -107,7 +110,7 @@ export class VolumeReserve {
     }
   }
 
-  /** Measures the volume, and enlarges or reduces the reserve. */
+  /** Measures free space, and shrinks or regrows the ballast file to match. */
   async poll(): Promise<void> {
     const { logger } = this.#options;
     const freeBytesBefore = this.#space.freeBytes;
@@ -125,7 +128,7 @@ export class VolumeReserve {
     this.#cancel();
   }
 
-  /** Returns true when the size of the reserve changed. */
+  /** Shrinks the ballast file if space is low, or else regrows it. True if its size changed. */
   #adjust(freeBytesBefore: number): boolean {
     const { volume } = this.#options;
     const { freeBytes } = this.#space;
@@ -133,7 +136,8 @@ export class VolumeReserve {
     const stepBytes = Math.ceil(this.#reserveBytes / STEPS);
     const missingBytes = this.#workBytes - freeBytes;
     if (missingBytes > 0) {
-      // V3: keep the reserve while the volume fills fast, or the other writer would consume it.
+      // V3: release no space while another process fills the volume fast, as it would take that
+      // too.
       const isFilling = freeBytesBefore - freeBytes > stepBytes && freeBytes > FULL_BYTES;
       if (!isFilling && heldBytesBefore > 0) this.#heldBytes = volume.release(missingBytes);
     } else if (heldBytesBefore < this.#reserveBytes && this.#spareBytes >= stepBytes) {
@@ -150,17 +154,17 @@ export class VolumeReserve {
     return this.#heldBytes < this.#reserveBytes || freeBytes < neededBytes ? 'short' : 'ample';
   }
 
-  /** V2: the free space that must exist besides the reserve. */
+  /** The free space, besides the ballast file, below which new data is refused (V2). */
   get #neededBytes(): number {
     return this.#reserveBytes + this.#options.snapshotBytes();
   }
 
-  /** The space to keep free besides the reserve, for writes before the next measurement. */
+  /** The free space that writes need between polls. Below it, the ballast file shrinks. */
   get #workBytes(): number {
     return this.#reserveBytes / 2;
   }
 
-  /** The space that the reserve may still take. */
+  /** The free space that the ballast file may grow into. */
   get #spareBytes(): number {
     return Math.max(0, this.#space.freeBytes - this.#workBytes * MARGIN);
   }

@@ -1,9 +1,6 @@
 import type { FailedEntry } from '@azimuth/records';
 
-/**
- * A committed entry could not be applied, because of a bug. The state machine is intact, and at the
- * entry before it.
- */
+/** A bug kept a committed entry from applying. The state is intact, as of the previous entry. */
 export class ApplyError extends Error {
   override readonly name = 'ApplyError';
   readonly entry: FailedEntry;

@@ -12,22 +12,22 @@ import type { KeptFile } from '../snapshot/state-files';
 
 const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConfiguration([])) };
 
-/** The state of the parent at the entry of the split. */
+/** The snapshot of a splitting Raft group from which its new child group starts. */
 export interface ChildSeed {
   readonly manifest: SnapshotManifest;
   readonly files: readonly KeptFile[];
-  /** The log incarnations that the voters had when the split was proposed. */
+  /** The ids of the voters' logs at the split. A node with another id has lost its disk since. */
   readonly incarnations: readonly string[];
   /** Entries that follow the snapshot in the log of the child. See {@link recoveryEntries}. */
   readonly entries: readonly Entry[];
 }
 
 /**
- * Returns the first write of a child. Without a snapshot the replica knows no voters, so it can
- * never lead with its empty state.
+ * Returns the first WAL write of a Raft group created by a split. Without a snapshot the replica
+ * knows no voters, so it can never lead with its empty state.
  *
- * @param isKnownLog true when the split names this node's log. Otherwise the node may have voted in
- *   the child with a log that it has lost since, and it abstains if a new group would.
+ * @param isKnownLog true if this node has the same WAL as at the split. Otherwise it may have lost
+ *   a vote in the new group, so it abstains if its WAL replaces a lost disk.
  */
 export function firstWriteOf(
   group: string,
@@ -45,9 +45,9 @@ export function firstWriteOf(
 }
 
 /**
- * Returns the entries that recoveries have appended after `index`, renumbered to follow it. A
- * recovery cannot append them to a child that does not exist yet. Without them, the child would
- * wait for voters that are lost.
+ * Returns the membership changes that disaster recovery appended to a parent Raft group's log after
+ * its split entry at `index`, renumbered for the child's log. The split was not yet applied during
+ * the recovery, so without them the child would start with the lost nodes as voters.
  */
 export function recoveryEntries(log: GroupLog, index: number): Entry[] {
   const entries: Entry[] = [];

@@ -26,12 +26,12 @@ export function scheduleEarlyElection(
   // A node that has much to apply would serve late, so it comes after all others.
   const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
   const rank = isLagging ? voters.length : voters.filter((id) => id < node.id).length;
-  // Later and slower rounds follow a split vote, or a pre-vote that came too early.
+  // Schedule retries at growing intervals, in case of a split vote or a premature pre-vote.
   const { term } = node;
   for (const slowness of ROUNDS) {
     const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
     clock.schedule(EARLY_ELECTION_MS + turn * STEP_MS, () => {
-      // A running election waits for two disk syncs. Only the last round may interrupt it.
+      // A new term means that an election is syncing its votes. Only the last retry interrupts it.
       if (node.leader === null && (node.term === term || slowness === ROUNDS.at(-1))) campaign();
     });
   }

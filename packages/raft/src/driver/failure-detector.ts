@@ -1,8 +1,8 @@
 import type { NodeId } from '../core/message';
 
 /**
- * A suspicion ends after this many ticks. The time-outs have taken over by then, and a peer that
- * has returned as a follower sends nothing to the other followers.
+ * Ticks after which a silent peer stops being suspected. Normal timeouts apply by then, and waiting
+ * for a message would not work: a peer that returns as a follower sends none to other followers.
  */
 export const SUSPICION_TICKS = 20;
 const LATE_SHARE = 0.6;
@@ -33,7 +33,7 @@ export class FailureDetector {
     if (wasSuspected) this.#onChange(peer, false);
   }
 
-  /** Stops tracking a peer that closed its connection: it is not frozen, so its zone is fine. */
+  /** Stops tracking a peer that closed its connection: its silence suggests no zone outage. */
   excuse(peer: NodeId): void {
     if ((this.#ticks.get(peer) ?? 0) < this.#ticksMax) this.#ticks.delete(peer);
   }

@@ -34,9 +34,9 @@ export interface GroupHost {
   fail(error: unknown): void;
   /** True when this node has a durable replica of the group, or has dropped one. */
   hasGroup(name: string): boolean;
-  /** Whether to start an empty replica of a child whose split this node skipped via a snapshot. */
+  /** Whether to start an empty replica of a split-off group, if a snapshot skipped the split. */
   wantsChild(name: string): boolean;
-  /** Starts a replica of a child. Without a seed it is empty, and its leader sends a snapshot. */
+  /** Starts a split-off Raft group's replica. Without `seed`, its leader must send a snapshot. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;
   found(finding: Finding): void;
   sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotResponse>;

@@ -26,10 +26,7 @@ export interface GroupRecoveryOptions {
   readonly whenEmpty: WalOptions['whenEmpty'];
   /** True after a clean shutdown. State machines skip fsync, so otherwise they are rebuilt. */
   readonly wasCleanShutdown: boolean;
-  /**
-   * True when the state machines were emptied as a precaution. An empty state is then no
-   * corruption.
-   */
+  /** True if the state machines were emptied as a precaution, so that is no sign of corruption. */
   readonly isStateSuspected?: boolean;
   readonly logger: Logger;
   /** Receives reports of corruption that is being repaired. */
@@ -122,9 +119,8 @@ export class GroupRecovery {
     const snapshot = store.newest;
     const isOlder = snapshot !== null && snapshot.index < log.snapshotIndex();
     if (snapshot !== null && !isOlder && log.term(snapshot.index) !== snapshot.term) {
-      // The snapshot ends after the rest of a corrupt log, or the node stopped before the log
-      // recorded the snapshot. A snapshot only covers committed entries. So it replaces the log,
-      // like a snapshot from a leader.
+      // The snapshot is ahead of the log, after log corruption or a crash before it was recorded.
+      // It covers only committed entries, so it replaces the log like a snapshot from a leader.
       assert(snapshot.index > log.snapshotIndex(), 'the snapshot belongs to another log');
       const { index, term, configuration } = snapshot;
       await this.#writeStart(name, { index, term, configuration });
@@ -145,8 +141,8 @@ export class GroupRecovery {
   }
 
   /**
-   * Verifies snapshot files before LevelDB reads them, since a corrupt state shared them. A sole
-   * voter has no better copy, so it relies on the record checksums instead.
+   * Verifies a snapshot before it replaces a corrupt state, whose files it shares by hard links. A
+   * sole voter has no better copy, so it skips this and relies on the record checksums.
    */
   async #requireIntactFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
     if (isMajority(this.#options.nodeId, await this.#lastConfiguration(name))) return;
@@ -209,10 +205,9 @@ export class GroupRecovery {
   }
 
   /**
-   * Checks that the other voters have the log of a replica that is marked for rebuild. Its state is
-   * wrong, but its log is right. An acknowledged entry may exist only on this node and one other.
-   * In that case the replica continues unchanged, and is marked again after the others have caught
-   * up.
+   * True if the other voters have all entries that rebuilding this replica would drop. An
+   * acknowledged entry may exist only here and on one other node. The rebuild then waits for the
+   * others to catch up.
    */
   async #isHeldByOthers(name: string): Promise<boolean> {
     const { isHeldByOthers, logger } = this.#options;
@@ -228,9 +223,7 @@ export class GroupRecovery {
   }
 }
 
-/**
- * True when `nodeId` alone is a majority. The other nodes may then lack entries that it has.
- */
+/** True if `nodeId` alone is a majority, so that other nodes may lack its committed entries. */
 export function isMajority(nodeId: NodeId, { voters, outgoing }: ConfigurationRecord): boolean {
   return [voters, outgoing].some((set) => set?.length === 1 && set[0] === nodeId);
 }

@@ -12,14 +12,12 @@ import { restoreSnapshot } from './restore-snapshot';
 import { SpaceReclaimer } from './space-reclaimer';
 import type { SnapshotCounts, SnapshotPin, StateMachine } from './state-machine';
 
-/** The group that the snapshots belong to. */
 export interface SnapshotOwner {
   readonly name: string;
   readonly stateMachine: StateMachine;
   readonly isClosed: boolean;
 }
 
-/** The parts of a group that has started. */
 export interface GroupParts {
   readonly host: GroupHost;
   readonly node: RaftNode;
@@ -27,7 +25,7 @@ export interface GroupParts {
   readonly store: SnapshotStore;
 }
 
-/** A compaction saves a snapshot, and then removes the start of the log. There is one at a time. */
+/** The phase of the one running log compaction: it saves a snapshot, then truncates the log. */
 type Compaction =
   | { readonly kind: 'none' }
   /** A snapshot is being saved. `done` resolves when that ends, and never rejects. */
@@ -73,7 +71,7 @@ export class GroupSnapshots {
   readonly #reclaimer: SpaceReclaimer;
   #newest: SnapshotManifest | null = null;
   #compaction: Compaction = NO_COMPACTION;
-  /** The retention mode of a forced compaction; null if none was requested. */
+  /** How much log a requested compaction should keep; null if none was requested. */
   #requested: Cut | null = null;
   /** Forces a new snapshot even without new entries, because the state's files have changed. */
   #isRenewalDue = false;
@@ -85,7 +83,7 @@ export class GroupSnapshots {
   #pinRequests: PinRequest[] = [];
   /** Ids of corrupt snapshot files that no new snapshot has replaced yet. */
   readonly #corruptIds = new Set<string>();
-  /** Monotonic time of the next attempt to contain a corrupt file. */
+  /** Monotonic time of the next attempt to step down or re-verify after finding a corrupt file. */
   #containmentDueMs = 0;
 
   constructor(group: SnapshotOwner, { host, node, log, store }: GroupParts) {
@@ -189,7 +187,7 @@ export class GroupSnapshots {
     }
   }
 
-  /** Makes `manifest` the newest snapshot, serves waiting pins, and deletes older snapshots. */
+  /** Makes `manifest` the newest snapshot, hands it to waiting callers, and deletes the others. */
   async #adopt(manifest: SnapshotManifest): Promise<void> {
     this.#setNewest(manifest);
     if (!manifest.files.some(({ id }) => this.#corruptIds.has(id))) this.#corruptIds.clear();
@@ -231,7 +229,7 @@ export class GroupSnapshots {
     await this.#store.setCorrupt(false);
   }
 
-  /** Cuts the log once the members have caught up, or the log may not grow any further. */
+  /** Truncates log kept for lagging members, once they catch up or it reaches its size limit. */
   tick(): void {
     if (this.hasCorruptFile && this.#nowMs >= this.#containmentDueMs) this.#containCorruption();
     const start = this.#deferredStart;
@@ -272,7 +270,7 @@ export class GroupSnapshots {
     return term === null ? null : { index, term, configuration: this.#node.configurationAt(index) };
   }
 
-  /** Where the log starts after the next write. Null when that write changes nothing about it. */
+  /** The index and term up to which the next WAL write truncates the log; null if it does not. */
   get logStart(): SnapshotMark | null {
     return this.#compaction.kind === 'cutting' ? this.#compaction.logStart : null;
   }
@@ -295,7 +293,7 @@ export class GroupSnapshots {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
         const chunk = await this.#store.read(file, offset);
-        // Checksum sequential reads: the reader detects corruption, but only this node can fix it.
+        // Checksum sequential reads here too: the receiver cannot repair our corrupt file.
         if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
         const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
         sum = { fileId, offset: offset + chunk.length, checksum };
@@ -362,7 +360,7 @@ export class GroupSnapshots {
     return false;
   }
 
-  /** Marks the replica corrupt and stops sharing it: the state uses or derives from `file`. */
+  /** Marks the snapshots as corrupt and stops serving them: the live state may depend on `file`. */
   async #noteCorruption(file: SnapshotFile): Promise<void> {
     this.#report(file.name);
     this.#rejectPinRequests(corrupt());

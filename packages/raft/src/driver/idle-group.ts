@@ -2,7 +2,6 @@ import type { RaftMembership } from '../core/raft-node';
 
 import type { RaftGroupStatus } from './state-machine';
 
-/** The status of a group that is not running yet. */
 export const IDLE_STATUS: RaftGroupStatus = {
   role: 'follower',
   term: 0,

@@ -44,9 +44,7 @@ export class MembershipChange {
     });
   }
 
-  /**
-   * Resolves the waiting call when its change is committed. Call this after each possible commit.
-   */
+  /** Resolves the pending membership change if it is committed. Call after any possible commit. */
   settle(node: RaftNode): void {
     if (this.#waiting === null || node.role !== 'leader' || !node.isMembershipSettled) return;
     this.#waiting.resolve();

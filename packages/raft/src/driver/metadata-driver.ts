@@ -45,7 +45,7 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly children?: {
     /** The Raft groups created at bootstrap. The driver opens those that it has not dropped. */
     readonly initial?: readonly string[];
-    /** Whether to start an empty replica of a child whose split was skipped. Default: true. */
+    /** Whether to start a split-off group empty if a snapshot skipped the split. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
      * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets
@@ -113,9 +113,9 @@ export class MetadataDriver implements TransportReceiver {
   readonly #groups = new Map<string, DriverGroup>();
   readonly #failureDetector: FailureDetector;
   readonly #ticker: Ticker;
-  /** Each Raft group's vote floor, including split children that do not exist here yet. */
+  /** Per Raft group, even one not opened yet: the least log position that earns our vote. */
   readonly #floors = new Map<string, LogPosition>();
-  /** Groups that a split must not create again: durable children (running or not), dropped ones. */
+  /** Raft groups that exist on disk or were dropped, which a replayed split must not recreate. */
   readonly #children = new Set<string>();
   /** Queued WAL writes from outside the Ready loop. The WAL takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
@@ -155,7 +155,7 @@ export class MetadataDriver implements TransportReceiver {
     });
   }
 
-  /** Adds a group before {@link start}. The driver finds the children of the groups by itself. */
+  /** Adds a Raft group before {@link start}. Groups that split off it are opened automatically. */
   addGroup(name: string, stateMachine: StateMachine): RaftGroup {
     assert(this.#state === 'new' && !this.#groups.has(name), `group ${name} cannot be added`);
     return this.#add(name, stateMachine);
@@ -188,8 +188,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Returns the node that relays wake-ups: the leader of `root`, which has a stream to every node.
-   * Null without a leader, when each node is active anyway. Undefined if `root` has no learners.
+   * Returns the node that tells idle peers to resume fast ticks: the leader of `root`, which is
+   * connected to all. Null without a leader; undefined (no relay needed) if `root` has no learners.
    */
   #hub(): NodeId | null | undefined {
     const root = this.#groups.get('root')?.node;
@@ -198,9 +198,7 @@ export class MetadataDriver implements TransportReceiver {
       : undefined;
   }
 
-  /**
-   * Identifies the log of this node. Empty before {@link start}. A new directory gets a new value.
-   */
+  /** The id of this node's WAL, which changes if the disk is replaced. Empty before `start`. */
   get incarnation(): string {
     return this.#storage?.incarnation ?? '';
   }
@@ -235,8 +233,7 @@ export class MetadataDriver implements TransportReceiver {
     const recovery = new GroupRecovery(this.#options, wal);
     const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
-    // Open the initial groups and all in the WAL, which records a child only with its
-    // configuration.
+    // Open the initial Raft groups and all in the WAL, which has each one's configuration.
     for (const name of new Set([...(children?.initial ?? []), ...wal.groups()])) {
       if (this.#groups.has(name) || wal.isDropped(name)) continue;
       const logStart = this.#options.wasCleanShutdown ? undefined : wal.group(name).snapshotIndex();
@@ -390,9 +387,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#replaceLeader(from);
   }
 
-  /**
-   * Elects new leaders for the groups that `from` led, without waiting for the election timeout.
-   */
+  /** Starts elections in the Raft groups that `from` led, ahead of the election timeout. */
   #replaceLeader(from: NodeId): void {
     for (const group of this.#groups.values()) {
       if (group.node.forgetLeader(from)) this.#campaignEarly(group, from);
@@ -534,7 +529,7 @@ export class MetadataDriver implements TransportReceiver {
     if (isMajority(nodeId, node.membership().configuration)) node.campaign();
   }
 
-  /** Returns the other members of all groups; none if this node is no member, as they refuse it. */
+  /** Returns the other members of our Raft groups; none until this node is a member of one. */
   #peers(): NodeId[] {
     const all = Array.from(this.#groups.values(), ({ node }) => node.state.configuration);
     const peers = new Set(all.flatMap((each) => [...membersOf(each)]));

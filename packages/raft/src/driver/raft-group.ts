@@ -43,7 +43,7 @@ interface Running extends GroupParts {
 
 interface Halt {
   readonly entry: FailedEntry;
-  /** How far the committed log has been searched for an order to skip the failed entry. */
+  /** How far the log was searched for an operator's command to skip the entry that failed. */
   searchedIndex: LogIndex;
 }
 
@@ -168,7 +168,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   isReplayed(index: LogIndex): boolean {
     const { node, start } = this.#require();
-    // An entry that has replaced one of ours has a later term.
+    // Compare terms too: a new leader may have overwritten this index since startup.
     return index <= start.index && (node.termOf(index) ?? 0) <= start.term;
   }
 
@@ -291,7 +291,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     );
   }
 
-  /** True from the entry of a split until its child runs. */
+  /** True from applying a split until the new Raft group's local replica runs. */
   get isSplitting(): boolean {
     return this.#addingChild !== null || this.#missingChild() !== undefined;
   }
@@ -433,14 +433,14 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       : { ...entry, data: NO_COMMAND };
   }
 
-  /** Persists the skip orders in `entries`. Returns the first whose target was applied (H3). */
+  /** Persists operators' commands to skip an entry. Returns the first that came too late (H3). */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
     for (const entry of entries) {
       const target = decodeSkip(entry);
       if (target === null || skipped.has(target)) continue;
       const isApplied = target.index <= this.stateMachine.lastApplied();
-      // The state of the only voter is right by definition.
+      // A sole voter that has applied the entry ignores the skip: it has no peer to diverge from.
       if (isApplied && isMajority(node.id, node.membership().configuration)) continue;
       await skipped.add(target);
       if (!isApplied) continue;

@@ -2,7 +2,7 @@ import type { StateMachine } from './state-machine';
 
 const STEP_MS = 50;
 const PAUSE_MS = 10_000;
-/** The pause after a round is this many times its duration. The node also has other work to do. */
+/** Between passes that free disk space, pause this many times as long as the last pass took. */
 const PAUSE_FACTOR = 10;
 
 /**
@@ -14,14 +14,14 @@ export class SpaceReclaimer {
   readonly #machine: StateMachine;
   #nextMs = 0;
   #doneIndex = 0;
-  /** When the round began, and at which entry. Null between rounds. */
+  /** When the running pass to free disk space began, and at which log index; null if none runs. */
   #round: { readonly startedMs: number; readonly index: number } | null = null;
 
   constructor(machine: StateMachine) {
     this.#machine = machine;
   }
 
-  /** True when the pause is over and something was applied since the last round began. */
+  /** True if it is time to free space again, and entries were applied since the last pass began. */
   isDue(nowMs: number): boolean {
     return nowMs >= this.#nextMs && this.#machine.lastApplied() > this.#doneIndex;
   }

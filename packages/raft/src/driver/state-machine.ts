@@ -19,7 +19,7 @@ export interface ChildGroup {
   readonly start: {
     /** The child starts with the state of its parent after this entry. */
     readonly index: LogIndex;
-    /** The log incarnations that the voters had when the split was proposed. */
+    /** The ids of the voters' logs at the split. A node with another id has lost its disk since. */
     readonly incarnations: readonly string[];
   } | null;
 }
@@ -60,11 +60,9 @@ export interface StateMachine {
   verify?(): Promise<void>;
   /** Flushes the store's memtable to a table file. Entries may be applied meanwhile. */
   flush?(): Promise<void>;
-  /** How many bytes of these files the state rewrites over time. */
+  /** Returns how many bytes of these files compactions will rewrite, and so store twice. */
   rewrittenBytes?(files: SnapshotManifest['files']): number;
-  /**
-   * Empties the state. Called when its files cannot be trusted. Snapshot and log then rebuild it.
-   */
+  /** Empties a state whose files cannot be trusted, so that snapshot and log can rebuild it. */
   reset(): Promise<void>;
   /**
    * Does a small step to free the space of deleted data. Returns true when nothing is left to do.
@@ -86,7 +84,7 @@ export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
 export interface SnapshotCounts {
   count: number;
   durationMs: number;
-  /** The part of the duration in which no entry was applied. */
+  /** Time for which taking snapshots has blocked applying entries. */
   pauseMs: number;
   receivedBytes: number;
   /** Total file size of the newest snapshot. */
@@ -147,9 +145,7 @@ export interface RaftGroup {
   isReplayed(index: LogIndex): boolean;
   /** Returns the free space level: of a quorum on the leader, of the local volume elsewhere. */
   spaceLevel(): SpaceLevel;
-  /**
-   * Calls `callback` after each change of role, term or leader. The returned function unsubscribes.
-   */
+  /** Calls `callback` when role, term or leader changes. Returns an unsubscribe function. */
   onLeadershipChange(callback: (status: RaftGroupStatus) => void): () => void;
   /** Hands the leadership to `target`. Resolves when this node no longer leads. */
   transferLeadership(target: NodeId): Promise<void>;

@@ -30,7 +30,7 @@ export interface TickerOptions {
  *
  * Q1 A node with local activity wakes all its peers, which stay active equally long. So an active
  *    follower has an active leader. A woken node wakes nobody, so the cluster quiesces again. With
- *    many nodes, a node wakes only the hub, and the hub wakes all.
+ *    many nodes, a node wakes only the leader of `root`, which wakes all.
  * Q2 A quiesced node suspects nobody. An overdue message makes it active.
  */
 export class Ticker {
@@ -75,7 +75,7 @@ export class Ticker {
     this.wake();
   }
 
-  /** On the hub, forwards a peer's wake-up to all: at once, or before the last one wears off. */
+  /** On the root leader, forwards a peer's wake-up to all nodes before they can quiesce again. */
   relay(): void {
     this.#isRelayDue = true;
     this.unquiesce();

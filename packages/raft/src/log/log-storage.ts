@@ -7,9 +7,8 @@ export interface GroupWrite {
   readonly group: string;
   readonly hardState: HardState | null;
   /**
-   * The log starts after this mark from now on. Later entries stay if the log's entry at the mark
-   * has the same term. Otherwise they are dropped. The bytes of the snapshot must already be
-   * durable.
+   * A durable snapshot after which the log now starts. Later entries stay only if the log's entry
+   * at the snapshot's index has the same term.
    */
   readonly snapshot: SnapshotMark | null;
   /** Contiguous entries to persist. They replace the log from the first one's index on. */

@@ -6,9 +6,7 @@ import type { HardState, SnapshotMark } from '../core/ready';
 import { withConfiguration } from './log-storage';
 import type { GroupLog, GroupWrite, StartMark } from './log-storage';
 
-/**
- * The log of one group in memory. The WAL is tested against it, and other tests use it as storage.
- */
+/** One Raft group's log in memory: a reference model for the WAL, and storage for other tests. */
 export class MemoryGroupLog implements GroupLog {
   #entries: Entry[] = [];
   #snapshot: StartMark = { index: 0, term: 0, configuration: null };

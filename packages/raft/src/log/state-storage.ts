@@ -5,7 +5,7 @@ import type { ConfigurationRecord, LogIndex, LogPosition, Term } from '../core/m
 import type { HardState } from '../core/ready';
 import type { LogDisk, LogFile } from '../disk/log-disk';
 
-/** The data of one group in the state file. */
+/** One Raft group's persistent state besides its log entries, such as its term and vote. */
 export interface GroupState extends HardState {
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
@@ -13,7 +13,7 @@ export interface GroupState extends HardState {
   readonly snapshotConfiguration: ConfigurationRecord | null;
   /** This node has acknowledged at least this index. */
   readonly ackedIndex: LogIndex;
-  /** True when the node has given its replica up. */
+  /** True if this node has left the Raft group and deleted its replica. */
   readonly isDropped?: boolean;
   /** Where the log ended when it was last dropped. */
   readonly droppedAt?: LogPosition;
@@ -26,7 +26,7 @@ export interface NodeState {
   readonly firstSegment: number;
   /** A lower bound on the last synced WAL batch. A log that ends before it has lost data. */
   readonly ackedBatch: number;
-  /** True if this directory replaces a lost disk. Unlisted groups abstain until repaired. */
+  /** True if this directory replaces a lost disk. New replicas then do not vote until caught up. */
   readonly isRejoining: boolean;
   /** Identifies this log. A new log of the same node gets another value. */
   readonly incarnation: string;
@@ -104,7 +104,8 @@ export class StateStorage {
   }
 
   /**
-   * Rewrites and syncs the loaded state in place: the other version may be the only durable one.
+   * Rewrites and syncs the state loaded at startup, which may be only in the page cache. It does so
+   * in place, because the file's other version may be the only durable one.
    */
   saveAgain(state: NodeState): Promise<void> {
     return this.#write(this.#sequence, state);

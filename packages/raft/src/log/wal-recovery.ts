@@ -25,7 +25,7 @@ export interface WalScan {
   readonly condition: 'intact' | 'torn' | 'damaged';
   /** The end of the valid part of the last segment. Only for `torn` and `intact`. */
   readonly endOffset: number;
-  /** The batch or segment header that ends at `endOffset`. Only it may not be durable yet. */
+  /** The last batch or segment header, ending at `endOffset`. All before it is known durable. */
   readonly lastWrite: Buffer;
   readonly lastBatch: number;
   readonly lastCrc: number;

@@ -44,7 +44,7 @@ export function encodeSegmentHeader(number: number, previousCrc: number): Buffer
   return header;
 }
 
-/** The CRC of the last record before the segment. Null when the header is corrupt or incomplete. */
+/** Returns the CRC of the last record before the segment; null for a corrupt or torn header. */
 export function decodeSegmentHeader(header: Buffer, number: number): number | null {
   if (header.length < SEGMENT_HEADER_BYTES || !header.subarray(0, 8).equals(SEGMENT_MAGIC)) {
     return null;
@@ -71,7 +71,6 @@ export interface WalRecord {
   readonly data: Buffer;
 }
 
-/** A record that was read, with its position. */
 export interface FoundRecord extends WalRecord {
   readonly crc: number;
   readonly previousCrc: number;

@@ -50,7 +50,7 @@ export interface WalOpening {
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 const CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const GROUP_BYTES_TARGET = 24 * 1024 * 1024;
-/** At most this many batches are synced before the state file records them. */
+/** Most WAL batches between saves of the last batch number, by which startup spots a lost tail. */
 const BATCHES_PER_CHECKPOINT = 256;
 
 /**
@@ -161,8 +161,8 @@ export class Wal {
   }
 
   /**
-   * Where the log ended when it was last dropped. A former member that has missed its removal
-   * still asks for votes. The old log would have refused it, and so must a new one.
+   * Returns where a Raft group's log ended when this node last deleted its replica. Votes must
+   * still be refused to shorter logs, such as that of a former member that missed its removal.
    */
   droppedAt(name: string): LogPosition | undefined {
     return this.#groups.get(name)?.droppedAt;
@@ -231,7 +231,7 @@ export class Wal {
     const reasons = results.flatMap((result) =>
       result.status === 'rejected' ? [result.reason as Error] : [],
     );
-    // Report the gravest failure, because the remedy for a lesser one would not solve it.
+    // If both writes failed, report the graver error: DISK_FULL alone would invite a retry.
     const reason =
       reasons.find((one) => !hasCode(one, 'DISK_FULL') && !isResourceExhaustion(one)) ??
       reasons.find(isResourceExhaustion) ??
@@ -315,7 +315,7 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // Skip groups above their share: they snapshot by themselves, or retain log for a slow member.
+    // Skip logs of above-average size: they compact by themselves, or are kept for a slow member.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -506,7 +506,7 @@ export class Wal {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
     if (group.isDropped) return;
-    // A compacted record still replaced the entries after its index when it was written.
+    // This entry is compacted away, but it overwrote all later ones when written, so replay that.
     if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
@@ -515,9 +515,8 @@ export class Wal {
   }
 
   /**
-   * Marks every group as damaged, because the missing records are unknown. Each group abstains
-   * until its log matches a leader's log, at least up to the last entry that it is known to have
-   * had.
+   * Marks every Raft group as damaged, since any may have lost records. Each abstains until its log
+   * matches a leader's up to the last entry that it is known to have had.
    */
   #markDamaged(stored: NodeState, maxIndex: ReadonlyMap<string, LogIndex>): void {
     for (const [name, group] of this.#groups) {
@@ -642,9 +641,7 @@ async function createSegment(
   return { number, name, file, endOffset: SEGMENT_HEADER_BYTES, liveEntries: 0 };
 }
 
-/**
- * Raises the term to that of the last entry. Entries may become durable before the state file does.
- */
+/** Raises the current term to the last entry's, which a crash may have left durable before it. */
 function adoptLastTerm(group: GroupIndex): void {
   const term = group.term(group.lastIndex()) ?? 0;
   const hardState = group.hardState();

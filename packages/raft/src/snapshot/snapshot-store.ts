@@ -155,7 +155,7 @@ export class SnapshotStore {
     this.#links = new Map();
   }
 
-  /** Makes the next snapshot take this file as it is now, under another id. */
+  /** Makes the next snapshot link and checksum this file afresh, after a checksum mismatch. */
   distrust(id: string): void {
     this.#corruptIds.add(id);
   }
@@ -165,7 +165,7 @@ export class SnapshotStore {
     const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
       const before = link === undefined ? kept.get(file.name) : undefined;
-      // After startup, the state may or may not come from the newest snapshot.
+      // After a restart, reuse the last snapshot's checksum only if it links to this very file.
       if (before && (await this.#disk.isLink(file.address, before.id))) link = { ...before };
       if (link === undefined || link.sizeBytes > file.sizeBytes || this.#corruptIds.has(link.id)) {
         link = await this.#link(file);
@@ -179,7 +179,7 @@ export class SnapshotStore {
   async #link({ name, address }: StateFile): Promise<Link> {
     const id = this.#newId();
     const link = { id, name, sizeBytes: 0, checksum: 0 };
-    // Register the link before creating it, so that a concurrent sweep keeps the file (D2).
+    // Register the link before creating it, or a concurrent cleanup would delete it as unused (D2).
     this.#links.set(name, link);
     await this.#disk.link(address, id).catch((error: unknown) => {
       this.#links.delete(name);
@@ -210,7 +210,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Imports a snapshot whose manifest the caller holds. Resumes an interrupted call.
+   * Imports a snapshot, which the caller must pin with `hold`. Resumes an interrupted call.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */
@@ -229,8 +229,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Stores a snapshot of another group on this node, by links to its files. They get new ids,
-   * because a file that grows in one group keeps its id.
+   * Stores another local Raft group's snapshot by hard links. The files get new ids: an id survives
+   * appends, so a shared one could come to name different content in the two groups.
    */
   async clone(source: SnapshotManifest, kept: readonly KeptFile[]): Promise<void> {
     const files: SnapshotFile[] = [];
@@ -252,9 +252,9 @@ export class SnapshotStore {
     return sumOf(files.filter(({ id }) => !ids.has(id)).map(({ sizeBytes }) => sizeBytes));
   }
 
-  /** True if the file is here, intact and durable. The caller must hold its manifest. */
+  /** True if the file is here, intact and durable. Pin its snapshot with `hold` first. */
   async has(file: SnapshotFile): Promise<boolean> {
-    // A sweep that began before the hold may still delete the file.
+    // A cleanup that began before the caller pinned the file may still delete it.
     await this.#sweeping;
     return this.#isIntact(file.id, file);
   }
@@ -277,8 +277,7 @@ export class SnapshotStore {
       if (!(await this.#isIntact(part, file)))
         throw new StoreError('CHECKSUM_MISMATCH', { file: file.name, id: file.id });
     } catch (error) {
-      // After a failed sync, the next startup would find the part intact, but only in the page
-      // cache.
+      // Delete it: after a failed sync it could look intact, yet exist only in the page cache.
       await this.#disk.remove(part).catch(() => undefined);
       throw error;
     }

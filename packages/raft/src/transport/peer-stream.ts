@@ -40,10 +40,9 @@ export interface PeerStreamOptions {
 }
 
 /**
- * The message stream to one peer, for all groups. It never waits for the peer. The queue is
- * limited: when it is full, it drops the oldest heartbeats first, then the oldest messages. Raft
- * sends them again. The pings of the channel notice an unresponsive peer and end the stream
- * (pitfall 29).
+ * The message stream to one peer, for all Raft groups. It never blocks: a full queue drops the
+ * oldest heartbeats first, then the oldest messages, and Raft resends them. Keepalive pings end the
+ * stream if the peer is unresponsive (pitfall 29).
  */
 export class PeerStream {
   readonly #options: PeerStreamOptions;

@@ -38,16 +38,14 @@ export interface SnapshotResponse {
 /** Receives the messages from other nodes. The transport has authenticated the senders. */
 export interface TransportReceiver {
   receive(messages: readonly GroupMessage[]): void;
-  /** The connection from this node has ended. Its process may have died. */
+  /** Called when the connection from peer `from` has ended. Its process may have died. */
   disconnected?(from: NodeId): void;
-  /** Another node has called {@link RaftTransport.wake}. */
+  /** Called when a peer asks this node to leave its idle mode and resume fast Raft ticks. */
   woken(): void;
   receiveSnapshot(request: SnapshotRequest): Promise<SnapshotResponse>;
 }
 
-/**
- * Carries messages to the other nodes. It may lose, repeat and reorder them. Raft can handle that.
- */
+/** Carries messages to other nodes. It may lose, repeat and reorder them, which Raft tolerates. */
 export interface RaftTransport {
   start(receiver: TransportReceiver): void;
   /** Never blocks and never throws. Drops messages that do not fit in the queue. */

@@ -13,13 +13,13 @@ export interface BucketRecord {
    * the gateway creates from the client's request. `s3-protocol` reads them.
    */
   readonly configurations: Readonly<Record<string, string>>;
-  /** When DeleteBucket began to fence the bucket, or null. The curator finishes or cancels it. */
+  /** When DeleteBucket began to block writes, or null. The curator finishes or cancels it. */
   readonly deletingSinceMs: number | null;
   /** Fencing token of the latest deletion attempt: its root log index; 0 before the first. */
   readonly deletionMark: number;
-  /** Length of the bucket's recovery window; 0 for none. Absent for the cluster default. */
+  /** Days for which deleted versions stay recoverable; 0 for none. Absent: the cluster default. */
   readonly windowDays?: number | undefined;
-  /** The original name of a bucket undeleted under another. Its KMS encryption context uses it. */
+  /** The original name of a bucket restored under a new name. KMS encryption contexts keep it. */
   readonly firstName?: string | undefined;
   /** The names between `firstName` and the current one, oldest first. */
   readonly laterNames?: readonly string[] | undefined;
@@ -30,13 +30,13 @@ export function formerNamesOf({ firstName, laterNames = [] }: BucketRecord): rea
   return [...(firstName === undefined ? [] : [firstName]), ...laterNames].reverse();
 }
 
-/** A bucket that was deleted, and that its recovery window still keeps. */
+/** A deleted bucket that can still be undeleted, because its recovery window has not ended. */
 export interface DeletedBucket extends Pick<
   BucketRecord,
   'name' | 'bucketId' | 'owner' | 'createdMs' | 'deletionMark' | 'windowDays'
 > {
   readonly deletedMs: number;
-  /** True when configurations were dropped, because its account needed their space. */
+  /** True when the deleted bucket's configurations were dropped to free its owner's quota. */
   readonly isStripped?: true | undefined;
 }
 

@@ -5,11 +5,11 @@ import type { Infer } from '../field-schemas';
 
 /** The curator's kinds of consistency check of a placement group. Each scans oldest blob first. */
 export const CHECK_KINDS = [
-  /** Compares the listings of the shard slots: periodically, and after a disk has returned. */
+  /** Compares the shard listings of the group's disks: periodically, and after a disk returns. */
   'reconcile',
-  /** Reads shards back: those since a disk went out, or all at the request of an operator. */
+  /** Reads shards back: those written since a disk's outage began, or all if an operator asks. */
   'verify',
-  /** Looks for orphans among the blobs that have become old enough since its last pass. */
+  /** Looks for never-committed blobs among those that reached deletable age since the last pass. */
   'new-orphans',
   /** Looks for orphans among all blobs. */
   'orphans',
@@ -24,10 +24,10 @@ export const groupCheck = z.strictObject({
   kind: z.enum(CHECK_KINDS),
   /** The check's cursor: it resumes at the blobs that were created at this time. */
   fromMs: count,
-  /** When the last pass ended, by the leader's clock. Null when an event requires a new pass. */
+  /** When the last pass ended (leader's clock). Null when a new one is due, as after an outage. */
   doneMs: count.nullable(),
-  /** Counts the events that required a new pass, so that an older pass cannot satisfy them. */
+  /** Incremented whenever a new pass is required, so that a pass begun before does not count. */
   revision: count,
-  /** The cluster map version of the last event that required a pass. Older maps are too stale. */
+  /** The cluster map version when a pass was last required. The pass must use this one or later. */
   mapVersion: count,
 });

@@ -5,11 +5,11 @@ export const CLOCK_TOLERANCE_MS = 60_000;
 export interface ClockStatus {
   /** The wall clock of this node minus that of the majority. */
   readonly skewMs: number;
-  /** The unaccepted wall clock jump; null while the monotonic clock confirms the majority's. */
+  /** A jump of most nodes' wall clocks that the cluster does not trust yet; null without one. */
   readonly jump: ClockJump | null;
 }
 
-/** A change of the majority's wall clock that has not been accepted yet. */
+/** A jump in the wall clock of most metadata nodes, which the cluster does not trust yet. */
 export interface ClockJump {
   /** Positive for a jump forwards. */
   readonly offsetMs: number;

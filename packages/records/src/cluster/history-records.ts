@@ -4,7 +4,7 @@ import { count } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 import { metadataNode } from './metadata-records';
 
-/** Most epochs in a history. Histories that are more elections apart cannot be compared. */
+/** Most Raft terms that a `History` lists. Logs more elections apart cannot be compared. */
 export const EPOCHS_MAX = 256;
 
 const text = z.string().max(256);
@@ -25,7 +25,7 @@ const epoch = position.extend({
   startedMs: z.number(),
 });
 
-/** The committed entries of `root` up to `index`, named by their latest epochs, oldest first. */
+/** A committed position in the root Raft log, with its recent terms, oldest first. */
 export interface History {
   readonly epochs: readonly Epoch[];
   readonly index: number;
@@ -33,9 +33,9 @@ export interface History {
   readonly timeMs?: number | undefined;
   /** Set by a metadata node: the root log index that it last heard from each peer. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
-  /** Only in the file of a metadata node: the last committed entry of each index group. */
+  /** Each index group's last committed entry. Set only in what a metadata node saves to disk. */
   readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
-  /** Only in the file of a data directory: the index that each disk has recorded durably. */
+  /** The root log index saved on each storage disk. Set only in the data directory's copy. */
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
@@ -54,7 +54,7 @@ export const handshakeSchema = z.object({
   host: text,
   port: count,
   history: historySchema,
-  /** The recovery epoch of the node's `root` term. `history` may lag while the node catches up. */
+  /** Number of disaster recoveries, from the node's root Raft term. `history` may lag behind. */
   recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),

@@ -155,10 +155,7 @@ const oidcProvider = z.strictObject({
   tags,
 });
 
-/**
- * A key that encrypts session tokens. The newest key encrypts, and all keys decrypt. The first
- * gateway creates it.
- */
+/** A key for session tokens, created by the first gateway. The newest encrypts; all decrypt. */
 export type TokenKeyRecord = Infer<typeof tokenKey>;
 const tokenKey = z.strictObject({
   keyId: name,

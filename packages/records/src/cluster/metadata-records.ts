@@ -7,7 +7,7 @@ import type { Infer } from '../field-schemas';
 export const METADATA_NODES_MAX = 32;
 /** The target number of metadata voters: one in each of three zones. */
 export const VOTERS_WANTED = 3;
-/** Servers become index hosts by themselves until the cluster has this many metadata nodes. */
+/** Servers volunteer to host index groups until the cluster has this many metadata nodes. */
 const WANTED_NODES_MAX = 24;
 
 /** The address of a metadata node that should join. */
@@ -42,7 +42,7 @@ const METADATA_ID_SUFFIX = new RegExp(`-[0-9a-f]{${2 * METADATA_ID_SUFFIX_BYTES}
 
 /** Returns the name of the server that runs a metadata node. Its storage node has that name. */
 export function serverNameOf(metadataId: string): string {
-  // The id of a node that began outside a server has no suffix.
+  // A standalone metadata node's id has no random suffix, and is returned unchanged.
   return metadataId.replace(METADATA_ID_SUFFIX, '');
 }
 
@@ -61,7 +61,7 @@ export function isChanging({ state }: NodeState): boolean {
   return state !== 'voter' && state !== 'host';
 }
 
-/** True when the node is assigned as a voter of the Raft group. The move may still be pending. */
+/** True when the node is assigned to vote in the Raft group, even if it has not joined it yet. */
 export function holdsGroup(
   node: Pick<MetadataNodeEntry, 'state' | 'groups'>,
   group: string,
@@ -69,7 +69,7 @@ export function holdsGroup(
   return group === 'root' ? !isIndexHost(node) : (node.groups?.includes(group) ?? true);
 }
 
-/** True when the zone should get another index host, because a node has several index groups. */
+/** True when the zone should get another metadata node, to spread its index groups further. */
 export function wantsIndexHost(
   nodes: readonly Pick<MetadataNodeEntry, 'state' | 'zone'>[],
   zone: string,

@@ -7,14 +7,14 @@ import type { History, LogPosition } from './history-records';
 import type { MetadataNodeEntry } from './metadata-records';
 
 export const TERMS_PER_RECOVERY = 1e9;
-/** Serials (see `serialOf`) per recovery epoch: enough for 10,000 entries/s for 115 days. */
+/** Log entry numbers reserved between two disaster recoveries: 10,000 entries/s for 115 days. */
 export const SERIALS_PER_RECOVERY = 1e11;
-/** Most recoveries of a cluster, because a version id holds a serial of at most 45 bits. */
+/** Most disaster recoveries. Each uses up a range of the 45-bit entry numbers in version ids. */
 export const RECOVERY_EPOCH_MAX = 200;
 
 /** The command that begins a recovery epoch. Written offline into a log, never proposed. */
 export const RECOVER = 'Recover';
-/** The root document `last` describes the latest recovery. */
+/** The kind of the root group's document, named `last`, about the latest disaster recovery. */
 export const RECOVERY = 'recovery' as DocumentKind<Recovery>;
 /** While this root document exists, nothing is deleted in the background. */
 export const DELETION_HOLD = `${RECOVERY}/hold`;
@@ -28,7 +28,7 @@ export interface KeptPoint {
   readonly timeMs: number;
 }
 
-/** The last `root` entry that a server has seen in the history that a recovery discarded. */
+/** The last root log entry that a server is known to have seen, but a disaster recovery lost. */
 export interface LostHistory {
   readonly server: string;
   readonly index: number;
@@ -42,7 +42,7 @@ export interface Recovery {
   readonly server: string;
   /** The name of the restored backup; null for a recovery from a replica. */
   readonly backup: string | null;
-  /** The recovery point of each Raft group, `root` first. */
+  /** The last surviving log entry of each Raft group, `root` first. */
   readonly points: readonly KeptPoint[];
   /** Evidence of lost entries; null while no server is known to have seen more than survived. */
   readonly lost: LostHistory | null;
@@ -65,14 +65,14 @@ export function recoveryEpochOf({ epochs }: History): number {
 }
 
 /**
- * Returns the number of an entry in version ids, map versions and revisions. It is the log index,
- * with a jump at each recovery, because the lost history has used the next indexes.
+ * Returns a log entry's serial: its index plus an offset for each disaster recovery. Version ids,
+ * map versions and revisions use it, because a recovery reuses the indexes of lost entries.
  */
 export function serialOf({ term, index }: LogPosition): number {
   return recoveryEpochOfTerm(term) * SERIALS_PER_RECOVERY + index;
 }
 
-/** Returns the root log index of a serial. That log stays far below `SERIALS_PER_RECOVERY`. */
+/** Inverts `serialOf` for the root log, whose indexes stay far below `SERIALS_PER_RECOVERY`. */
 export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { count, name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
-/** Most stuck moves in a repair report: one per placement group. */
+/** Most failing backfills that a repair report lists: one per placement group. */
 export const STUCK_MOVES_MAX = 4_096;
 
 /** The progress and result of a verification, which reads shards back from their disks. */
@@ -38,7 +38,7 @@ export const repairReport = z.strictObject({
   bytesPerSecond: count,
   /** Blobs with missing shards, by the number of further losses that they survive, from 0. */
   blobsAtRisk: z.array(count).max(32),
-  /** Placement groups that wait for repair, or for their checks after an outage. */
+  /** Placement groups that wait for repair, or for their shards to be verified after an outage. */
   groupsUnverified: count,
   /** The shard slot moves that keep failing; absent when there are none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),

@@ -5,19 +5,22 @@ import { count } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 import type { DocumentKind } from './document-kind';
 
-/** The first apply version whose identity records may have a lineage. */
+/** The first state machine version that records who created an access key or a trust policy. */
 export const LINEAGE_APPLY_VERSION = 28;
-/** How many principals a stored key or trust policy may derive from. */
+/** Most principals in the chain of creators of an access key or a trust policy. */
 export const LINEAGE_LENGTH_MAX = 32;
 
-/** The principals from which a credential or a trust policy derives, directly or not. */
+/** The chain of principals that created a credential or trust policy. Revocation follows it. */
 export type Lineage = Infer<typeof lineageSchema>;
 export const lineageSchema = z
   .array(
     z.strictObject({
       /** The unique id of a user, role or web identity, or the account id of a root. */
       id: z.string().min(1).max(128),
-      /** How often the principal had been reinstated. It orders events without a clock. */
+      /**
+       * How often the principal had been reinstated when it issued the credential. This tells
+       * without a clock which revocations came afterwards.
+       */
       generation: count,
       /** When the principal created the key or policy. Null for a session: any revocation ends it. */
       timeMs: count.nullable(),
@@ -33,14 +36,14 @@ export interface RevocationRecord {
   readonly name: string;
   /** True from a revocation until the reinstatement. */
   readonly isSuspended: boolean;
-  /** The principal's revocations in order. Entry N invalidates credential generation N. */
+  /** The revocations in order. Entry N applies to credentials issued after N reinstatements. */
   readonly revocations: readonly {
     readonly revokedMs: number;
     /** Keys and trust policies that the principal created for others before this stay valid. */
     readonly sinceMs: number;
     /** The principal's own access keys at the time of the revocation. */
     readonly keyIds: readonly string[];
-    /** True when the revocation was undone. It stays in the list, as its index is a generation. */
+    /** True when the revocation was undone. It stays: credentials refer to list positions. */
     readonly isUndone: boolean;
   }[];
 }

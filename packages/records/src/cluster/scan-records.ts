@@ -29,16 +29,16 @@ const lifecycle = z.strictObject({
   bytes: count,
   /** The size of the versions that were due to be deleted or hidden. */
   expiringBytes: count,
-  /** A rule behind `expiringBytes`. A rule that expires the majority of them is always named. */
+  /** The rule that expires most of `expiringBytes`, if one does (Boyer-Moore majority vote). */
   leadingRule: z.strictObject({ id: text, leadBytes: count }),
   /**
-   * Action counts by outcome: a kind of effect, `abort-upload`, `overtaken`, `failed`, or
-   * `awaits-copy` (L-20). Empty in a preview.
+   * Lifecycle action counts, by effect or as `abort-upload`, `overtaken` (the version or rules
+   * changed first), `failed`, or `awaits-copy` (not yet replicated, L-20). Empty in a preview.
    */
   actions: dictionaryOf(name, count, 32),
 });
 
-/** Limits on the keys that a rewind report lists, in number and total bytes. It counts all. */
+/** Limits on the keys that a rewind report names, in number and bytes. Others are only counted. */
 export const NAMED_KEYS_MAX = 1_000;
 export const NAMED_BYTES_MAX = 64 * 1024;
 /** A bucket rewind's parameters, and its key counts by outcome. See `RewindStep`. */
@@ -101,7 +101,6 @@ export function newRewind(toMs: number, prefix: string): RewindProgress {
 /** The progress of a scan, in the root group. It is removed with its bucket. */
 export interface BucketScan<Purpose extends ScanPurpose = ScanPurpose> {
   readonly bucketId: string;
-  /** Name of the bucket. */
   readonly bucket: string;
   readonly purpose: Purpose;
   readonly startedMs: number;

@@ -15,9 +15,9 @@ export type SpaceLevel = (typeof SPACE_LEVELS)[number];
 export interface VolumeStatus {
   readonly room: SpaceLevel;
   readonly capacityBytes: number;
-  /** Free space on the volume, including the reserve. */
+  /** Free space on the volume, including what is reserved for essential commands. */
   readonly freeBytes: number;
-  /** The free space below which the volume's level is `short`. */
+  /** The free space below which the node rejects commands that make the metadata grow. */
   readonly neededBytes: number;
 }
 

@@ -9,7 +9,7 @@ export interface Amount {
 
 /** The usage of a bucket in one index group, or the sum over several. */
 export interface MeteredUsage extends Amount {
-  /** False until a recount has added the bytes from before the meter. */
+  /** False until a recount has added the bytes that the bucket held before metering began. */
   readonly isExact: boolean;
   /** True when the meter has started, so that it counts each further commit. */
   readonly isCounting: boolean;
@@ -26,7 +26,7 @@ export interface MeteredUsage extends Amount {
   readonly metadataBytes?: number;
 }
 
-/** The apply version from which metadata is charged and deleted buckets are reclaimed. */
+/** The state machine version from which quotas count metadata and deleted buckets are reclaimed. */
 export const METADATA_CHARGES_SINCE = 28;
 
 /** The part of a size quota that one index group enforces. See decision 47. */
@@ -38,7 +38,10 @@ export interface MetadataBudget {
   readonly bytes: number;
 }
 
-/** How long the leader delays responses to a bucket's writes after `OpenScan` with `isHeld`. */
+/**
+ * How long a leader delays responses to a bucket's writes after `OpenScan` with `isHeld`, so that
+ * the snapshots of all index groups show one moment.
+ */
 export const SCAN_HOLD_MS = 250;
 
 export function sumAmounts(amounts: readonly Amount[]): Amount {

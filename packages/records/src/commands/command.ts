@@ -29,7 +29,7 @@ export interface Command<Name extends string = string, Args = unknown> {
   /** Time of the first attempt on the proposer's clock, in ms. */
   readonly issuedMs: number;
   readonly args: Args;
-  /** The last split of the index group that the proposer knows. */
+  /** The index group's last split known to the proposer, to detect stale routing. */
   readonly split?: number;
 }
 

@@ -62,7 +62,7 @@ export interface CommitVersionResult {
   readonly lastModifiedMs: number;
 }
 
-// Plain functions check the fields of every commit: Zod needed half the time of the check for them.
+// Fields of every commit use plain validators: as Zod schemas they took half the validation time.
 const key = z.custom<string>(isObjectKey);
 const uploadId = z.string().regex(/^[\x21-\x7e]{1,128}$/);
 const blobId = z.string().refine(isBlobId);
@@ -127,7 +127,10 @@ const actor = z.strictObject({
   allowance: z.strictObject({ account: text, entriesPerDay: count }).optional(),
 }) as z.ZodType<Actor>;
 const tracking = z.custom<Tracking>(isTracking);
-/** The `null` version may exist only at the source of an import. Since apply version 28. */
+/**
+ * Set when the write may replace a `null` version that an import has not copied yet, so that
+ * point-in-time reads know of the gap. Since apply version 28.
+ */
 const mayReplaceUncopied = z.literal(true).optional();
 /** The schema of `MetadataBudget`. Client commands carry it when a size quota applies. */
 const budget = z.strictObject({ account: text, scope: text, bytes: count }).optional();
@@ -140,10 +143,10 @@ const decided = {
    */
   actor: actor.optional(),
   /**
-   * The target version's traits when the request was authorized; null when there was no version.
-   * Absent when the permission does not depend on them. Error: VERSION_CHANGED when they differ
-   * now. The command's data is then not garbage: a client that is still authorized commits it
-   * again.
+   * The target version's owner, tags and ACL when the request was authorized; null without a
+   * version, and absent when the permission does not depend on them. If they differ now, the
+   * command fails with VERSION_CHANGED but keeps its data, so that it can be authorized and
+   * committed again.
    */
   decidedOn: z
     .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
@@ -204,7 +207,7 @@ export const INDEX_ARGS = {
     precondition,
   }),
   /**
-   * DELETE with the rules V-5 to V-8. With `versionId` null, it deletes the key, not one version.
+   * S3's DeleteObject (V-5 to V-8). With `versionId` null, it deletes the key, not one version.
    * Deleting something absent succeeds. Errors: BUCKET_FENCED, PRECONDITION_FAILED.
    */
   DeleteVersion: z.strictObject({
@@ -265,7 +268,7 @@ export const INDEX_ARGS = {
     /** The bucket owner, whose quota is charged for the tombstone of a deleted replica. */
     owner: text.optional(),
     tracking: tracking.optional(),
-    /** The `lifecycleStamp` of the version that the rules were evaluated for. */
+    /** The version's expected fingerprint (`lifecycleStamp`), from the rules' evaluation. */
     stamp: text,
     /** Destinations that no longer have a replication rule, and so are not awaited (L-20). */
     abandoned: z.array(text).max(1_000).optional(),
@@ -304,7 +307,7 @@ export const INDEX_ARGS = {
   SetEncryption: z.strictObject({
     ...address,
     versionId: text,
-    /** The `lifecycleStamp` and the wrapped key of the version that the author has read. */
+    /** The fingerprint (`lifecycleStamp`) and wrapped key that the version must still have. */
     stamp: text,
     expectedKey: text.nullable(),
     encryption: attributes.encryption.nonoptional(),
@@ -351,8 +354,8 @@ export const INDEX_ARGS = {
     versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Purges a key's versions from the recovery window at once, each with a lock trail entry. May
-   * stop early after large ones. Returns the amount that was released.
+   * Permanently deletes a key's recoverable versions now, and records each in the Object Lock audit
+   * log. May stop early after large ones. Returns the amount that was released.
    */
   PurgeVersions: z.strictObject({
     ...address,
@@ -382,7 +385,7 @@ export const INDEX_ARGS = {
       })
       .nullable(),
   }),
-  /** Replaces the report of an import about a key. It has no effect after the import. */
+  /** Records the problems and the retry time of importing a key. No effect after the import. */
   ReportImportedKey: z.strictObject({
     ...address,
     report: z
@@ -502,8 +505,8 @@ export const INDEX_ARGS = {
   /** Starts metering a bucket's bytes in this index group. Idempotent. */
   StartMeter: z.strictObject({ bucketId: hexId }),
   /**
-   * Adds the difference that a recount has found. Errors: PRECONDITION_FAILED when another
-   * correction came after the scan that showed `revision`.
+   * Corrects a bucket's byte counter by the difference that a recount found. Errors:
+   * PRECONDITION_FAILED when the counter was corrected since the recount read `revision`.
    */
   CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
   /**
@@ -541,7 +544,7 @@ export const INDEX_ARGS = {
   /** Clears the lost mark of blobs that are decodable again, and queues their missing shards. */
   MarkBlobsFound: z.strictObject({
     missing: z.array(missing).max(10_000),
-    /** True to also re-stripe the blobs, because their placement group was emptied without them. */
+    /** True to also move the blobs: their placement group was evacuated while they were lost. */
     mustMove: z.boolean(),
   }),
   /**

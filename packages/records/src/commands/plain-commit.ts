@@ -5,10 +5,9 @@ import { isTracking } from '../objects/rewind-records';
 import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
 
 /**
- * A fast check, without Zod, for the most common commit: an inline object without conditions and
- * checksum. The general check takes as long as applying the commit. Everything that this check
- * accepts, the general check accepts too. All other commits, for example with an unknown field, go
- * to the general check.
+ * The fields of the most common commit: an inline object without conditions or checksum. It is
+ * validated without Zod, which takes as long as applying it. This fast path accepts nothing that
+ * the schema rejects, and leaves all other commits to the schema.
  */
 const COMMIT_FIELDS = [
   'bucketId',

@@ -28,7 +28,7 @@ import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-record
 import { DEFAULT_WINDOW, WINDOW_DAYS_MAX } from '../objects/rewind-records';
 import { isObjectKey } from './plain-commit';
 
-/** Length limit of a document. S3 allows 20 KiB for one kind, and 1,000 rules for another. */
+/** Length limit of a configuration. S3 allows a 20 KiB policy, but 1,000 lifecycle rules. */
 const DOCUMENT_LENGTH_MAX = 256 * 1024;
 const IDENTITY_CHANGES_MAX = 1_000;
 /** Most operator intents (such as drains) at a time. Each full watch response has them all. */
@@ -132,8 +132,8 @@ export const ROOT_ARGS = {
     without: z.array(name).max(10).optional(),
   }),
   /**
-   * Marks the bucket as being deleted and returns the mark. A bucket that is marked already keeps
-   * its mark. With `isDeleting` false, takes back `mark`, unless a new mark has replaced it.
+   * Marks the bucket as being deleted, and returns the attempt's fencing token (`mark`), or the
+   * existing one. With `isDeleting` false, cancels the attempt `mark`, unless another replaced it.
    */
   MarkBucketDeleting: z.discriminatedUnion('isDeleting', [
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(true) }),
@@ -165,14 +165,14 @@ export const ROOT_ARGS = {
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
   /**
-   * Sets a recovery window for a caller without the cluster secret: a shorter one becomes pending,
-   * and any other applies at once. Since apply version 28. Errors: BUCKET_NOT_FOUND.
+   * Sets a recovery window for a caller without the cluster secret. Shortening it is delayed, and
+   * any other change applies at once. Since apply version 28. Errors: BUCKET_NOT_FOUND.
    */
   RequestRecoveryWindow: z.strictObject({
     scope: windowScope,
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
-  /** Applies a pending recovery window, if it is due by the log's trusted time. */
+  /** Shortens a recovery window once the request's delay has passed, ignoring clock jumps. */
   ApplyPendingWindow: z.strictObject({ scope: windowScope }),
   /**
    * Asks the curator for a rewind, as a scan. Returns the running one if it has the same time and
@@ -192,23 +192,23 @@ export const ROOT_ARGS = {
   }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
   SetDiskState: z.strictObject({ diskId: name, state: diskState }),
-  /** Adds placement groups, assigning each `pgId`. Rejects one that violates the zone condition. */
+  /** Adds placement groups, assigning each `pgId`. Rejects one with over m shards in one zone. */
   OpenGroups: z.strictObject({ groups: z.array(group).max(1_000) }),
   SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
   /** Seals a placement group, and sets the disk to which one of its shard slots moves. */
   BeginBackfill: slotMove,
-  /** Completes a shard slot's move. A normal placement group reopens; a reduced one does not. */
+  /** Completes a backfill. The placement group reopens, unless it was made for a zone outage. */
   FinishBackfill: slotMove,
   /**
    * Accepts data loss: lets a placement group's shard slots leave these disks although too few
    * remain to rebuild them. Errors: NOT_FOUND; PRECONDITION_FAILED when a disk has returned.
    */
   AcceptGroupLoss: z.strictObject({ pgId: count, diskIds: z.array(name).max(SHARDS_PER_BLOB_MAX) }),
-  /** Records that a superseded placement group is empty. Errors: NOT_FOUND, INVALID_ARGUMENT. */
+  /** Marks an old erasure profile's placement group empty. Errors: NOT_FOUND, INVALID_ARGUMENT. */
   ConfirmConverted: z.strictObject({ pgId: count }),
   /** Replaces the cluster map's usage figures for shard slots and disks. */
   ReportUsage: usageReport,
-  /** Removes an empty, sealed placement group that is reduced, superseded or in one zone. */
+  /** Removes an empty, sealed placement group made for an outage, an old profile or one zone. */
   RemoveGroup: z.strictObject({ pgId: count }),
   /**
    * Sets what an operator wants for a disk, a node or a zone; null puts it back into service.
@@ -227,13 +227,12 @@ export const ROOT_ARGS = {
    * INVALID_ARGUMENT when a slot is still or again on the disk, or when the disk is not leaving.
    */
   ConfirmDrained: z.strictObject({ diskId: name }),
-  /** Records the curator's finding that no object references a sealed interim placement group. */
+  /** Records that a sealed placement group from the cluster's one-zone phase holds no object. */
   ConfirmEmptied: z.strictObject({ pgId: count }),
   /**
-   * Removes a disk, or a node with all its disks, from the map. It must be gone, and either
-   * verified to be empty, lost, or given up by an intent. Idempotent. Errors: INVALID_ARGUMENT with
-   * `detail.reason` when it still has a slot, is still present, or may hold data that was not
-   * checked.
+   * Removes a disk, or a node with its disks, from the map. It must be gone, and verified empty,
+   * lost, or given up by an operator. Idempotent. Errors: INVALID_ARGUMENT with `detail.reason`
+   * when it still has a shard slot, is still present, or may hold unchecked data.
    */
   RemoveDisk: z.strictObject({ diskId: name }),
   RemoveNode: z.strictObject({ nodeId: name }),
@@ -372,7 +371,10 @@ interface RootResults {
   readonly RequestRecoveryWindow: { readonly dueMs: number | null };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
-  /** The holder also gets the trusted and the elapsed time. Each defaults to the entry's time. */
+  /**
+   * The holder also gets two clocks: `trustedMs` ignores unaccepted forward jumps, and `elapsedMs`
+   * skips all jumps and downtime. Each defaults to the log entry's time.
+   */
   readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number; readonly elapsedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };
   readonly BeginBucketScan: BucketScan;

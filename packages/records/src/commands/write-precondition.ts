@@ -26,8 +26,7 @@ export function checkWritePrecondition(
 }
 
 /**
- * Checks the conditions of a DELETE (C-10). Returns false when there is nothing to delete, which is
- * a success.
+ * Checks a DELETE's conditions (C-10). False means nothing to delete, which is a success.
  *
  * @throws StoreError PRECONDITION_FAILED
  */

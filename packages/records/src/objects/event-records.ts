@@ -38,7 +38,7 @@ export interface VersionEvent {
   /** Set when lifecycle made the change, and no client (L-24). */
   readonly cause?: 'lifecycle';
   readonly details?: EventDetails;
-  /** True when a split has given the key to another group. That group has the event too. */
+  /** True when a split has moved the key to another index group, whose log has this event too. */
   readonly isMoved?: true;
 }
 
@@ -54,11 +54,11 @@ export function isListenerConsumer(name: string): boolean {
 
 /** Name prefix of replication's event consumers; the destination follows. */
 export const REPLICATION_CONSUMER = 'replication:';
-/** The lease of the gateway that delivers notifications, and writes inventories and audits. */
+/** Name of the lease whose holder, a gateway, sends notifications, inventories and audits. */
 export const REPORTS_LEASE = 'reports';
 /** The kind of the root documents that pause background jobs. */
 export const PAUSED_JOB = 'paused-job';
-/** The kind of the root documents that say until when a lease holder wants its job shared. */
+/** The kind of the root documents in which a job's lease holder asks others to share the work. */
 export const CALL_FOR_HELP = 'call-for-help';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */

@@ -5,7 +5,7 @@ import { hasApplyVersion } from '../cluster/apply-version';
 /** The lease of the gateway that runs the import. */
 export const IMPORT_LEASE = 'import';
 
-/** Sequence numbers per millisecond: a sequence is a version's time, then its rank within it. */
+/** Sort keys (`sequence`) per millisecond, which order a key's versions with equal timestamps. */
 export const SEQUENCES_PER_MS = 2 ** 11;
 export const SEQUENCES_PER_POSITION = 2 ** 3;
 
@@ -24,7 +24,7 @@ export interface ImportedOrigin {
   readonly existsSinceMs?: number;
 }
 
-/** Schedules another import attempt for a key: it had problems, or listings may not show it. */
+/** A retry record for a key whose import had problems, or that the source's listings may omit. */
 export interface KeyReport {
   /** One sentence for each thing that could not be imported. */
   readonly problems: readonly string[];
@@ -44,7 +44,7 @@ export interface ImportedKey {
 
 /**
  * A key's state during an import. `following`: it mirrors the source. `written`: a client has added
- * a version, and older ones may still arrive. `ciphertext`: closed to the import.
+ * a version, and older ones may still arrive. `sealed`: closed to the import.
  */
 export type KeyState = 'following' | 'written' | 'sealed';
 

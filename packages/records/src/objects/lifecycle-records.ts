@@ -38,7 +38,7 @@ export interface Restore {
   readonly expiresMs: number;
 }
 
-/** The attributes that a version gets after it was written. Each region has its own. */
+/** A version's tiering and restore state, which changes after the write and is not replicated. */
 export interface VersionTiering {
   /** When the version last moved to a storage class or an access tier. */
   readonly transitionedMs?: number | undefined;

@@ -57,11 +57,11 @@ export interface Actor {
   readonly name: string;
   /** True when the gateway has seen both the bypass header and the permission (O-12). */
   readonly bypassesGovernance: boolean;
-  /** The daily limit on lock trail entries. Set when the bucket owner has a version quota. */
+  /** Daily limit on Object Lock audit entries. Set when the bucket owner has a version quota. */
   readonly allowance?: TrailAllowance;
 }
 
-/** How many entries an account may add to the lock trail of one index group in a day. */
+/** How many entries an account may add to one index group's Object Lock audit log in a day. */
 export interface TrailAllowance {
   readonly account: string;
   readonly entriesPerDay: number;
@@ -76,7 +76,7 @@ export interface LockDecision {
   readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
-  /** The lock before the command. Has only one legal hold counter: an active one, if any. */
+  /** The lock before the command. Of the per-region legal holds it keeps one, active if any is. */
   readonly before: VersionLock;
   /** The lock that the command asked for. Empty for `delete`. */
   readonly after: VersionLock;
@@ -84,7 +84,7 @@ export interface LockDecision {
   readonly refusals?: number;
 }
 
-/** Marks a recovery or restore in the lock trail. Decisions after `keptUntilMs` may be undone. */
+/** Marks a disaster recovery in the audit log. Lock changes after `keptUntilMs` may be lost. */
 export interface LockTrailRecovery {
   readonly timeMs: number;
   readonly action: 'recover';
@@ -97,10 +97,7 @@ export interface LockTrailRecovery {
 
 /** An entry of an index group's lock trail, the hash-chained Object Lock audit log. */
 export interface LockTrailEntry {
-  /**
-   * A {@link LockDecision} or a {@link LockTrailRecovery} as JSON. It stays text, so that every
-   * reader hashes the same bytes.
-   */
+  /** A {@link LockDecision} or {@link LockTrailRecovery} as JSON text, so that all hash alike. */
   readonly decision: string;
   readonly hash: string;
 }

@@ -94,7 +94,7 @@ export interface VersionHead extends VersionAttributes {
   readonly partsCount: number;
   /** The multipart upload that became this version. A replica has none. */
   readonly uploadId?: string;
-  /** The body's storage number. Set when it differs from `sequence`, or the body may be shared. */
+  /** Key of the body's record. Set when it is not `sequence`, or versions may share the body. */
   readonly bodyId?: number;
   /** Set for a version that a rewind made: the time at which that rewind began. */
   readonly rewindMs?: number;
@@ -102,7 +102,7 @@ export interface VersionHead extends VersionAttributes {
   readonly isImported?: true;
   /** Replaces `lastModifiedMs` in point-in-time reads, when an import's source future-dated it. */
   readonly existsSinceMs?: number;
-  /** True for a delete marker under a size quota whose key had no object version at its creation. */
+  /** True for a delete marker with no object version below it. Set only under a size quota. */
   readonly hidesNothing?: true;
   /** The ETag computed from the bytes. Set when `foreignEtag` is shown instead. */
   readonly computedEtag?: string;
@@ -201,7 +201,7 @@ export interface PartRecord extends Pick<VersionBody, 'streams'> {
 export interface BlobOwner {
   readonly bucketId: string;
   readonly key: string;
-  /** The storage number of the version's body (see `VersionHead.bodyId`); null for a part. */
+  /** The key of the version's body record (see `VersionHead.bodyId`); null for a part. */
   readonly sequence: number | null;
   readonly uploadId: string | null;
   readonly partNumber: number | null;

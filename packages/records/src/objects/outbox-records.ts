@@ -22,11 +22,14 @@ interface OutboxTraits {
  */
 export const OUTBOX_KINDS = {
   /**
-   * Rebuild `shardIndexes`. A lost entry leaves a blob with missing shards until the next listing
-   * of its group.
+   * Rebuild the shards `shardIndexes`. If this entry were lost, they would stay missing until the
+   * placement group's next consistency check.
    */
   repair: { letter: 'r', isOncePerBlob: true, todo: 'to repair' },
-  /** Copy the blob into a normal placement group. A lost entry would leave it reduced forever. */
+  /**
+   * Rewrite with full redundancy a blob that was stored during an outage. If this entry were lost,
+   * the blob would keep its reduced redundancy forever.
+   */
   restripe: { letter: 's', isOncePerBlob: true, todo: 'to re-stripe' },
   /**
    * Delete the blob after the curator's grace period, if nothing references it. A lost entry leaves
@@ -39,10 +42,7 @@ export type OutboxKind = keyof typeof OUTBOX_KINDS;
 
 export const OUTBOX_KIND_NAMES = Object.keys(OUTBOX_KINDS) as readonly OutboxKind[];
 
-/**
- * Work for a blob. It is written in the same apply as the commit, done at least once, and then
- * acknowledged by id.
- */
+/** Background work for a blob, queued atomically with a commit and done at least once. */
 export interface OutboxEntry {
   readonly id: string;
   readonly kind: OutboxKind;

@@ -21,7 +21,7 @@ export const REPLICA_HEADER = 'x-amz-azimuth-replica';
  * REPLICA_HEADER}, and report success for a copy without its id, order and lock.
  */
 export const TAKES_REPLICAS_HEADER = 'x-azimuth-takes-replicas';
-/** The header with an opaque ETag's key, in base64, so that a replica gets the same ETag. */
+/** The header with the key (base64) that encrypts an ETag, so that a replica gets the same ETag. */
 export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /**
  * A replica with SSE-C arrives as ciphertext (R-25). This header has its `wrappedKey` and its
@@ -53,7 +53,7 @@ const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)
 
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };
 
-/** A version on its way to another region, with the recovery point of its bucket. */
+/** A version being replicated, with the time up to which its bucket is fully replicated. */
 export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs' | 'isRepair'>;
 
 /**

@@ -53,7 +53,7 @@ export interface PointInTime {
 export interface RemovedVersionId {
   readonly key: string;
   readonly sequence: number;
-  /** The serial (see `serialOf`) of the log entry that removed the version. */
+  /** The number of the log entry that removed the version, unique across disaster recoveries. */
   readonly serial: number;
 }
 
@@ -89,7 +89,7 @@ export type RewindStep = { readonly key: string } & (
 export interface RewindChange {
   /** The sequence of the current version; 0 when the key has none. */
   readonly currentSequence: number;
-  /** The version to bring back; null removes the key. `serial` is set for a removed one. */
+  /** The version to restore; null deletes the key. `serial` identifies an already deleted one. */
   readonly source: {
     readonly versionId: string;
     readonly sequence: number;

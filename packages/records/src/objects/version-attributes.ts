@@ -42,10 +42,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly encryption?: VersionEncryption;
   /** Set when the version is a copy of a version in another region. */
   readonly replica?: ReplicaOrigin;
-  /**
-   * The state of the copies in other regions, by the name of the destination bucket. Absent when no
-   * replication rule concerned the version.
-   */
+  /** The replication state by destination bucket name. Absent when no rule matched the version. */
   readonly replication?: Readonly<Record<string, ReplicationState>>;
   /**
    * The last change of tags, ACL or lock (V-23), if any. Across regions, the last tags or ACL win.
@@ -95,7 +92,7 @@ export interface ReplicaOrigin {
    * Only the receiving gateway sets it. It is not stored with the version.
    */
   readonly hasNumericId?: true;
-  /** True when the copy brings back a version that was deleted here by its id. It is not stored. */
+  /** True when replication restores a version that the destination had deleted. Not stored. */
   readonly isRepair?: true;
 }
 

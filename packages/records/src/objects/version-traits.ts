@@ -1,9 +1,6 @@
 import type { VersionHead } from './object-records';
 
-/**
- * All fields of a version on which a permission can depend. Tags and ACL can change without a new
- * version (V-23).
- */
+/** The fields of a version that permissions depend on. Tags and ACL change in place (V-23). */
 export type VersionTraits = Pick<VersionHead, 'isDeleteMarker' | 'owner' | 'tags' | 'acl'>;
 
 export function traitsOf({ isDeleteMarker, owner, tags, acl }: VersionTraits): VersionTraits {

@@ -123,7 +123,10 @@ export class AzimuthDestination implements Destination {
     if (response.code !== 'BadDigest') requireDone('PutObject', response);
   }
 
-  /** Probes the replica horizon with a change time, which every release checks before the body. */
+  /**
+   * Tests whether the destination accepts versions dated `timeMs`, which may be in its future. The
+   * probe sends it as an attribute change time, which every release checks before the body.
+   */
   async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
     const response = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
     if (response.code === 'InvalidArgument') return false;
@@ -133,7 +136,7 @@ export class AzimuthDestination implements Destination {
     return true;
   }
 
-  /** Throws if `head` is beyond the replica horizon. The copy's own error would not say why. */
+  /** Throws if the destination rejects `head` as future-dated. A failed PUT would not say why. */
   async #requireHorizon(head: SentHead, signal: AbortSignal): Promise<void> {
     const timeMs = Math.max(
       Math.floor(head.sequence / SEQUENCES_PER_MS),

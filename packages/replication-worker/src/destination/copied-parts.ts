@@ -20,10 +20,7 @@ export interface CopiedPart {
 /** A part that the destination has. */
 export type StoredPart = Pick<VersionPart, 'partNumber' | 'sizeBytes' | 'etag'>;
 
-/**
- * Returns the parts of the copy: those of the source, if it has any, so that the ETag is the same;
- * else parts of `partBytes`.
- */
+/** Plans a copy's parts: the source's own if any, to keep the ETag, else parts of `partBytes`. */
 export function planParts(
   { sizeBytes, checksum }: Pick<VersionHead, 'sizeBytes' | 'checksum'>,
   { parts, ciphertext }: Pick<VersionContent, 'parts' | 'ciphertext'>,
@@ -55,7 +52,6 @@ export function isFinished(part: CopiedPart, stored: StoredPart | undefined): bo
   return part.digests === null || part.digests.etag === stored.etag;
 }
 
-/** Parses a ListParts response. */
 export function parseParts(document: string): {
   readonly parts: readonly StoredPart[];
   readonly isTruncated: boolean;

@@ -41,7 +41,7 @@ const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> =
   ['ExpiredToken', ['bucket', 'AssumeRoleNotPermitted']],
   ['InvalidToken', ['bucket', 'AssumeRoleNotPermitted']],
   ...[
-    // These pass once someone frees quota or corrects a clock.
+    // These errors end once someone frees quota or corrects a clock.
     ...['QuotaExceeded', 'RequestTimeTooSkewed'],
     // The body was corrupted or truncated in transit.
     ...['BadDigest', 'IncompleteBody', 'XAmzContentSHA256Mismatch', 'RequestTimeout'],
@@ -51,10 +51,7 @@ const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> =
   ].map((code): [string, [ErrorScope, string]] => [code, ['temporary', code]]),
 ] as const);
 
-/**
- * Classifies an S3 error response. Transient causes keep versions PENDING; all others make them
- * FAILED (R-10).
- */
+/** Classifies an S3 error. A transient one keeps versions PENDING; others mean FAILED. */
 export function failureOfResponse(
   operation: SentOperation,
   { status, code }: { readonly status: number; readonly code: string },

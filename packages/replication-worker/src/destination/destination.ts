@@ -4,10 +4,7 @@ import type { EncryptedStream, SentHead, VersionHead, VersionPart } from '@azimu
 
 /** A replication destination bucket. Calls may be retried (R-19), and throw `DestinationError`. */
 export interface Destination {
-  /**
-   * Copies a version. Resolves when the copy is durable: with its id if the destination chooses one
-   * of its own, and otherwise with null.
-   */
+  /** Copies a version durably. Returns the copy's id if the destination assigns one, else null. */
   putVersion(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<string | null>;
   /** Copies a delete marker. */
   putMarker(head: SentHead, signal: AbortSignal): Promise<void>;
@@ -20,7 +17,7 @@ export interface Destination {
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
   /** Throws unless the destination bucket accepts copies now. */
   check(signal: AbortSignal): Promise<void>;
-  /** False when the time is beyond the bucket's replica horizon. Only Azimuth regions have one. */
+  /** False if the bucket rejects versions dated this far in the future. Azimuth regions only. */
   acceptsTime?(timeMs: number, signal: AbortSignal): Promise<boolean>;
   close(): void;
 }

@@ -13,7 +13,6 @@ import type { RemoteResponse, RemoteBucket, RemoteCall } from './remote-bucket';
 /** Concurrent part uploads per version. One connection rarely saturates a high-latency link. */
 const PARTS_IN_FLIGHT_MAX = 4;
 
-/** A version that is sent in parts. */
 export interface SentVersion {
   readonly head: VersionHead;
   readonly content: VersionContent;

@@ -56,7 +56,7 @@ export class RemoteBucket {
     this.#session = new S3Session({ url, region, accessKey, secretKey }, context, limits);
   }
 
-  /** Sends a request. Returns error responses too, but throws on none or a wrong kind of store. */
+  /** Returns even error responses. Throws if none arrives, or the store is of the wrong kind. */
   async tryRequest(call: RemoteCall, signal: AbortSignal): Promise<RemoteResponse> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // Probe with a read first, so that nothing is written to a store that is not Azimuth.

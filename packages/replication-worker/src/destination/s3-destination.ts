@@ -39,7 +39,7 @@ const FOLDER_SUFFIX = '__XLDIR__';
 /** Matches object keys that file path normalisation would change. */
 const UNCLEAN_PATH = /^\/|\/\/|\\|(^|\/)\.\.?(\/|$)/;
 const PAGE_VERSIONS = 1_000;
-/** Most destination versions that an attribute update inspects for unrecorded copies. */
+/** Most destination versions searched for copies whose id was lost with the PUT response. */
 const UNKNOWN_COPIES_MAX = 8;
 
 /** A version in the other store, and the signal for requests about it. */
@@ -121,7 +121,7 @@ export class S3Destination implements Destination {
         else requireDone(operation, response);
       }
     }
-    // Retention goes last, so that its rejection cannot keep a legal hold from the copies.
+    // Set retention last, so that the copies get their legal hold even if it is rejected.
     if (retention !== undefined) {
       for (const versionId of versionIds) {
         const copy = { key, versionId, signal };
@@ -175,7 +175,7 @@ export class S3Destination implements Destination {
       .request('CreateMultipartUpload', call, signal)
       .catch(async (error: unknown) => {
         if (!(error instanceof DestinationError) || error.scope === 'temporary') throw error;
-        // Unless the bucket takes no copies at all, one key must not stop the others.
+        // If the bucket accepts other writes, fail only this version rather than all replication.
         await this.check(signal);
         throw refusal();
       });
@@ -218,7 +218,10 @@ export class S3Destination implements Destination {
     requireDone('PutObjectRetention', response);
   }
 
-  /** Releases a copy's event hold after the source's retention has ended, or it would stay on. */
+  /**
+   * Turns off a copy's event hold, which keeps extending its retention. Used when the source's
+   * retention has already ended, because S3 refuses the usual update with a past date.
+   */
   async #releaseLate(copy: Copy, { eventHold }: Retention): Promise<void> {
     if (eventHold === undefined || activeEventHold(await this.#getRetention(copy)) === undefined)
       return;
@@ -387,7 +390,7 @@ function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   return lock.legalHold === undefined ? undefined : 'OFF';
 }
 
-/** True if a released event hold's substitute legal hold must go, once the new date is set. */
+/** True if the source's event hold was released, so the legal hold that emulated it must end. */
 function endsStandIn(lock: VersionLock): boolean {
   return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
 }
@@ -416,7 +419,7 @@ function* attributeDocuments(
   yield ['PutObjectTagging', 'tagging', taggingOf(head.tags)];
 }
 
-/** A unique name for a source version. The id `null` is reusable, so it gets the sequence. */
+/** A unique name for a source version: its id, with its sequence number if the id is `null`. */
 function sourceOf({ versionId, sequence }: VersionHead): string {
   return versionId === 'null' ? `null-${String(sequence)}` : versionId;
 }

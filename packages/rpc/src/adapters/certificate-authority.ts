@@ -101,10 +101,7 @@ export function issueCertificate(
   );
 }
 
-/**
- * Issues a certificate for a public HTTPS endpoint. It contains no node identity, so it gives no
- * access inside the cluster.
- */
+/** Issues a public HTTPS certificate. Without a node identity, it grants no internal access. */
 export function issueServerCertificate(
   authority: AuthorityMaterial,
   { dnsNames, addresses }: Readonly<Record<'dnsNames' | 'addresses', readonly string[]>>,

@@ -38,7 +38,6 @@ export const CLIENT_CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.initial_reconnect_backoff_ms': CHANNEL_BACKOFF.baseMs,
   'grpc.min_reconnect_backoff_ms': CHANNEL_BACKOFF.baseMs,
   'grpc.max_reconnect_backoff_ms': CHANNEL_BACKOFF.maxMs,
-  // Peers are addressed by IP, but TLS needs a name. The URI in the certificate proves the identity
-  // instead.
+  // TLS needs a name, but peers are dialed by IP. The certificate's URI proves their identity.
   'grpc.ssl_target_name_override': 'azimuth.internal',
 };

@@ -48,7 +48,7 @@ export async function listen(
       serve(call, handler);
       return;
     }
-    // Drop the connection so that the peer reaches our successor. Deferred: Node is still reading.
+    // We are closed: drop the connection so that the peer redials. Deferred: Node still reads it.
     setImmediate(() => session?.destroy());
     end(call, { code: STATUS.UNAVAILABLE, details: 'the server is closed' });
   };
@@ -67,7 +67,8 @@ export async function listen(
     close: () => {
       closing ??= new Promise((resolve) => {
         // Destroy the sessions after a grace period: long-lived streams never end, and without
-        // channelz `forceShutdown` closes none. Resolve anyway, as a frozen peer's may stay open.
+        // channelz `forceShutdown` closes none. Do not wait for them, as a frozen peer may block
+        // that.
         const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
           for (const session of sessions) session.destroy();
           resolve();

@@ -36,7 +36,7 @@ export interface ScanJob<Purpose extends ScanPurpose, Context> {
   mayContinue?(context: Context, scan: BucketScan<Purpose>): Promise<boolean>;
 }
 
-/** Returns a partition that runs one time slice for each running scan with an entry in `jobs`. */
+/** Returns one work item per running bucket scan that `jobs` handles. Each runs one time slice. */
 export function runningScans<Context extends ScanContext>(
   context: Context,
   jobs: { readonly [Purpose in ScanPurpose]?: ScanJob<Purpose, Context> },
@@ -47,7 +47,7 @@ export function runningScans<Context extends ScanContext>(
   });
 }
 
-/** Lists a partition for each running scan with one of these purposes. */
+/** Returns one work item for each running bucket scan with one of these purposes. */
 export async function scanPartitions<Purpose extends ScanPurpose>(
   context: Pick<ScanContext, 'metadata' | 'view' | 'signal'>,
   purposes: readonly Purpose[],
@@ -72,9 +72,8 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
 }
 
 /**
- * Runs a scan for one time slice. It checkpoints only at the end, and only between two keys. So
- * after a crash, the versions of the last slice are not in the result, and the next owner adds them
- * once. For their order, see `scanVersions`.
+ * Runs a bucket scan for one time slice, in the order of `scanVersions`. It checkpoints only at the
+ * end, between two keys, so a slice that is repeated after a crash counts no version twice.
  */
 export async function runTimeSlice<Purpose extends ScanPurpose, Context extends ScanContext>(
   context: Context,

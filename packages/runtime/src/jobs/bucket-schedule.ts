@@ -12,19 +12,19 @@ interface Entry {
 }
 
 /**
- * Tells a job which buckets are due. A bucket is due until it is postponed, and again when that
- * time has come or its stamp changes. A call looks only at those buckets.
+ * Tells a job which buckets are due, without visiting the others. A bucket is due until it is
+ * postponed, and again when that time has come or its `stampOf` value changes.
  */
 export class BucketSchedule {
   readonly #stampOf: (bucket: BucketRecord) => unknown;
   readonly #onDeleted: (name: string) => void;
   readonly #changes = new BucketChanges();
   readonly #entries = new Map<string, Entry>();
-  /** The entries by `untilMs`. Most buckets share their time: midnight, or never. */
+  /** The buckets, grouped by due time. Most share one: midnight, or never. */
   readonly #queues = new Map<Entry['untilMs'], Set<Entry>>();
   #lastMs = 0;
 
-  /** @param stampOf returns what the job depends on. Stamps are compared with `===`. */
+  /** @param stampOf returns the bucket state that the job depends on, compared with `===` */
   constructor(
     stampOf: (bucket: BucketRecord) => unknown,
     onDeleted: (name: string) => void = () => undefined,
@@ -47,7 +47,7 @@ export class BucketSchedule {
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
-  /** Postpones a bucket, unless its stamp has changed since the job read this record. */
+  /** Postpones a bucket, unless its `stampOf` value has changed since the job read `bucket`. */
   postpone(bucket: BucketRecord, untilMs: number): void {
     const entry = this.#entries.get(bucket.name);
     if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))

@@ -10,9 +10,12 @@ import type { JobHost } from './job-runner';
 import { Lease, RENEW_INTERVAL_MS, RENEW_TIMEOUT_MS } from './lease';
 import { Membership } from './membership';
 
-/** How long a job works without a break before it requests help. */
+/** How long a job works without a break before it asks other processes to share the work. */
 const BUSY_MS = 20_000;
-/** The lifetime of a help request. It goes to every watcher of `root`, so it is renewed rarely. */
+/**
+ * How long a busy process's request that others share its work stays valid. It is long, because
+ * each renewal is sent to every watcher of the root Raft group.
+ */
 const HELP_TTL_MS = 5 * 60_000;
 
 /** The part of the shared jobs that one process does. It can change at any time. */
@@ -29,7 +32,7 @@ export interface OwnershipTerm {
   /** Aborts when the term ends. */
   readonly signal: AbortSignal;
   readonly share: WorkShare;
-  /** The clocks of `root` at the last renewal; see {@link Lease}. */
+  /** The root Raft group's clocks as of the last lease renewal; see {@link Lease}. */
   readonly clocks: Readonly<Record<'leaderNowMs' | 'trustedNowMs' | 'elapsedMs', () => number>>;
 }
 
@@ -42,7 +45,7 @@ interface OwnershipOptions {
   readonly name: string;
   /** This process's candidacy for leader. Absent when the work has no leader. */
   readonly leader?: Candidate;
-  /** This process's candidacy as a member. With a leader, members join only on request. */
+  /** How this process applies for a share of the work. If there is a leader, only on request. */
   readonly member?: Candidate;
 }
 
@@ -77,7 +80,7 @@ export class JobOwnership {
   readonly #leaderLease: Lease | undefined;
   readonly #memberLease: Lease | undefined;
   readonly #membership: Membership;
-  /** The wall time at which a help request expires, by the name of its work. */
+  /** By lease name, the wall time until which other processes are asked to share the work. */
   readonly #helpRequests: Documents<number>;
   #isJoined = false;
   #term: { readonly lease: Lease; readonly abort: AbortController } | null = null;
@@ -85,7 +88,7 @@ export class JobOwnership {
 
   constructor(options: OwnershipOptions) {
     const { name, leader, member } = options;
-    // The leader must be a member too, or it would repeat the work of all members (C1).
+    // A leader without a member lease owns all partitions, and would duplicate others' work (C1).
     const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
     this.#options = options;
     this.#leaderLease = leader && new Lease({ ...options, ...leader });
@@ -100,12 +103,12 @@ export class JobOwnership {
     return this.#isMember ? Math.max(1, this.#membership.members.length) : 1;
   }
 
-  /** The metadata leader's clock at the last renewal, for code that outlives a term. */
+  /** The metadata leader's clock at the last lease renewal. Usable after the lease has ended. */
   get leaderNowMs(): number {
     return (this.#isLeader ? this.#leaderLease : this.#memberLease)?.leaderNowMs ?? 0;
   }
 
-  /** Runs `work` once for each term. Resolves when `signal` has aborted and the work has ended. */
+  /** Runs `work` whenever this process holds a lease. Resolves once `signal` has stopped it. */
   async run(work: Work, host: OwnershipHost, signal: AbortSignal): Promise<void> {
     const [leader, member] = [this.#leaderLease, this.#memberLease];
     const schedule = { name: 'lease', intervalMs: RENEW_INTERVAL_MS };
@@ -126,7 +129,7 @@ export class JobOwnership {
     await this.#workEnded;
   }
 
-  /** Wraps a job so that it requests help while it is busy. */
+  /** Wraps a job so that it asks other processes to share the work when it stays busy. */
   watch(job: Job): Job {
     let cancel: () => void = () => undefined;
     const onBusy = (isBusy: boolean): void => {
@@ -149,7 +152,7 @@ export class JobOwnership {
     return { ...job, run };
   }
 
-  /** Asks the members to join the leader. Never rejects: without help, work only takes longer. */
+  /** Asks other processes to share the work. Never rejects: without them it only takes longer. */
   async requestHelp(): Promise<void> {
     const { clock, logger, name } = this.#options;
     const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
@@ -180,14 +183,14 @@ export class JobOwnership {
     const beforeMs = lease.leaderNowMs;
     try {
       if (host.isNeeded?.() ?? true) await lease.renew(signal);
-      // A new term discards the schedules that the work has computed from the wrong time.
+      // The clock stepped back. Restart the work, to discard schedules based on the wrong time.
       if (lease.leaderNowMs < beforeMs) this.#endTerm();
     } finally {
       if (!signal.aborted) this.#updateTerm(work);
     }
   }
 
-  /** Remains a member for as long as members are wanted. */
+  /** Renews this process's member lease for as long as the work is to be shared. */
   async #participate(
     lease: Lease,
     work: Work,
@@ -234,7 +237,7 @@ export class JobOwnership {
     return this.#isMember && isFit ? this.#memberLease : undefined;
   }
 
-  /** Ends and begins terms, so that the current one is that of the active lease. */
+  /** Stops or restarts `work` when the lease under which this process works has changed. */
   #updateTerm(work: Work): void {
     const lease = this.#activeLease();
     if (lease === this.#term?.lease) return;
@@ -264,7 +267,7 @@ export class JobOwnership {
     this.#options.logger.info({ lease: lease.name, isHeld: false }, 'the lease changed');
   }
 
-  /** The remaining lifetime of a help request. One from a clock that is far ahead is ignored. */
+  /** How much longer work sharing is requested; 0 if the requester's clock was far ahead. */
   #helpLeftMs(untilMs = this.#helpRequests.all().get(this.#options.name) ?? 0): number {
     const leftMs = untilMs - this.#options.clock.wallMs();
     return leftMs <= 2 * HELP_TTL_MS ? leftMs : 0;

@@ -15,19 +15,18 @@ import type { JobMetrics } from './job-metrics';
 import { isPaused } from './paused-jobs';
 
 const RETRY_MS = 5_000;
-/** Tolerance for early timers when deciding whether a job has run in this quiesced interval. */
+/** Tolerance for early timers when an idle cluster limits each job to one run per interval. */
 const QUIESCED_SLACK_MS = 10;
 const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
 
-/** What a process gives its jobs. */
 export interface JobHost {
   readonly clock: Clock;
   readonly logger: Logger;
   /** With a view, jobs wait for the first cluster map, wake on changes, and can be paused. */
   readonly view?: ClusterView;
   readonly jobMetrics?: JobMetrics;
-  /** Jobs wake on multiples of this time, so that they share a wake-up and a message. */
+  /** Jobs wake on multiples of this interval, which batches their wake-ups and network messages. */
   readonly beatMs?: number;
   /** While the cluster is quiesced, a job runs at most once per `intervalMs`, unless woken. */
   readonly quiescence?: { readonly isQuiesced: () => boolean; readonly intervalMs: number };
@@ -153,8 +152,7 @@ class JobLoop {
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
       if (this.#mayRest()) {
-        // Wait at least for the shared timer tick, instead of waking the process only to skip
-        // again.
+        // Sleep at least until the shared timer tick, or we would wake only to skip again.
         this.#schedule(Math.max(this.#delayAfter(true), untilBeatMs(this.#host.clock)));
         return;
       }
@@ -205,8 +203,7 @@ class JobLoop {
   async #offer(job: PartitionedJob, signal: AbortSignal): Promise<void> {
     const isOurs = (id: string): boolean => job.owner?.owns(id) ?? true;
     for (const [id, { abort }] of this.#partitions) if (!isOurs(id)) cancel(abort);
-    // Note the running partitions first, so one that ends meanwhile is not restarted by a stale
-    // list.
+    // Note the running partitions first, so a stale list cannot restart one that ends meanwhile.
     const busy = new Set(this.#partitions.keys());
     const due = await job.partitions(signal);
     signal.throwIfAborted();

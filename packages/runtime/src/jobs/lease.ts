@@ -3,7 +3,7 @@ import type { Clock, Logger } from '@azimuth/common';
 
 export const LEASE_TTL_MS = 5_000;
 export const RENEW_INTERVAL_MS = 2_000;
-/** The timeout of a renewal. It is below the interval, to leave time for another attempt. */
+/** Timeout of a lease renewal. Below the renewal interval, to leave time for another attempt. */
 export const RENEW_TIMEOUT_MS = 1_500;
 /** If the holder does not renew the lease for this time, other processes try to acquire it. */
 const RENEWAL_GAP_MS_MAX = 1.5 * RENEW_INTERVAL_MS;
@@ -19,10 +19,9 @@ interface LeaseOptions {
 }
 
 /**
- * The client of one lease record in the root group, for `JobOwnership`. This process
- * measures the lease time with its monotonic clock, starting before the request. So it stops before
- * the lease expires at the leader. The lease only avoids duplicate work. Correctness does not
- * depend on it, because jobs check their conditions again.
+ * The client of one lease in the root Raft group. It times the lease on its monotonic clock from
+ * before the request, so it stops before the lease expires at the leader. The lease only avoids
+ * duplicate work: correctness does not depend on it, because jobs recheck their conditions.
  */
 export class Lease {
   readonly name: string;
@@ -56,7 +55,7 @@ export class Lease {
     return this.#leaderNowMs;
   }
 
-  /** The leader's trusted time at the last renewal. It follows no unaccepted jump forwards. */
+  /** A lower bound on the time at the last renewal. It ignores unconfirmed forward clock jumps. */
   get trustedNowMs(): number {
     return this.#trustedNowMs;
   }

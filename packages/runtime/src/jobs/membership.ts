@@ -5,7 +5,7 @@ import { RENEW_INTERVAL_MS } from './lease';
 /** A member whose lease was not renewed for this long counts as dead. Below the lease TTL. */
 const RENEWAL_GAP_MS_MAX = 2.25 * RENEW_INTERVAL_MS;
 
-/** The size of the cache of owners. Computing one costs a hash for each member. */
+/** Most partitions whose owner is cached. Computing an owner costs one hash per process. */
 const KNOWN_PARTITIONS_MAX = 20_000;
 
 interface Sighting {

@@ -18,10 +18,7 @@ import type { RequestPayer } from './request-payment';
 import { storedConfiguration } from './stored-configuration';
 import type { WebsiteConfiguration } from './website';
 
-/**
- * Name → value of each configuration that a bucket can have once. The value is stored as JSON under
- * this name in the record of the bucket.
- */
+/** The configurations that a bucket can have once. Its record stores each as JSON, by name. */
 export interface BucketConfigurations {
   /** The bucket policy as written, except that principals are bound to their unique ids. */
   readonly policy: string;
@@ -46,9 +43,9 @@ export interface BucketConfigurations {
   readonly replication: ReplicationConfiguration;
   /** Replication targets by destination bucket. Set by `azimuth replication target`, not by S3. */
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
-  /** The last UTC day accepted on future-dated replicas. Set by `azimuth replication horizon`. */
+  /** Future-dated replicas are accepted up to this UTC day (`azimuth replication horizon`). */
   readonly 'replica-horizon': string;
-  /** Set by `azimuth bucket outage-policy`. S3 has no operation for it. */
+  /** Whether an outage reduces redundancy or fails writes (`azimuth bucket outage-policy`). */
   readonly 'outage-policy': OutagePolicy;
   /** Marks a bucket that is being imported, from `azimuth import start` until `finish`. */
   readonly import: true;

@@ -58,7 +58,7 @@ export function retentionByDefault(
   };
 }
 
-/** The event hold of a retention, while it is on. */
+/** Returns the event hold if it is on. It locks a version until a set period after its release. */
 export function activeEventHold(retention: Retention | undefined): EventHold | undefined {
   return retention?.eventHold?.isOn === true ? retention.eventHold : undefined;
 }
@@ -93,7 +93,10 @@ export function changeRetention(
   return { mode, untilMs: Math.max(presentMs, retainUntilMs(kept, nowMs)), eventHold: released };
 }
 
-/** True if a mode change inherits a date or event hold, bypassing policy conditions (O-33). */
+/**
+ * True if a request changes the retention mode but keeps the old date or event hold by omitting it.
+ * Policy conditions see only what a request states, so this would bypass them (O-33).
+ */
 export function inheritsIntoMode(
   old: Retention | undefined,
   wanted: Retention | null | undefined,
@@ -179,7 +182,10 @@ export function coversRetention(
   return isLongEnough && releasedMs > 0 && ours.changedMs >= theirs.changedMs;
 }
 
-/** Returns the legal hold's per-region counters after a change in `region`. Odd means held. */
+/**
+ * Sets or clears a legal hold. It is stored as one counter per region, where odd means held.
+ * Setting it advances the counter of `region`, and clearing it makes all counters even.
+ */
 export function changeHold(
   { legalHold = {} }: VersionLock,
   region: string,
@@ -213,8 +219,8 @@ function mergeRetentions(
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
   const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
-  // A replicated release starts a local event hold's period now. For a remote hold that was already
-  // released here, the period starts at that release.
+  // Releasing an event hold starts its retention period. If the other region released it, the local
+  // period starts now. If it was already released here, the period starts at that release.
   const endOf = (each: Retention): number => {
     if (eventHold === undefined || eventHold.isOn) return each.untilMs;
     return retainUntilMs(each, each === both[0] ? nowMs : eventHold.changedMs);

@@ -3,7 +3,7 @@ import type { BucketRecord } from '@azimuth/records';
 
 import { storedConfiguration } from './stored-configuration';
 
-/** Returns how the bucket's writes behave while no normal placement group is fully available. */
+/** Returns whether writes fail or use less redundancy when an outage prevents full redundancy. */
 export function outagePolicyOf(bucket: BucketRecord): OutagePolicy {
   return (storedConfiguration(bucket, 'outage-policy') as OutagePolicy | null) ?? 'reduced';
 }

@@ -10,7 +10,6 @@ export interface PublicAccessBlock {
   readonly restrictPublicBuckets: boolean;
 }
 
-/** Finds the account of a bucket's owner. */
 export interface BucketOwners {
   byCanonicalId(canonicalId: string): {
     /** Block Public Access of the whole account, as JSON. Null when it is not set. */

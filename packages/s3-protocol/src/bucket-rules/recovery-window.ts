@@ -27,7 +27,7 @@ export function windowMsOf(
   return days === 0 ? 0 : days * dayMsOf(view.map().settings);
 }
 
-/** Returns the history `tracking` argument for a write or delete, if the bucket keeps history. */
+/** Returns the argument that makes a write record point-in-time history, if the bucket keeps it. */
 export function trackingOf(
   bucket: Pick<BucketRecord, 'owner' | 'versioning' | 'windowDays'>,
   author: string,

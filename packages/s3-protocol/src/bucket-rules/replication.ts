@@ -11,8 +11,7 @@ import { DEFAULT_STORAGE_CLASS, isArchived } from './lifecycle/storage-class';
 import { storedConfiguration } from './stored-configuration';
 
 /**
- * The replication configuration of a bucket. Its rules copy new versions to buckets in other
- * regions.
+ * A bucket's rules for copying new versions to buckets in other regions.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/replication-add-config.html
  */

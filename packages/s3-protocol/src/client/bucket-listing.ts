@@ -30,7 +30,7 @@ export interface ListCursor {
   readonly versionId?: string;
 }
 
-/** A listed version or delete marker. A listed object counts as the latest version, `null`. */
+/** A listed version or delete marker. ListObjects entries count as latest, with the id `null`. */
 export interface ListedVersion {
   readonly key: string;
   readonly versionId: string;

@@ -19,10 +19,7 @@ export interface SignableRequest {
   readonly path: string;
   /** The canonical query string: sorted, percent-encoded, and with `=` after every name. */
   readonly query?: string;
-  /**
-   * Headers with lowercase names. `x-amz-*` headers are signed, as AWS requires. So is Content-MD5,
-   * because it protects the body.
-   */
+  /** Headers by lowercase name. `x-amz-*` and Content-MD5, which protects the body, are signed. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 

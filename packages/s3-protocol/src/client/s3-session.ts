@@ -16,7 +16,6 @@ import type { S3Credentials } from './s3-request-signer';
 
 export type S3ClientResponse = HttpResponse;
 
-/** An endpoint, and the credentials for it. */
 export interface S3Endpoint extends S3Credentials {
   /** `http://` or `https://`, host and port. */
   readonly url: string;

@@ -9,8 +9,7 @@ const RESERVED_SUFFIXES = ['-s3alias', '--ol-s3', '.mrap', '--x-s3', '--table-s3
 export function isBucketName(name: string): boolean {
   // 3 to 63 characters. Dots and hyphens are allowed inside a name, but not at its ends.
   if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name)) return false;
-  // The parts between dots are labels of a host name. A label is not empty, and does not begin or
-  // end with a hyphen.
+  // Dots separate host name labels, which must not be empty or begin or end with a hyphen.
   if (/\.\.|\.-|-\./.test(name)) return false;
   if (/^\d+\.\d+\.\d+\.\d+$/.test(name)) return false;
   return (

@@ -10,7 +10,6 @@ const ARN_LENGTH_MAX = 1011;
 
 const ACCOUNT_HEADER = 'x-amz-account-id';
 
-/** The target of an S3 Control request. */
 export interface ControlAddress {
   /** The kind of S3 Control resource. `other` covers all that this server does not implement. */
   readonly control: 'account' | 'tags' | 'other';

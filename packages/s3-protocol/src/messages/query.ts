@@ -1,10 +1,7 @@
 import { decodePercent } from './percent-encoding';
 import { invalidArgument } from './s3-error';
 
-/**
- * Decoded query parameters. A parameter without `=` has the value ''. Of several with the same
- * name, the first counts.
- */
+/** Decoded query parameters. One without `=` has the value ''. Of duplicates, the first wins. */
 export type Query = ReadonlyMap<string, string>;
 
 /** A query parameter that is still percent-encoded. */

@@ -21,7 +21,6 @@ export type ResponseBody =
       readonly write: (sink: ByteSink) => Promise<void>;
     };
 
-/** Status 200 with an XML document. */
 export function xmlResponse(document: string, headers: S3Response['headers'] = {}): S3Response {
   return { status: 200, headers, body: { kind: 'xml', document } };
 }

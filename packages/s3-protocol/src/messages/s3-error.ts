@@ -2,9 +2,8 @@ import { hasCode, isNoQuorum, StoreError } from '@azimuth/common';
 import type { StoreErrorCode } from '@azimuth/common';
 
 /**
- * Every S3 error code that this gateway can return, with its status and default message. There is
- * no other such table. The texts are those of AWS where they are known, because people search for
- * them.
+ * Every S3 error code that this gateway can return, with its status and default message. The texts
+ * are those of AWS where they are known, because people search for them.
  */
 export const S3_ERRORS = {
   AccessControlListNotSupported: [400, 'The bucket does not allow ACLs.'],
@@ -273,12 +272,10 @@ export function invalidArgument(message: string, name: string, value: string): S
   return new S3Error('InvalidArgument', { ArgumentName: name, ArgumentValue: value }, { message });
 }
 
-/** `InvalidRequest` with its own message. */
 export function invalidRequest(message: string): S3Error {
   return new S3Error('InvalidRequest', {}, { message });
 }
 
-/** `PreconditionFailed` that names the condition. */
 export function preconditionFailed(condition: string): S3Error {
   return new S3Error('PreconditionFailed', { Condition: condition });
 }

@@ -17,7 +17,6 @@ export interface Handshake {
   /** The tunnel's encryption key: 32 random bytes, in base64. */
   readonly sessionKey: string;
   readonly clusterId: string;
-  /** The name of the server. */
   readonly name: string;
   readonly isReady: boolean;
   /** True when the server is at its admin session limit. */

@@ -14,7 +14,7 @@ import { contactsOf, firstStep, NO_CLUSTER } from './first-step';
 import type { FirstStep, Handshake } from './first-step';
 
 const RETRY_MS = 500;
-/** Join rounds that probe unreachable servers rapidly, for servers that start together. */
+/** How many initial join attempts poll unreachable servers rapidly, as they may be starting. */
 const PROBING_ROUNDS = 20;
 const PROBE_INTERVAL_MS = 50;
 /** How long the handshake listener stays open after bootstrap, for the other initial members. */
@@ -56,7 +56,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
       if (step.kind === 'bootstrap') bootstrap(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
-    // Linger: an initial member that misses this listener must wait for the metadata node's port.
+    // Keep listening briefly, or slower initial members must wait until our metadata node starts.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
     if (isAwaited) await Promise.all([context.certificates.refresh(), clock.sleep(LINGER_MS)]);
   } finally {
@@ -131,8 +131,7 @@ async function tryToJoin(
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    // Store the bootstrap count of index groups: a restore may undo splits, and nodes discover
-    // them.
+    // Store the initial index group count: a restore may undo splits, and nodes discover the rest.
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',

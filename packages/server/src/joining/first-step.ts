@@ -54,7 +54,7 @@ export function peerOf({ nodeId, zone, host, port }: MetadataPeer): MetadataPeer
   return { nodeId, zone, host, port };
 }
 
-/** The metadata nodes that a server contacts: all but index hosts, which cannot lead `root`. */
+/** The metadata nodes to contact. Omits those with only index groups, which never lead `root`. */
 export function contactsOf(nodes: readonly MetadataNodeEntry[]): MetadataPeer[] {
   return nodes.filter((node) => !isIndexHost(node)).map(peerOf);
 }

@@ -1,7 +1,7 @@
 /**
  * Detects an accidental second cluster. A wiped first server may bootstrap with a new cluster
- * secret, which locks out the old servers. With configured root credentials, clients would not
- * notice. So the old servers prove on its admin port that they have the same credentials.
+ * secret, which locks out its former peers. With configured root credentials, clients would not
+ * notice. So those peers alert it on its admin port, proving that they have the same credentials.
  */
 import { createHmac } from 'node:crypto';
 
@@ -13,7 +13,10 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** The admin route on which a former cluster reports itself. Served only with a new secret. */
+/**
+ * The admin route by which former peers tell a wiped server that it has bootstrapped a second
+ * cluster. Served only if this startup generated the cluster secret.
+ */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {

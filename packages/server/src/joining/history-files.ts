@@ -8,26 +8,27 @@ import type { History } from '@azimuth/records';
 import type { ServerContext } from '../server-context';
 import { STATE_FILE_NAME } from '../server-state';
 
-/** How long to wait for a disk's history file before continuing without it. */
+/** How long to wait for a disk to read or write its record of the last seen Raft position. */
 const DISK_WAIT_MS = 5_000;
 const DISK_IDENTITY = 'disk.json';
 
 /**
- * Persists the latest Raft history that this server has seen, in the data directory and on each
- * disk. Any copy then exposes rolled-back metadata, whose curator would delete newer shards as
- * garbage. The data directory also records each disk's index, to expose a rolled-back disk.
+ * Persists the latest Raft log position that this server has seen, in a "history file" in the data
+ * directory and on each disk. Any copy then exposes a metadata rollback, after which garbage
+ * collection would delete the shards written since. The data directory also records each disk's
+ * position, to expose a rolled-back disk.
  */
 export class HistoryFiles {
   readonly #context: ServerContext;
   readonly #ofData: HistoryFile;
-  /** The disks' loaded history files, by absolute path. Only loaded files are written. */
+  /** Each disk's file with the last seen Raft position, by path. Added only once it is read. */
   readonly #ofDisks = new Map<string, HistoryFile>();
-  /** The disks whose history file is not loaded yet, each with its read in flight, if any. */
+  /** The disks whose stored Raft position is not read yet, each with any read in flight. */
   readonly #unread: Map<string, Promise<void> | null>;
-  /** The log index that the data directory recorded for each disk at startup, by disk id. */
+  /** Each disk's Raft log index by disk id, as read from the data directory at startup. */
   readonly #recorded: ReadonlyMap<string, number>;
 
-  /** Loads the data directory's history file into the process's seen history. */
+  /** Advances the process's last seen Raft position to the one stored in the data directory. */
   constructor(context: ServerContext, disks: readonly string[]) {
     this.#context = context;
     this.#ofData = this.#fileIn(context.config.data, STATE_FILE_NAME);
@@ -38,7 +39,7 @@ export class HistoryFiles {
   }
 
   /**
-   * Loads the remaining disks' history files into the process's seen history. Never rejects.
+   * Advances the process's last seen Raft position from the disks not read yet. Never rejects.
    *
    * @param hung the disks not to wait for
    */
@@ -67,17 +68,19 @@ export class HistoryFiles {
     if (old.length === 0) return;
     const hint = 'see "Rolled-back disks under newer metadata" in docs/operations/server.md';
     logger.error({ disks: old, hint }, 'disks were rolled back; they lack the newer shards');
-    // Persist a rollback of all disks: verification only notices blobs that still have a shard.
+    // If all disks were rolled back, flag it for `azimuth status`. Blobs written since have no
+    // shard left, and shard verification only notices blobs that still have one.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
 
-  /** Persists the process's seen history as it advances, until `signal` aborts. */
+  /** Persists the process's last seen Raft position as it advances, until `signal` aborts. */
   async keep(signal: AbortSignal): Promise<void> {
     const { nodes, clock } = this.#context;
     const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
-      // Force each mark to one disk only, which suffices to expose a rolled-back data directory.
+      // Reaching `markIndex` (objects have changed) forces an immediate write. Force it on one disk
+      // only, which suffices to expose a rolled-back data directory.
       for (const [n, file] of [...this.#ofDisks.values()].entries())
         file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
@@ -91,7 +94,7 @@ export class HistoryFiles {
     stopListening();
   }
 
-  /** Overwrites the history in memory and on disk, even with an older one, to leave a fork. */
+  /** Sets and persists the last seen Raft position, even backwards, to abandon a forked log. */
   async replace(history: History): Promise<void> {
     this.#context.nodes.local.seen.current = history;
     await this.#waitFor([...this.#ofDisks.values()].map((file) => file.flush(history)));

@@ -21,7 +21,7 @@ export type MembershipStep =
 
 interface OwnReplica {
   readonly hasLog: boolean;
-  /** True for a replica from before the latest recovery. */
+  /** True when the replica predates the cluster's latest disaster recovery, and so is obsolete. */
   readonly isSuperseded?: boolean;
   readonly mayJoin: boolean;
   /** True when this node was removed as a voter only to balance the zones. */
@@ -35,7 +35,7 @@ export function membershipStep(
   { hasLog, isSuperseded = false, mayJoin, wasDisplaced }: OwnReplica,
   indexGroups = 1,
 ): MembershipStep {
-  // A replica superseded by a recovery is not retired: its server may join again.
+  // Discard a replica that predates a disaster recovery, but let its server join again.
   if (isSuperseded) return { kind: 'give-up', membership: 'none' };
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
@@ -44,7 +44,7 @@ export function membershipStep(
     if (hasLog) return { kind: 'give-up', membership: isRetired ? 'retired' : 'none' };
     return mayJoin || former !== undefined ? offer(nodes, self, indexGroups) : { kind: 'stay' };
   }
-  // The directory was rolled back to before it had a log. This node id must not be reused.
+  // This node has run before but lost its log. Give up its id, or it could vote twice.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
   // This replica returned while its replacement was joining, so remove the stranded replacement.
   if (entry.state === 'leaving' && former?.state === 'joining') {
@@ -54,8 +54,8 @@ export function membershipStep(
 }
 
 /**
- * True while this voter is being replaced by one in a zone that had none. Its server is not
- * retired, so it may host index groups afterwards.
+ * True while this voter is being replaced by one in a zone that had none. Unlike other replaced
+ * servers, its server may still host index groups afterwards.
  */
 export function isDisplaced(members: readonly MetadataNodeEntry[], self: MetadataPeer): boolean {
   const nodes = members.filter((node) => !isIndexHost(node));
@@ -97,7 +97,7 @@ export function wantedMember(
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
-/** Finds a member that belongs to the same server under another node id, and is not leaving. */
+/** Finds another metadata node id of the same server in `nodes`, unless it is being removed. */
 function formerOf(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,

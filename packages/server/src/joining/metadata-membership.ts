@@ -91,8 +91,8 @@ export async function followMembership(
 }
 
 /**
- * Starts the metadata node, on the replica in the directory or on a new one. A replica from before
- * a recovery never starts again. It stays until a quorum confirms that it is not needed.
+ * Starts the metadata node, on the existing replica or a new one. A replica that predates a
+ * disaster recovery is not started, but is kept until a quorum confirms that it is not needed.
  */
 export async function startReplica(context: ServerContext): Promise<void> {
   const { config, state, nodes, clock, logger } = context;
@@ -113,13 +113,13 @@ export async function startReplica(context: ServerContext): Promise<void> {
 /** Quarantines this server's metadata replica, if any. Its node must have stopped. */
 export function quarantineReplica(context: ServerContext, membership: 'none' | 'retired'): void {
   const { config, state, clock, random, logger } = context;
-  // After a crash before the quarantine, the server finds the replica and decides again.
+  // Update the state first: after a crash here, startup finds the replica and decides again.
   state.change({ ...withoutReplica(state.current, random), membership });
   const folder = quarantine(context.files, metadataDirectory(config.data), clock.wallMs());
   if (folder !== null) logger.warn({ folder }, 'quarantined the metadata replica');
 }
 
-/** Reconciles the local replica with `members`, read from a quorum that extends our history. */
+/** Reconciles the local replica with `members`, read from a quorum that was not rolled back. */
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
@@ -192,7 +192,7 @@ async function balanceVotes(
   if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
 }
 
-/** Adds to the recovery report how much of the lost Raft history this server had seen. */
+/** After a disaster recovery, reports how far this server had seen the discarded Raft log. */
 async function reportLostHistory(
   { state, nodes }: ServerContext,
   client: MetadataAdministration,

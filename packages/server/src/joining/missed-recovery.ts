@@ -7,9 +7,9 @@ import type { ServerContext } from '../server-context';
 import { readReplicaOwner } from './replica-directory';
 
 /**
- * Refuses to discard a replica that was recovered later than the quorum's, but with too low an
- * epoch because the other servers were stopped. The operator chose this replica last, so the server
- * keeps it, and is not ready until the operator decides.
+ * Guards against two competing disaster recoveries. If this replica was recovered while the other
+ * servers were stopped, its epoch may not exceed that of their earlier recovery. It is still the
+ * operator's latest choice, so the server keeps it and stays unready until the operator decides.
  *
  * @param others a client of the quorum that would replace the replica
  * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query

@@ -18,7 +18,7 @@ const NO_DATA = new Set([QUARANTINE_FOLDER, 'lost+found', 'reserve']);
 const ownerSchema = z.object({
   clusterId: z.string(),
   metadataId: z.string(),
-  /** The recovery epoch that the replica belongs to. */
+  /** The replica's recovery epoch, a number that each disaster recovery or restore raises. */
   recoveryEpoch: z.number().default(0),
   /** When the recovery epoch began. Set only on the replica that the recovery ran on. */
   recoveredMs: z.number().optional(),
@@ -38,12 +38,12 @@ export function hasLog(files: FileSystem, data: string): boolean {
   return contentsOf(files, join(metadataDirectory(data), 'log')).length > 0;
 }
 
-/** Reads this server's replica owner, or null. @throws StoreError INVALID_ARGUMENT if unknown */
+/** Reads the local replica's identity; null without a replica. @throws as `requireOwner` */
 export function readReplicaOwner(files: FileSystem, data: string): ReplicaOwner | null {
   return ownerIn(files, metadataDirectory(data));
 }
 
-/** Reads the replica owner in any metadata directory. @throws as {@link readReplicaOwner} */
+/** Reads the identity of the replica in `directory`, or null. @throws as `requireOwner` */
 export function ownerIn(files: FileSystem, directory: string): ReplicaOwner | null {
   return requireOwner(directory, findReplica(files, directory));
 }
@@ -57,7 +57,7 @@ export function findReplica(files: FileSystem, directory: string): FoundReplica 
   return ownerSchema.safeParse(fields).data ?? 'unidentified';
 }
 
-/** Returns a replica's owner, or null for none. @throws StoreError INVALID_ARGUMENT if unknown */
+/** Returns a replica's identity, or null. @throws StoreError INVALID_ARGUMENT if unidentified */
 export function requireOwner(directory: string, replica: FoundReplica): ReplicaOwner | null {
   if (replica !== 'unidentified') return replica === 'none' ? null : replica;
   throw invalidArgument(
@@ -95,7 +95,7 @@ export function hasSupersededReplica(
 
 /** Moves a directory's files into a quarantine folder. Returns that folder, or null if empty. */
 export function quarantine(files: FileSystem, directory: string, nowMs: number): string | null {
-  // Move the log first, so that a crash cannot leave a log without its values.
+  // Move the Raft log first, so that a crash cannot leave it in place without `values`.
   const names = contentsOf(files, directory).sort(
     (a, b) => Number(b === 'log') - Number(a === 'log'),
   );

@@ -22,11 +22,11 @@ const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** How long a peer's identity is cached, to spare an overloaded server more TLS handshakes. */
 const IDENTITY_CACHE_TTL_MS = 5_000;
 
-/** Probes peer addresses during trouble, to detect moved, cloned, wiped or rolled-back servers. */
+/** Probes unreachable peers, to detect moved, cloned, wiped or rolled-back servers. */
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
   readonly down = new Map<string, HostPort>();
-  /** True while the watch of `root` fails. A server without roles has no other sign of trouble. */
+  /** True while the cluster map watch fails, the only outage signal on a server without roles. */
   isDisconnected = false;
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
@@ -58,7 +58,7 @@ export class ServerContacts {
   async requireNoClone(): Promise<void> {
     const { config, state } = this.#context;
     const { name, address, membership } = state.current;
-    // Skip the check at bootstrap: the handshake has just confirmed our id, and peers are waiting.
+    // Skip this just after bootstrap: its handshakes have confirmed our id, and peers are waiting.
     if (membership === 'founding' && address === null) return;
     const addresses = [
       ...(address === null ? [] : [address]),
@@ -82,9 +82,8 @@ export class ServerContacts {
   }
 
   /**
-   * If this server is the only voter, handshakes with the `join` servers and passes their responses
-   * to its metadata node. Nobody calls a rolled-back replica at a new address, so only this exposes
-   * it.
+   * If this server is the only voter, compares Raft positions with the `join` servers. If it was
+   * rolled back and has a new address, no peer calls it, so only this reveals the rollback.
    */
   async handshakeIfSoleVoter(): Promise<void> {
     const { config, state } = this.#context;
@@ -119,7 +118,8 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // Prepare the certificate issuer early: under load it takes longer than a wiped server waits.
+      // A wiped peer waits only briefly for our handshake before it serves as a new cluster. Under
+      // load, opening the certificate issuer takes longer than that, so do it in advance.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
@@ -145,7 +145,7 @@ export class ServerContacts {
     state.change({ cluster: { ...state.cluster, metadataPeers } });
   }
 
-  /** Returns true when `join` has led to a metadata node that cannot be reached otherwise. */
+  /** Probes the `join` addresses. Returns true if a metadata node has moved to one of them. */
   async #readJoinList(): Promise<boolean> {
     const { config, state } = this.#context;
     const { clusterId, metadataPeers } = state.cluster;
@@ -164,8 +164,8 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `join` may use an alias of the recorded address. Probe that twice, so that one lost
-      // response does not cause a restart.
+      // `join` may name an alias, so a peer has moved only if its recorded address is silent. Probe
+      // twice, because a move restarts our roles and one response may get lost.
       const recorded = known.length > 0 ? known : others;
       if ((await this.#isAnyResponding(recorded)) || (await this.#isAnyResponding(recorded)))
         continue;
@@ -182,10 +182,9 @@ export class ServerContacts {
   }
 
   /**
-   * Handshakes with a metadata node that is not a member: a rolled-back replica with a former id,
-   * or a wiped server that has bootstrapped a cluster. Raft never reaches those, so they would not
-   * learn that they are stale. Also detects that this server has missed a restore, which changes
-   * all ids.
+   * Handshakes with a non-member metadata node: a rolled-back replica with a former id, or a wiped
+   * server that bootstrapped its own cluster. Raft never contacts those, so they would not learn
+   * that they are stale. Also detects that we have missed a restore, which changes all node ids.
    */
   async #visit({ host, port }: HostPort, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;

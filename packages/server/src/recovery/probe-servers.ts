@@ -21,7 +21,7 @@ export interface ServerProbe {
   readonly asked: readonly string[];
   /** The cluster's responsive or frozen metadata nodes, each with its server's address. */
   readonly metadataNodes: readonly string[];
-  /** The highest recovery epoch that a storage node has seen. */
+  /** The highest recovery epoch (raised by each disaster recovery) seen by a storage node. */
   readonly recoveryEpoch: number;
 }
 

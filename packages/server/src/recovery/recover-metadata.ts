@@ -21,12 +21,15 @@ import { reconcileReplica } from '../startup-plan';
 import { backupsOnDisks } from './backup-locations';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
-/** How far `root` may lag the index groups. It gets an entry within 1 s of an object change. */
+/**
+ * How far the root group's last log entry may predate those of the index groups before it counts as
+ * behind. Normally it gets an entry within 1 s of any object change.
+ */
 const ROOT_BEHIND_MS_MAX = 5_000;
-/** Last-contact age at which a replica is stale. Allows minutes for stopping all servers. */
+/** A replica out of contact for this long is stale. Generous, as stopping servers takes time. */
 const UNHEARD_MS_MAX = 15 * 60_000;
 
-/** What a recovery on one stopped server would do. */
+/** What a forced recovery from quorum loss, using one stopped server's replica, would do. */
 export interface RecoveryPlan {
   readonly recovery: Recovery;
   /** The metadata node whose replica survives. */
@@ -37,13 +40,16 @@ export interface RecoveryPlan {
   readonly asked: readonly string[];
   /** The Raft groups that are copied from other servers' directories. */
   readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
-  /** The Raft groups for which the recovery discards a longer log. */
+  /** The Raft groups for which another replica has a longer log than the one that survives. */
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The Raft groups whose surviving replica has lost entries, is corrupt, or has diverged. */
   readonly damagedGroups: readonly string[];
   /** The Raft groups whose replica is from a server that lost contact long before the others. */
   readonly oldGroups: readonly { readonly group: string; readonly heardMs: number }[];
-  /** True when objects may need buckets, keys or placement groups that `root` does not have yet. */
+  /**
+   * True when the root group lags the index groups, so objects may refer to buckets, encryption
+   * keys or placement groups that it lacks.
+   */
   readonly isRootBehind: boolean;
   /** A backup on the disks of this server that is newer than the replica. */
   readonly newerBackup: string | null;

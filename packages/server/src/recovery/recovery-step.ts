@@ -1,4 +1,4 @@
-/** The final step of both a recovery and a restore. See docs/decisions/0029-recovery.md. */
+/** Makes one server the sole voter after quorum loss. See docs/decisions/0029-recovery.md. */
 import { join } from 'node:path';
 
 import { HistoryFile, SeenHistory } from '@azimuth/cluster-client';
@@ -110,7 +110,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   const { clusterId } = cluster;
   const { epoch: recoveryEpoch, recoveredMs } = recovery;
   writeReplicaOwner(host.files, config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
-  // Persist the new history everywhere, so that no role ever follows a lost node that returns.
+  // Record the new Raft position on every disk, so that no role follows a lost node that returns.
   for (const file of historyFiles(survivor)) await file.flush(history);
   writeState(host.files, config.data, {
     ...state,
@@ -145,7 +145,7 @@ function replicaOf({ host, config, state, others = [] }: Survivor) {
   return { ...host, directory: metadataDirectory(config.data), others, indexGroups };
 }
 
-/** Opens the server's history files. Skips absent disks, as in a pod with only the data volume. */
+/** Opens the files with the last seen Raft position. Skips disks that are not mounted here. */
 function historyFiles({ host, config, state }: Survivor): HistoryFile[] {
   const disks = [...state.disks.map(({ path }) => path), ...diskPaths(config)].filter((path) =>
     host.files.existsSync(join(path, 'disk.json')),

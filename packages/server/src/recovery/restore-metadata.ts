@@ -94,7 +94,7 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // Ignore a state without a cluster, as after `declare-lost`: the disks identify the server.
+  // If `server.json` names no cluster, ignore it and take the server's identity from its disks.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;

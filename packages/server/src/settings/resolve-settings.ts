@@ -25,7 +25,6 @@ import type { KnownCluster } from '../server-state';
 import { derivedDefaults, isShared, loadSchema, managedBy } from './settings-schema';
 import type { SettingDefinition } from './settings-schema';
 
-/** A setting with its value. */
 interface Setting extends SettingDefinition {
   /** The names under which the setting can be given, highest priority first. */
   readonly names: readonly string[];
@@ -47,7 +46,6 @@ export interface SettingWarning {
   readonly reason: string;
 }
 
-/** The resolved settings of a server or a static node. */
 export interface Settings {
   readonly all: readonly Setting[];
   readonly warnings: readonly SettingWarning[];
@@ -139,7 +137,10 @@ function isInSection({ setting }: SettingWarning): boolean {
   return setting.includes('.');
 }
 
-/** True for an unqualified metadata setting. 1.0 validated those only when a replica started. */
+/**
+ * True for a metadata setting given without its `metadata.` prefix. An invalid value does not fail
+ * the startup, because release 1.0 validated it only when a replica started.
+ */
 function isTolerated({ section, key, given }: Setting): boolean {
   return section === 'metadata' && given?.name === key;
 }
@@ -182,7 +183,7 @@ function whyIgnored(definition: SettingDefinition | undefined): string {
   return `the server derives it from the top-level setting ${source}`;
 }
 
-/** Warnings for unqualified names that set different settings in several roles. */
+/** Warnings for names without a role prefix that set different settings in several roles. */
 function ambiguities(active: readonly Setting[]): SettingWarning[] {
   const unqualified = active.filter(({ key, given }) => given?.name === key && !isShared(key));
   return [...new Set(unqualified.map(({ key }) => key))].flatMap((setting) => {

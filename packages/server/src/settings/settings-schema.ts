@@ -8,7 +8,6 @@ import type { NodeRole } from '../roles';
 import { PORT_OFFSETS, serverConfigSchema } from '../server-config';
 import type { ServerConfig } from '../server-config';
 
-/** One setting of the schema. */
 export interface SettingDefinition {
   /** The full name, such as `storage.scrubPeriodMs`. */
   readonly name: string;
@@ -20,8 +19,8 @@ export interface SettingDefinition {
 }
 
 /**
- * The settings of roles that a server manages, each with the top-level setting that it follows.
- * Only a static node takes them from the operator.
+ * Maps each role setting that a server computes to the top-level setting that it derives from. An
+ * operator can set these only for a standalone node (`azimuth ROLE`).
  */
 const MANAGED = {
   clusterId: 'join',
@@ -47,7 +46,7 @@ const MANAGED = {
   diskSharers: 'disks',
 } satisfies Record<string, keyof ServerConfig>;
 
-/** The role settings that a server may set itself. Any other would override the operator. */
+/** The role settings that a server computes. The type keeps it from overriding any others. */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
 
 /** Returns all setting definitions. Imports the role packages lazily, as few commands need them. */
@@ -69,7 +68,7 @@ function define(section: NodeRole | null, schema: { shape: Record<string, z.ZodT
   });
 }
 
-/** For a setting that a server manages, returns the top-level setting that it follows. */
+/** If the server computes this role setting, returns the top-level setting it derives from. */
 export function managedBy({ section, key }: SettingDefinition): string | undefined {
   const sources: Partial<Record<string, string>> = MANAGED;
   return section === null ? undefined : sources[key];
@@ -81,8 +80,8 @@ export function isShared(key: string): boolean {
 }
 
 /**
- * The defaults that follow from the top level, by full name. Release 1.0 ignored these settings,
- * so only their full names set them: an upgrade must not move a port.
+ * Role defaults derived from top-level settings. Only a `ROLE.KEY` name overrides them. Release 1.0
+ * ignored the bare keys, so honouring those could move a port at an upgrade.
  */
 export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<string, unknown> {
   return {

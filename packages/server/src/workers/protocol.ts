@@ -70,11 +70,14 @@ export interface Handover {
   readonly firstBytes: Uint8Array;
 }
 
-/** Calls `pass` when the seen Raft history advances: at each step, or only at each recovery. */
+/**
+ * Calls `pass` whenever this process sees a later Raft log position. Without `isEachStep`, calls it
+ * only when that position follows a new disaster recovery.
+ */
 export function followHistory(seen: LocalNodes['seen'], isEachStep: boolean, pass: () => void) {
   let epoch = seen.recoveryEpoch;
   return seen.listen(() => {
-    // Defer the call, because the metadata node sets `markIndex` after the history.
+    // Defer `pass`, so that it sees `markIndex`, which is updated just after this listener runs.
     if (isEachStep || seen.recoveryEpoch !== epoch) queueMicrotask(pass);
     epoch = seen.recoveryEpoch;
   });

@@ -8,7 +8,7 @@ const DISK_WORKERS_SHARE = 1 / 3;
 export interface SharedLimit {
   /** The smallest share of the limit per worker. A low limit therefore means fewer workers. */
   readonly shareMin: number;
-  /** Without a setting, the limit grows until each worker has this much. */
+  /** If the operator has not set the limit, it is raised to give each worker this much. */
   readonly defaultShareMin?: number;
 }
 
@@ -60,7 +60,7 @@ export function divideLimits<Name extends string>(
   return { count, shares: Object.fromEntries(shares) };
 }
 
-/** The disk settings of one worker. It cannot survey them itself, as it has only some disks. */
+/** One worker's disk settings, from the main process's scan, which alone sees all disks. */
 export function diskSettingsOfWorker(
   { diskPaths, diskSharers, usedDiskPaths }: SurveyedDisks,
   { index, count, isReopened }: { index: number; count: number; isReopened: boolean },

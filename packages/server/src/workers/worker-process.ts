@@ -56,7 +56,8 @@ export function launcherOf(
       ...channel,
       pid: child.pid,
       ended,
-      // Send the raw handle, like `node:cluster`. A `Socket` would close here and read there.
+      // Send the raw handle, like `node:cluster`. Given a `Socket`, Node would close our copy and
+      // start reading in the worker before the worker has accepted it.
       handOver: (message, socket) =>
         send(message, (socket as unknown as { _handle: SendHandle })._handle),
       release: () => (child.connected ? child.disconnect() : undefined),

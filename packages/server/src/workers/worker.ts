@@ -164,7 +164,8 @@ export class Worker implements Channel<WorkerCalls> {
         // Ignore the health of a starting worker, which does not know its disks yet.
         if (this.isRunning) this.health = health;
         this.#unresponsiveMs = 0;
-        // IPC is ordered, so Node has dropped the handover: the worker was out of descriptors.
+        // IPC is ordered, so a connection offered before this poll and still not accepted never
+        // arrived. Node drops it when the worker is out of file descriptors.
         if (stuckId !== null) this.connections.abandon(stuckId);
       };
       if (!isPolling) process.call('health').then(onHealth, () => undefined);
@@ -177,7 +178,7 @@ export class Worker implements Channel<WorkerCalls> {
         this.isRunning && this.health?.whyNotReady === null
           ? untilBeatMs(clock)
           : POLL_UNTIL_READY_MS;
-      // Round up, so that the slightly shorter wait for the next beat counts as a full beat.
+      // Polls align to a shared timer tick, so pauses fall just short of a period. Round them up.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();

@@ -24,7 +24,7 @@ const SCOPES = [
   { weight: 1, includes: () => true },
 ];
 
-/** The action that picks victims within the fault budget, injects a fault, and later heals it. */
+/** The action that picks servers that may be disrupted, injects a fault, and later heals it. */
 export function actionOf<Target extends Deployment>(fault: Fault<Target>): Action<Target> {
   const { name, weight, effect } = fault;
   return {
@@ -46,7 +46,7 @@ export function actionOf<Target extends Deployment>(fault: Fault<Target>): Actio
   };
 }
 
-/** Injects a fault, and heals it after `meanwhile`. The caller has checked the fault budget. */
+/** Injects a fault, and heals it after `meanwhile`. Check `Disruptions.allows` first. */
 export async function withFault<Target extends Deployment>(
   run: Run<Target>,
   random: Random,

@@ -14,7 +14,7 @@ type SimulatedFault = Fault<SimulatedDeployment>;
 type SimulatedRun = Run<SimulatedDeployment>;
 
 const DAY_MS = 86_400_000;
-/** Ranges of clock steps: tolerated by the cluster, tolerated by signatures, and larger. */
+/** Clock step ranges: within the cluster's tolerance, within SigV4's 15 minutes, and beyond. */
 const CLOCK_STEPS_MS = [
   [500, 60_000],
   [300_000, 900_000],

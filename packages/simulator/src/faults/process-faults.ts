@@ -40,8 +40,8 @@ const FAULTS: readonly Fault<Deployment>[] = [
 ];
 
 /**
- * Flaps some servers, then fails another zone as soon as they count as recovered, while the cluster
- * may still hold them down. This outlasts most schedules.
+ * Fails some servers repeatedly. Once their recovery time is over, fails another zone, while flap
+ * damping may still keep the first servers out of service. This outlasts most schedules.
  */
 const FLAPPING: Action = {
   name: 'flapping',

@@ -20,7 +20,7 @@ export interface ConnectionHandler<Message> {
   /** The peer's kernel has accepted the connection. Only the client's end gets this. */
   onOpen?(): void;
   onMessage(message: Message): void;
-  /** A fault has made the connection impaired. Until then, a keep-alive needs no pings. */
+  /** Called when a fault may start to delay or drop packets. Until then, pings can be skipped. */
   onImpaired?(): void;
   /** The final event; `error` is null for a clean close. Not called on the end that closes. */
   onClose(error: NodeJS.ErrnoException | null): void;
@@ -73,7 +73,7 @@ export class Connection<Message> {
     table.add(this);
   }
 
-  /** False when a ping is certain to get a prompt response. */
+  /** True when a ping may be late or lost: a link is cut or slow, or the peer stalled or gone. */
   get isImpaired(): boolean {
     const { outbound, inbound } = this.#route;
     const peer = this.#peer;
@@ -144,7 +144,7 @@ export class Connection<Message> {
     this.#resetIfUnknown();
   }
 
-  /** Calls `onImpaired` at each end that is impaired. */
+  /** Calls `onImpaired` at each end whose packets may now be delayed or lost. */
   reportImpairment(): void {
     for (const end of [this, this.#peer]) {
       if (end?.isImpaired === true) end.process.post(0, () => end.#handler?.onImpaired?.());

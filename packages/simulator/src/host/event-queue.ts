@@ -1,4 +1,3 @@
-/** An entry of an {@link EventQueue}. */
 export interface Timed {
   readonly atMs: number;
   /** Orders the entries of the same time. */

@@ -6,7 +6,6 @@ export interface Latency {
   readonly jitterMs: number;
 }
 
-/** The power state of a machine. */
 export interface Power {
   hasPower: boolean;
   powerLossCount: number;

@@ -17,7 +17,6 @@ import { timelineLogger } from './timeline-logger';
 const SIZE = { cores: 2, memoryBytes: 1024 ** 3 };
 const DESCRIPTOR_LIMIT = 65_536;
 
-/** What all machines of a simulation share. */
 export interface World {
   readonly scheduler: Scheduler;
   readonly fabric: Fabric;
@@ -53,7 +52,7 @@ export class Machine {
     const tcp = fabric.attach(process, this.address);
     const host: Host = {
       clock: process.clock,
-      // Ids come from `bytes`, and the sequences of two 32-bit generators may overlap.
+      // Use one global byte source for ids: two 32-bit generators could overlap and repeat an id.
       random: { ...seededRandom(nextSeed(this.#random)), bytes: secureBytes },
       process: this.#viewOf(process),
       files,

@@ -9,8 +9,8 @@ export const OUTAGE_MS_MAX = { read: 5_000, write: 10_000 } as const;
 
 /**
  * Returns the time by which a request through `gateway`, with its retries, has to succeed. Each
- * start or end of a disruption in the period begins the allowed outage anew. Returns Infinity when
- * nothing is promised: too much is disrupted, or the gateway's own zone is.
+ * start or end of a disruption restarts the allowed outage. Returns Infinity when availability is
+ * not guaranteed: more than one zone of three is disrupted, or the gateway's own zone is.
  */
 export function promisedByMs(
   disruptions: Disruptions,
@@ -28,8 +28,8 @@ export function promisedByMs(
 }
 
 /**
- * True when one attempt alone has taken longer than promised. A partial failure, such as a cut
- * link, may make a healthy gateway useless, so then only the retries through the others count.
+ * True when one attempt alone has exceeded the allowed outage. A partial failure, such as a cut
+ * link, may make a healthy gateway useless, so then only retries through other gateways count.
  */
 export function isLate(
   disruptions: Disruptions,

@@ -19,7 +19,7 @@ export interface Listing extends Period {
   readonly entries: readonly ListedVersion[];
 }
 
-/** Keys below this prefix belong to probes. The model ignores them. */
+/** Key prefix of the objects that availability probes write. The model ignores them. */
 export const PROBE_PREFIX = 'probe/';
 /** How many purged keys stay in the model, to explain late requests and restores. */
 const PURGED_KEYS_MAX = 300;
@@ -33,11 +33,11 @@ export class BucketModel {
   readonly keys = new Map<string, KeyModel>();
   /** The keys that are not purged, oldest first. */
   readonly liveKeys = new Set<KeyModel>();
-  /** When the last suspension ended; Infinity during one. */
+  /** When clients last resumed using the bucket after `suspend`; Infinity while suspended. */
   suspendedUntilMs = -Infinity;
-  /** When the last rewind ended; Infinity during one. */
+  /** When the bucket's last rewind to an earlier time ended; Infinity while one runs. */
   rewoundUntilMs = -Infinity;
-  /** False after an event whose effect on the whole bucket is unspecified. */
+  /** False once the model can no longer predict the bucket's contents. */
   isPredictable = true;
   readonly #purged: KeyModel[] = [];
   #hasForgottenKeys = false;
@@ -91,7 +91,7 @@ export class BucketModel {
     return key;
   }
 
-  /** Returns the model of a listed key. A restore can bring back one that was forgotten. */
+  /** Returns the model of a listed key, even one that was purged and came back with a restore. */
   keyNamed(name: string): KeyModel {
     return (
       this.keys.get(name) ??

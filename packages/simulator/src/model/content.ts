@@ -15,7 +15,6 @@ export function isContent(text: string): boolean {
   return /^\d+-\d{1,8}(-\d+)?$/.test(text);
 }
 
-/** The size of a body in bytes. */
 export function sizeOf(content: Content): number {
   return Number(content.split('-')[1]);
 }

@@ -19,7 +19,7 @@ export function findDivergence(
   const hasRolledBack = source.home.model.regions.some((each) => each.rolledBackAtMs > -Infinity);
   for (const key of source.liveKeys) {
     if (key.isRetired || key.mayBeUnreadable) continue;
-    // Replicas are never sent back to the region that wrote and lost them.
+    // After a rollback, a region does not get back the versions that it had replicated and lost.
     const isOwed = ({ versionId }: ListedVersion): boolean =>
       !hasRolledBack || (key.role !== 'shared' && key.isPredictable) || key.known.has(versionId);
     const expected = (here.get(key.name) ?? []).filter(isOwed).map(describe);

@@ -32,7 +32,7 @@ export class KeyModel {
   readonly history: KeyHistory;
   /** The versions that clients have seen, by version id, in discovery order. */
   readonly known = new Map<string, KnownVersion>();
-  /** False after an event whose effect is unspecified. Reads must still return intact bodies. */
+  /** False once the key's versions cannot be predicted. Reads must still return intact bodies. */
   isPredictable = true;
   /** True when the operator has accepted the loss of shards that this key may need. */
   mayBeUnreadable = false;
@@ -52,7 +52,7 @@ export class KeyModel {
     return `${this.bucket.label}/${this.name}`;
   }
 
-  /** False when more mutations would make the check too expensive. */
+  /** False when more mutations would make the linearizability check too expensive. */
   get takesMutations(): boolean {
     const { mutations } = this.history;
     const unsettled = [...mutations].filter(({ output }) => output === null);
@@ -62,7 +62,7 @@ export class KeyModel {
   /** Records that a mutation is sent now. Returns the function that records its outcome. */
   begin(input: KeyInput): (outcome: Outcome) => void {
     const { model } = this.bucket.home;
-    // Without its marker, the object expires again, which takes more than `EXPIRY_STEPS`.
+    // Removing a delete marker makes lifecycle expire the key again, but the model allows it once.
     if (this.#mayExpire && input.kind === 'delete-version' && this.known.get(input.id)?.isMarker)
       this.isPredictable = false;
     const operation = this.history.begin(input, model.now());
@@ -80,14 +80,14 @@ export class KeyModel {
 
   /** Records the result of a query. */
   observe(query: Query, versions: readonly Observation[], period: Period): void {
-    // Replicas arrive at any time, so only the region's own versions of a shared key are specified.
+    // Both regions write a shared key, and replicas arrive at any time. Check only local versions.
     if (this.role === 'shared' && !this.known.has(query.id ?? '')) return;
     this.history.observe(query, { result: 'ok', versions }, period);
     this.#learn(versions);
     this.bucket.home.model.unchecked.add(this);
   }
 
-  /** Allows lifecycle to expire the key from a true time on. */
+  /** Allows lifecycle to expire the key from `dueWallMs` on, measured without clock skew. */
   allowExpiry(dueWallMs: number): void {
     this.#mayExpire = true;
     const steps = this.bucket.isVersioned ? EXPIRY_STEPS : 1;
@@ -102,16 +102,15 @@ export class KeyModel {
   }
 
   /**
-   * Records a bucket rewind that ran in the period `during`, to some moment in the period `to`. A
-   * complete rewind must have acted, unless the key was written meanwhile or its old version may be
-   * gone.
+   * Records a bucket rewind that ran in `during`, back to some moment in `to`. If complete, it must
+   * have reverted the key, unless the key was written meanwhile or its old version may be gone.
    */
   rewind(to: Period, during: Period, isComplete: boolean): void {
     const { history } = this;
     const later = history.mutationsIn({ ...to, toMs: Infinity });
     if (later.length === 0) return;
     if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
-    // A version is dated at any moment of its request, which need not be when it became visible.
+    // Extend `to` over the writes in flight: a version's timestamp may precede its visibility.
     const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
     const isCertain =
       isComplete &&

@@ -82,7 +82,7 @@ export interface KeyCall {
 
 /** A modelled version. `id` and `etag` are null until revealed. A delete marker has no content. */
 interface Version {
-  /** The serial of the call that created this version. */
+  /** The sequence number, within the key's history, of the call that created this version. */
   readonly serial: number;
   readonly id: string | null;
   readonly etag: string | null;
@@ -223,7 +223,7 @@ function expire(state: State, { serial, latestWallMs }: KeyCall): State {
   return { ...state, versions: state.versions.slice(0, -1) };
 }
 
-/** A restore replaces all versions. A rewind only adds one, without a lock (V-30). */
+/** Reverts to a snapshot. A restore replaces all versions; a rewind adds an unlocked one (V-30). */
 function revert(state: State, input: Extract<KeyInput, { label: number }>, serial: number): Next {
   const snapshot = state.snapshots.find(({ label }) => label === input.label);
   if (snapshot === undefined) return undefined;
@@ -234,7 +234,7 @@ function revert(state: State, input: Extract<KeyInput, { label: number }>, seria
   return push(next, serial, then && { ...then, lock: UNLOCKED });
 }
 
-/** Compares a response with the versions that it must show, and learns their ids and ETags. */
+/** Records a response's version ids and ETags in the state. Undefined if they are unexpected. */
 function observe(state: State, expected: readonly Version[], output: KeyOutput | null): Next {
   if (output?.versions === undefined) return state;
   if (output.versions.length !== expected.length) return undefined;

@@ -15,19 +15,19 @@ export interface Rollback {
   readonly fromMs: number;
   /** Nothing that was sent after this time may survive. Default: now. */
   readonly toMs?: number;
-  /** True when the shards of that state were not retained, so that reads may fail. */
+  /** True when shards of the restored objects may be garbage collected, so reads may fail. */
   readonly mayLackShards?: boolean;
 }
 
-/** Orders the events of one instant of virtual time. */
+/** The increment that gives distinct timestamps to events at the same virtual time. */
 const TICK_MS = 1e-6;
 /** How far the clock of a healthy server may be from the true time. */
 const CLOCK_ERROR_MS = 250;
-/** The largest step of most clocks that the cluster follows at once: docs/operations/clocks.md. */
+/** If most clocks jump by up to this, cluster time follows at once (docs/operations/clocks.md). */
 const CLOCK_TOLERANCE_MS = 60_000;
-/** How long a larger step of most clocks must last before the cluster follows it. */
+/** How long most clocks must stay beyond `CLOCK_TOLERANCE_MS` before cluster time follows them. */
 const CLOCK_HOLD_MS = 3_600_000;
-/** A restored cluster may repeat a rewind that had ended this long before its state. */
+/** A restore may repeat a bucket rewind that ended up to this long before the restore point. */
 const REWIND_REPEAT_MS = 60_000;
 
 /** What the clients know of one region. */
@@ -52,12 +52,15 @@ export class RegionModel {
     return this.buckets.flatMap(({ keys }) => [...keys.values()]);
   }
 
-  /** The mode that the region has had since a time. */
+  /** The region's mode if it has not changed since `fromMs`, and otherwise `unknown`. */
   modeSince(fromMs: number): RegionMode {
     return this.modeSinceMs <= fromMs ? this.mode : 'unknown';
   }
 
-  /** How far cluster time may be ahead. Wrong clocks in one zone of three add nothing (P6). */
+  /**
+   * How far cluster time may be ahead of the true time, given the clock faults so far. Wrong clocks
+   * in only one zone of three must not affect it (P6).
+   */
   clockErrorMs(): number {
     const { disruptions, clock } = this.model.run;
     const nowMs = clock.monotonicMs();

@@ -9,15 +9,15 @@ export interface Advice {
 }
 
 /**
- * The advice after these words does not apply. No fault destroys a machine for good, and none may
- * make it necessary to give up committed metadata.
+ * Matches `azimuth status` advice that the simulated operator ignores. No fault destroys a machine
+ * for good, and none may make it necessary to give up committed metadata.
  */
 const INAPPLICABLE = /gone for good|if it is dead|before you run|to go on without/;
 
 /**
- * The commands that `status` tells the operator to run. Those to "see" or "read" change nothing.
+ * Extracts the commands that `azimuth status` advises, except read-only ones ("see", "read").
  *
- * @param removed the names of the servers that are gone for good. A restore may not know that.
+ * @param removed the servers that are gone for good, which a restored cluster may still list
  */
 export function parseAdvice(output: string, removed: readonly string[] = []): Advice[] {
   return output.split('\n').flatMap((line) => {

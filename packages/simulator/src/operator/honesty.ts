@@ -6,7 +6,10 @@ import type { RegionAdmin, Status } from './region-admin';
 import { takeCensus } from './shard-census';
 import { referencedBlobs } from './stored-objects';
 
-/** Time allowed to notice a down server: 6 s of serving after SIGTERM, then a 3 s timeout. */
+/**
+ * Time allowed for `azimuth status` to notice a stopped server. It keeps serving for 6 s after
+ * SIGTERM, and then a 3 s timeout must expire.
+ */
 const DETECTION_MS = 12_000;
 
 /** Fetches the status, and checks it against the ground truth. Undefined without a response. */
@@ -54,7 +57,7 @@ export async function checkService(admin: RegionAdmin): Promise<void> {
 
 /** Checks that the disks of a healthy cluster have every shard, in the zones that it claims. */
 export async function checkProtection(admin: RegionAdmin): Promise<void> {
-  // A blob that is being moved or compacted can escape one census, but not two.
+  // Scan the disks twice, because one scan can miss a shard that is being moved or compacted.
   const suspects = await unprotectedBlobs(admin);
   if (suspects.size === 0) return;
   for (const [blobId, detail] of await unprotectedBlobs(admin)) {

@@ -1,4 +1,4 @@
-/** The operator of a run: its actions, and the checks of liveness and honesty. */
+/** The simulated operator: its actions, and checks that the cluster heals and reports honestly. */
 import { PAUSABLE_JOBS } from '@azimuth/runtime';
 
 import type { Participant, Run } from '../action';

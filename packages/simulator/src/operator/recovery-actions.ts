@@ -16,7 +16,7 @@ import { diskIdAt, replaceDirectories, untilReady, whileStopped } from './restar
 /** The most that a healthy Raft follower lags behind its leader. */
 const FOLLOWER_LAG_MS = 3_000;
 
-/** A backup that the operator has taken. Its state is from between the two times. */
+/** A backup that the operator has taken. It holds a state from between `fromMs` and `toMs`. */
 interface Backup extends Period {
   readonly id: string;
   /** The server whose scratch directory has the backup; null if it is on the storage disks. */
@@ -53,7 +53,7 @@ async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
 }
 
-/** Checks that no PUT began and was acknowledged in a period in which "nothing has changed". */
+/** Checks that no PUT succeeded within a period for which a backup was reused as unchanged. */
 function checkUnchanged({ run, region }: RegionAdmin, { fromMs, toMs }: Period): void {
   run.cover('backup reused');
   for (const key of run.shared(Model).of(region).keys) {
@@ -98,7 +98,8 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   const gone = backup.disks.filter((disk) => !present.includes(disk.id));
   const zoneCount = (disks: Backup['disks']) =>
     new Set(disks.map(({ server }) => server.zone)).size;
-  // A known defect, which excuses only the keys that exist now: see docs/simulation.md.
+  // Known defect (docs/simulation.md): if too many disks were replaced since the backup, the
+  // restored cluster takes their data for lost. Tolerate that only for the existing keys.
   const missesMovedShards = zoneCount(gone) >= Math.min(2, zoneCount(backup.disks));
   if (missesMovedShards) run.cover('known defect: restore-misses-moved-shards');
   await loseMetadata(admin, first, random, async () => {
@@ -154,8 +155,8 @@ const RECOVER = procedure({
 });
 
 /**
- * Kills all servers, and lets `rescue` give `first` the metadata. Each of the others returns with
- * its superseded replica, without it, or without its data directory.
+ * Kills all servers, and calls `rescue` to recover the metadata on `first`. Each other server
+ * restarts with its obsolete replica, without it, or without its data directory.
  */
 async function loseMetadata(
   admin: RegionAdmin,

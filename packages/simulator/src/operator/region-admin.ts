@@ -10,11 +10,14 @@ import type { CommandResult, Region, Server } from '../deployment';
 import type { Disruption } from '../disruptions';
 
 export const MINUTE_MS = 60_000;
-/** Liveness deadline. Exceeds node and garbage grace periods (15, 10 min) and a backup retry. */
+/**
+ * How long the cluster may take to heal. It exceeds the grace periods for a down node (15 min) and
+ * for garbage (10 min), and the delay until a backup is retried.
+ */
 export const LIVENESS_MS = 20 * MINUTE_MS;
 /** The liveness deadline of a short run. Exceeds the 5 minutes until a backup is retried. */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
-/** Extra drain time after a clock step: a disk waits for future-dated uncommitted writes. */
+/** Extra time for a disk drain after a clock step, as it awaits future-dated uncommitted writes. */
 const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
@@ -27,9 +30,9 @@ export type Status = ResultOf<'GetStatus'>;
 export class RegionAdmin {
   readonly run: Run;
   readonly region: Region;
-  /** True during a procedure. An operator carries out one at a time. */
+  /** True while the operator runs an exclusive action, such as a restore, in this region. */
   isBusy = false;
-  /** Set when `status` says that deletion is on hold. */
+  /** Set when `azimuth status` reports that shard deletion is paused, as after a recovery. */
   hasSeenHold = false;
   /** True while the last `status` showed a disk that is leaving and not yet drained. */
   isDraining = false;

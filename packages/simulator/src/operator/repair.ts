@@ -64,7 +64,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
 async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
   const { run } = admin;
   const command = nounAndVerb(args);
-  // Until the schedule is over, a clock may be wrong by the time that the command arrives.
+  // Accept the clocks only once faults have ended, or a new clock step could get accepted too.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
   const target = line.endsWith('in that region') ? admin.peer : admin;
   // Drop `--wait`: the operator polls `status` instead, which may have more advice meanwhile.

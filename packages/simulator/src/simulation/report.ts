@@ -32,7 +32,6 @@ export function describeFailure({ steps }: Plan, { timeline, violation }: TimedO
   ];
 }
 
-/** The totals of many runs. */
 export class Totals {
   failedCount = 0;
   cpuMs = 0;

@@ -21,7 +21,6 @@ export const PARTICIPANTS: readonly Participant<SimulatedDeployment>[] = [
   MACHINE_FAULTS,
 ];
 
-/** The result of one simulated run. */
 export interface Outcome {
   readonly violation: Violation | null;
   /** A hash over all events and the timeline. The same plan always gives the same hash. */
@@ -41,7 +40,7 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   const world = { scheduler, random, recorder, fabric: new Fabric(seededRandom(nextSeed(random))) };
   const deployment = deploy(world, plan.topology);
   const onUncaught = (error: unknown): void => {
-    // What is left of a killed process unwinds with errors from its system calls.
+    // Ignore errors of a killed process: its last event runs on, and its system calls throw.
     if (scheduler.current?.isAlive !== false) recorder.crash('an event', error);
   };
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);

@@ -7,7 +7,6 @@ import { Machine } from '../host/machine';
 import type { World } from '../host/machine';
 import type { SimulatedProcess } from '../host/scheduler';
 
-/** What a region decides about a new server. */
 export interface ServerSpec {
   readonly region: Region;
   readonly name: string;
@@ -183,14 +182,14 @@ export class SimulatedServer implements Server {
     }));
   }
 
-  /** Resolves after the exit, in a new event, so the waiter is not taken for the dead process. */
+  /** Resolves after the exit, in a new event, so the caller does not run as the dead process. */
   #exitOf(process: SimulatedProcess): Promise<void> {
     const { scheduler } = this.#world;
     return new Promise((resolve) => process.onExit(() => scheduler.at(scheduler.nowMs, resolve)));
   }
 }
 
-/** Kills a process for a fatal error, as `azimuth server` exits. A bug fails the run. */
+/** Kills a process after a fatal error, as a real server would exit. A bug also fails the run. */
 function endProcess(
   { recorder }: World,
   process: SimulatedProcess,

@@ -8,7 +8,6 @@ import type { Plan } from '../plan';
 import { simulate } from './simulate';
 import type { Outcome } from './simulate';
 
-/** An outcome, and the CPU time that it took. */
 export interface TimedOutcome extends Outcome {
   readonly cpuMs: number;
 }

@@ -2,8 +2,8 @@
 const STALL_MS_MIN = 1_000;
 
 /**
- * Sums up the time that a soak loses because its processes share one machine. The promised times
- * assume that each server has a core when it needs one, and that the client is not blocked. Pure.
+ * Sums the time that a soak test's processes wait for a CPU on their shared machine. Availability
+ * deadlines assume that neither servers nor clients ever wait for one. Pure.
  */
 export class StarvationMeter {
   #last: { readonly atMs: number; readonly delaysMs: ReadonlyMap<number, number> } | undefined;

@@ -54,7 +54,8 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 export function chooseRetention(client: Client, { bucket }: KeyModel): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  // A replica combines the later date with the stricter mode (O-25).
+  // Replication merges the later date with the stricter mode (O-25), so in a mirrored bucket a long
+  // GOVERNANCE retention could become COMPLIANCE.
   const canBeBypassed = mode === 'GOVERNANCE' && bucket.mirror === undefined;
   const longSeconds = canBeBypassed ? [300, 86_400] : [canWaitHours ? 600 : 15];
   const seconds = 2 + client.random.below(client.pick([10, ...longSeconds]));
@@ -88,7 +89,7 @@ export function chooseVersion(client: Client, key: KeyModel): KnownVersion | und
   return client.chance(0.6) ? versions.at(-1) : client.pickIfAny(versions);
 }
 
-/** Chooses the condition of a write: see `Put.ifEtag`. */
+/** Chooses a write's precondition: an ETag for `If-Match`, or null for `If-None-Match: *`. */
 export function chooseCondition(client: Client, key: KeyModel): string | null {
   return client.chance(0.3) ? null : (chooseVersion(client, key)?.etag ?? null);
 }

@@ -86,7 +86,7 @@ export class Client {
     return chance(this.random, probability);
   }
 
-  /** Sends a request, and retries it where success is promised. Returns null when it has failed. */
+  /** Sends a request, with retries if availability is guaranteed now. Returns null on failure. */
   async send(request: Request): Promise<Response | null> {
     const [fromMs, starvedMs] = [this.model.now(), this.#starvationFromNow()];
     const started = request.bucket.home.region.servers.filter(({ isStarted }) => isStarted);
@@ -202,7 +202,7 @@ export class Client {
     const { code, status, fromMs } = response;
     if (code === '' && isFenced(request, fromMs))
       this.run.violate('safety', 'a passive region refuses writes', describe());
-    // The response to a HEAD does not say what is missing, or why it is forbidden.
+    // A suspended bucket may be missing. HEAD errors have no body, so only their status is known.
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;
@@ -254,7 +254,8 @@ function kindOf({ method }: Request): 'read' | 'write' {
 
 function callOf({ method, bucket, key, query = {}, headers, body }: Request): S3Call {
   const encodedQuery = encodeQuery(query);
-  // Documents and locked bodies need a checksum (O-14). Elsewhere it could hide a truncated upload.
+  // XML and Object Lock bodies need a checksum (O-14). Omit it elsewhere, so that the server must
+  // detect a truncated upload without it.
   const needsChecksum = body !== undefined && (bucket.hasObjectLock || key === undefined);
   return {
     method,

@@ -7,7 +7,6 @@ import { verify } from './verification';
 export { emptyBucket } from './cleanup';
 export { checkAvailability, checkRecoveryPoint, probe } from './verification';
 
-/** The S3 clients of a run. */
 export const workload: Participant = {
   actions: SESSION_ACTIONS,
   meanGapMs: 3_000,

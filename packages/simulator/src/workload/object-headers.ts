@@ -1,4 +1,3 @@
-/** The headers for the content, encryption and lock of an object. */
 import { hash } from 'node:crypto';
 
 import { encodeKey, encodeValue } from '@azimuth/s3-protocol';

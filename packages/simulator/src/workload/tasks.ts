@@ -139,7 +139,7 @@ export const writeForLifecycle: Task = async (client, bucket) => {
   if (client.chance(0.2)) await putLifecycle(client, bucket);
 };
 
-/** Checks that objects common to two consecutive listings, which coexisted, fit the quota. */
+/** Checks the quota against the objects in two consecutive listings, which must have coexisted. */
 export const checkQuota: Task = async (client, bucket) => {
   const before = new Map((await list(client, bucket))?.map(({ key, etag }) => [key, etag]));
   const stable = (await list(client, bucket))?.filter(({ key, etag }) => before.get(key) === etag);

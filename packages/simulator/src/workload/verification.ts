@@ -137,7 +137,7 @@ async function poll({ clock }: Run, limitMs: number, check: () => Promise<Proble
   }
 }
 
-/** Starts a lifecycle pass, and repairs replication after the other region has changed. */
+/** Starts a lifecycle pass, and repairs replication if its target was removed or rolled back. */
 async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promise<void> {
   if (hasExpiringKeys(bucket)) await putLifecycle(client, bucket);
   if (bucket.mirror === undefined) return;
@@ -191,7 +191,7 @@ async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
     const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
     return key === undefined || isDeleteMarker ? [] : [{ key, id }];
   });
-  // Also read the known versions of shared keys, whose listings the model ignores.
+  // Also read the versions of keys that both regions write, as the model ignores their listings.
   for (const key of bucket.liveKeys)
     if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
   const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {
@@ -211,7 +211,7 @@ async function findUnexpired(client: Client, bucket: BucketModel): Promise<Probl
 async function useWholeQuota(client: Client, bucket: BucketModel): Promise<Problem> {
   if (bucket.name !== 'limited') return null;
   const [key, body] = [`${PROBE_PREFIX}quota`, bytesOf(`0-${QUOTA_BYTES}`)];
-  // Allow QuotaExceeded: versions in a recovery window still count against the quota.
+  // Allow QuotaExceeded: deleted versions that are kept for a rewind count against the quota.
   const put = await client.send({ method: 'PUT', bucket, key, body, expected: ['QuotaExceeded'] });
   return put === null ? client.lastFailure : deleteAll(client, bucket);
 }

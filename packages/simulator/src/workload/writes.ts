@@ -13,7 +13,6 @@ import { headerOf } from './client';
 import type { Client, Failure, Request, Response } from './client';
 import { conditionHeaders, copySourceHeaders, creationHeaders } from './object-headers';
 
-/** The version that a copy reads. */
 export interface CopySource {
   readonly key: KeyModel;
   readonly version: KnownVersion & { readonly content: Content };
@@ -36,7 +35,7 @@ const BYPASS = { 'x-amz-bypass-governance-retention': 'true' };
 /** The errors that a write may get because of its condition, its retention or a quota. */
 export function errorsOf({ bucket }: KeyModel, { ifEtag, lock }: Partial<Put>): Errors {
   return {
-    // Other writes may have reserved the rest of the quota. The final checks require that to end.
+    // Concurrent writes may have reserved the remaining quota. The final checks catch a leak of it.
     ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected', SlowDown: 'unknown' }),
     // The retention date may already have passed on the server's clock (O-9).
     ...(lock?.retention && { InvalidArgument: 'rejected' }),

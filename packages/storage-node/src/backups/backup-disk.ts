@@ -9,7 +9,7 @@ import { KeyedMutex } from '../store/keyed-mutex';
 
 /** Backups take at most this share of a disk. */
 const BACKUP_SHARE_MAX = 0.2;
-/** Fraction of a disk that backups leave free, in addition to the low-space reserve. */
+/** Fraction of a disk that backups leave free, in addition to `lowSpaceBytes`. */
 const FREE_SHARE_MIN = 0.05;
 
 /** The space of a disk. `freeBytes` is what shards can still take. */

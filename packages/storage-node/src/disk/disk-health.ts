@@ -5,7 +5,10 @@ import type { DiskId, DiskState } from '@azimuth/placement';
 import type { Disk } from './disk';
 
 export const FENCED_MARKER_PATH = 'fenced';
-/** Maintenance rounds before a suspended disk reopens. Each reopening costs a reconciliation. */
+/**
+ * Consecutive maintenance rounds with free space before a disk that ran out of it is reopened. Each
+ * reopening makes the curator compare the disk's shards with its peers, so it must not flap.
+ */
 export const ROUNDS_BEFORE_REOPENING = 10;
 const EXHAUSTED = 'the process has run out of file descriptors or memory';
 
@@ -34,7 +37,7 @@ export class DiskHealth {
     return this.#isLowOnSpace || this.#isSuspended ? 'full' : 'online';
   }
 
-  /** True when the disk is fenced or suspended, and so rejects even deletes. */
+  /** True after an I/O failure or resource exhaustion. The disk then rejects even deletes. */
   get isReadOnly(): boolean {
     return this.#fencedReason !== null || this.#isSuspended;
   }
@@ -47,7 +50,10 @@ export class DiskHealth {
     this.#isLowOnSpace = isLowOnSpace;
   }
 
-  /** Fences the disk, unless the cause is resource exhaustion. Not for a failed file fsync. */
+  /**
+   * Makes the disk permanently read-only, unless the cause is resource exhaustion. After a failed
+   * fsync of a file, call `fence` instead: data may be lost whatever the cause.
+   */
   fenceUnlessExhausted(reason: string, cause: unknown): StoreError {
     if (!isResourceExhaustion(cause)) return this.fence(reason, cause);
     return new StoreError('OVERLOADED', { diskId: this.#diskId, reason: EXHAUSTED }, cause);
@@ -78,14 +84,14 @@ export class DiskHealth {
     return new StoreError('DISK_FULL', { diskId, reason }, cause);
   }
 
-  /** True once a suspended disk has had free space for a while. Call in each maintenance round. */
+  /** True once an exhausted disk has had free space for a while. Call per maintenance round. */
   isReopeningDue(hasSpace: boolean): boolean {
     const isWaiting = this.#isSuspended && this.#fencedReason === null;
     this.#roundsWithSpace = isWaiting && hasSpace ? this.#roundsWithSpace + 1 : 0;
     return this.#roundsWithSpace >= ROUNDS_BEFORE_REOPENING;
   }
 
-  /** @throws StoreError DISK_FENCED if the disk is fenced, DISK_FULL if it is suspended */
+  /** @throws StoreError DISK_FENCED after an I/O failure, DISK_FULL after resource exhaustion */
   requireWritable(): void {
     const [diskId, reason] = [this.#diskId, this.#fencedReason];
     if (reason !== null) throw new StoreError('DISK_FENCED', { diskId, reason });

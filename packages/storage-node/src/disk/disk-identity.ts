@@ -27,7 +27,7 @@ export const DISK_FORMAT_VERSION = 2;
 const IDENTITY_PATH = 'disk.json';
 const IDENTITY_BYTES_MAX = 4096;
 const OWNER_NOUNS = { clusterId: 'cluster', zone: 'zone', nodeId: 'node' } as const;
-/** Entries allowed on an empty disk: `lost+found`, an interrupted format's draft, quarantine. */
+/** Directory entries with which a disk still counts as empty, and so may be formatted. */
 const IGNORED_NAMES = new Set([draftOf(IDENTITY_PATH), 'lost+found', QUARANTINE_FOLDER]);
 
 /**
@@ -62,7 +62,7 @@ export async function openDiskIdentity(
   return identity;
 }
 
-/** True when the operator has named or mounted the wrong disk. Only these errors have a hint. */
+/** True if the operator named or mounted the wrong disk. Only such errors have `detail.hint`. */
 export function isWrongDisk(error: unknown): error is StoreError {
   return error instanceof StoreError && error.detail['hint'] !== undefined;
 }

@@ -5,10 +5,7 @@ import type { Disk } from './disk';
 import type { DiskHealth } from './disk-health';
 
 export interface DiskSpaceOptions {
-  /**
-   * Space to keep free. When free space comes near this limit, the disk is `full`: it serves only
-   * reads and deletes.
-   */
+  /** Space to keep free. Near this limit the disk is `full`, and serves only reads and deletes. */
   readonly lowSpaceBytes: number;
   /**
    * Limits the capacity when several disks share one file system. Null: use the whole file system.
@@ -25,9 +22,15 @@ export interface DiskSpaceOptions {
  * Other disks may write to the same file system.
  */
 const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
-/** Fractions of `lowSpaceBytes` that compaction leaves free, and that the index needs to open. */
+/**
+ * Fractions of `lowSpaceBytes`, the space that a full disk keeps free: the part that compaction
+ * must not use, and the part that the shard index needs in order to reopen.
+ */
 const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
-/** Space is critical below two segments, capped by the reserve so that `full` comes first. */
+/**
+ * Deletes are throttled when compaction has space for fewer than `ofSegment` segments. That
+ * threshold is capped at `ofReserve` × `lowSpaceBytes`, so that new shards are refused first.
+ */
 const CRITICAL_SHARE = { ofSegment: 2, ofReserve: 5 / 8 };
 
 /**
@@ -63,14 +66,14 @@ export class DiskSpace {
   }
 
   /**
-   * Bytes that compaction may write. It frees space, so it may use most of the reserve, and exceed
-   * `capacityBytes`. The rest of the reserve is for deletes and the index.
+   * Bytes that compaction may write. It frees space, so it may exceed `capacityBytes` and use most
+   * of `lowSpaceBytes`, whose rest is for deletes and the index.
    */
   get spareBytes(): number {
     return this.#freeInFileSystem() - this.#options.lowSpaceBytes * KEPT_SHARE.byCompaction;
   }
 
-  /** True when so much of the reserve is gone that the copy of a segment will soon not fit. */
+  /** True when free space is so low that compaction will soon be unable to copy a segment. */
   isCritical(segmentBytesMax: number): boolean {
     const { ofSegment, ofReserve } = CRITICAL_SHARE;
     return (
@@ -117,7 +120,7 @@ export class DiskSpace {
     };
   }
 
-  /** Takes a part of `spareBytes`. @throws StoreError DISK_FULL. */
+  /** Claims disk space for compaction, out of `spareBytes`. @throws StoreError DISK_FULL. */
   async takeSpare(sizeBytes: number): Promise<void> {
     if (this.#isStale()) await this.measure();
     const { spareBytes } = this;

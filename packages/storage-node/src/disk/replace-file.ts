@@ -3,9 +3,8 @@ import { nullIfMissing } from '@azimuth/common';
 import type { Disk } from './disk';
 
 /**
- * Replaces a small file atomically and durably. Without the draft file and the syncs, ext4 and XFS
- * may leave an empty file, or no file, after a power cut. Do not call it concurrently for the same
- * path.
+ * Replaces a small file atomically and durably. Without the temporary file and the syncs, ext4 and
+ * XFS may leave an empty file, or none, after a power cut. Calls for one path must not overlap.
  */
 export async function replaceFile(disk: Disk, path: string, text: string): Promise<void> {
   const draftPath = draftOf(path);

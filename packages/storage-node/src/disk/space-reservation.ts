@@ -5,13 +5,15 @@ import type { Disk } from './disk';
 import type { DiskSpace } from './disk-space';
 
 export const RESERVATION_PATH = 'copy-room';
-/** Compaction skips the reservation file when spare space is this multiple of its copy size. */
+/**
+ * Compaction normally preallocates the space for its copy in a placeholder file. It skips that when
+ * the available space is at least this multiple of the bytes to copy.
+ */
 const AMPLE_SPACE_FACTOR = 32;
 const STEP_BYTES = 1024 * 1024;
 
 /**
- * Runs a compaction `copy` with `sizeBytes` of disk space reserved. It must call `take` before each
- * write.
+ * Runs a compaction `copy` with `sizeBytes` reserved. `copy` must call `take` before each write.
  *
  * Disks that share a file system could otherwise each begin a copy that none can finish. So when
  * space is short, a placeholder file reserves it first. Unlike half a copy, it can be released.

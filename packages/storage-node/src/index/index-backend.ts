@@ -6,10 +6,7 @@ import type { KvContext } from '@azimuth/kv';
 const WRITE_BUFFER = { minBytes: 4 * 1024 * 1024, maxBytes: 64 * 1024 * 1024 };
 const CACHE_BYTES = 32 * 1024 * 1024;
 
-/**
- * Storage of the shard index. The index may be lost or wrong at any time, because it can be rebuilt
- * from the segments.
- */
+/** Storage of the shard index. It may be lost or corrupted, as the segments can rebuild it. */
 export type IndexBackend = Pick<KvDirectory, 'open' | 'sync' | 'destroy'>;
 
 /** The shard index in the directory `path`. */

@@ -152,7 +152,7 @@ function valueChecksum(bytes: Buffer, id: ShardId): number {
   return crc32c(bytes.subarray(0, VALUE_BYTES - 4), crc32c(key));
 }
 
-/** A zeroed off-heap buffer. V8 must move a small `Buffer.alloc` for its first native call. */
+/** A zeroed off-heap buffer. A small `Buffer.alloc` is on-heap, so a native call must copy it. */
 function zeroed(sizeBytes: number): Buffer {
   return Buffer.allocUnsafe(sizeBytes).fill(0);
 }

@@ -7,9 +7,8 @@ import type { IndexChange, KnownShard, ShardIndex } from './shard-index';
 const BATCH_LENGTH_MAX = 5_000;
 
 /**
- * Adds records to the index, in any order. For each shard the greatest sequence wins, whether it is
- * a shard or a tombstone (F2 of segment-format.ts). Records that the index already knows cause no
- * write.
+ * Adds records to the shard index, in any order, skipping those it has. For each shard, the record
+ * or tombstone with the greatest sequence number wins (F2 of segment-format.ts).
  */
 export class IndexMerge {
   readonly #index: ShardIndex;

@@ -17,7 +17,7 @@ export interface DigestQuery {
 export interface ShardDigest {
   /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
-  /** The digest covers the blobs before this time. */
+  /** The digest covers only blobs created before this time. */
   readonly untilMs: number;
 }
 

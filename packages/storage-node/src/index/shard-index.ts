@@ -29,7 +29,7 @@ import type { DigestQuery, ShardDigest } from './shard-digest';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
-  /** Deletes the current entry, `location`. For a single-shard segment, this implies `remove`. */
+  /** Deletes the index entry `location`. A single-shard segment is also queued for unlinking. */
   | { readonly kind: 'delete'; readonly location: ShardLocation }
   /** `remove` queues a dead single-shard segment for unlinking; `removed` confirms it durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
@@ -41,7 +41,7 @@ export type IndexChange =
   | { readonly kind: 'putFinding'; readonly id: ShardId; readonly value: Buffer }
   | { readonly kind: 'deleteFinding'; readonly id: ShardId };
 
-/** What the index has for one shard. `tombstone` is a sequence. */
+/** What the index has for one shard. `tombstone` is the sequence number of its deletion. */
 export interface KnownShard {
   readonly location: ShardLocation | null;
   readonly tombstone: number | null;
@@ -169,10 +169,7 @@ export class ShardIndex {
     return lookup;
   }
 
-  /**
-   * Applies changes in order and atomically. Resolves when readers see them. Changes that arrive
-   * during a write of a batch share the next batch.
-   */
+  /** Applies changes atomically and in order, with group commit. Resolves once they are visible. */
   async apply(changes: readonly IndexChange[]): Promise<void> {
     for (const change of changes) this.#pending.push(change);
     if (changes.length === 0) return;

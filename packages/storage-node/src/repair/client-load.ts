@@ -1,6 +1,5 @@
 import type { Clock } from '@azimuth/common';
 
-/** The load that clients put on a node. */
 export interface LoadReading {
   /** Client requests in progress. */
   readonly inFlight: number;

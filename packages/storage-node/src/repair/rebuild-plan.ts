@@ -6,10 +6,7 @@ export interface RebuildTerm extends ShardSumTerm {
   readonly zone: string;
 }
 
-/**
- * One stream of bytes that the rebuilding node receives: either a single shard, or the sum of
- * several shards of one zone, computed by `helper`.
- */
+/** One input of a rebuild: a single shard, or a zone's partial sum from the node `helper`. */
 export type RebuildStream =
   | { readonly kind: 'shard'; readonly term: RebuildTerm }
   | {
@@ -37,12 +34,12 @@ export function planStreams(
   });
 }
 
-/** Plans one stream for each shard, without a helper. */
+/** Plans one stream per source shard, with no remote node computing partial sums. */
 export function directly(terms: readonly RebuildTerm[]): RebuildStream[] {
   return terms.map((term) => ({ kind: 'shard', term }));
 }
 
-/** The terms for a request to `helper`. Shards on the helper itself need no address. Pure. */
+/** The source shards to ask the node `helper` to sum. Its own shards need no address. Pure. */
 export function termsFor(helper: SumNode, terms: readonly RebuildTerm[]): readonly ShardSumTerm[] {
   return terms.map(({ coefficient, shardIndex, diskId, node }) => ({
     coefficient,

@@ -39,10 +39,7 @@ export interface ShardRebuilderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /**
-   * Average interval, in rebuilt bytes, between two cross-checks. Each one decodes a page a second
-   * time, without helpers.
-   */
+  /** Mean rebuilt bytes between spot checks, which decode a page again without partial sums. */
   readonly crossCheckEveryBytes: number;
 }
 
@@ -64,7 +61,7 @@ interface Rebuild {
   readonly request: RebuildRequest;
   readonly terms: readonly RebuildTerm[];
   readonly windowBytes: number;
-  /** Arena offset of this rebuild's memory: one window for the result, then one per stream. */
+  /** Offset of this rebuild's buffers in codec memory: the result, then one per input stream. */
   readonly base: number;
   readonly signal: AbortSignal;
   streams: readonly RebuildStream[];
@@ -172,7 +169,7 @@ export class ShardRebuilder {
     return codec.memory.subarray(base, base + lengthBytes);
   }
 
-  /** Reads all streams of a window. Replaces helpers that fail by direct reads (P2). */
+  /** Reads one range from all sources. If a remote sum fails, reads its shards directly (P2). */
   async #readStreams(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<void> {
     const range = { blobId: rebuild.request.id.blobId, offsetBytes, lengthBytes };
     for (;;) {
@@ -229,8 +226,8 @@ export class ShardRebuilder {
   }
 
   /**
-   * Returns the offset of a page to decode twice, or null. Selects one page for every
-   * `crossCheckEveryBytes` (P3).
+   * Returns the offset of a page to verify by decoding it a second time, or null. Selects one page
+   * per `crossCheckEveryBytes`, to detect wrong partial sums from other nodes (P3).
    */
   #chooseCrossCheck(shardSizeBytes: number): number | null {
     const { crossCheckEveryBytes, random } = this.#options;
@@ -280,7 +277,6 @@ function termsOf({ id, attributes, sources }: RebuildRequest): readonly RebuildT
   }));
 }
 
-/** Writes all `bytes` into the upload. */
 async function give(upload: ShardUpload, bytes: Uint8Array): Promise<void> {
   for (let at = 0; at < bytes.byteLength;) {
     const writeBuffer = upload.writeBuffer();

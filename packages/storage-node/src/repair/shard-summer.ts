@@ -66,10 +66,7 @@ export async function combineTerms<Term extends ShardSumTerm>(
   }
 }
 
-/**
- * Waits for all reads, even if one fails, because memory that a socket still fills must not be
- * reused. Then throws the first failure.
- */
+/** Awaits all reads before throwing the first failure, as sockets may still fill their buffers. */
 export function readAll<T>(
   items: readonly T[],
   read: (item: T, index: number) => Promise<void>,

@@ -45,12 +45,12 @@ export class Findings {
     return this.#byName.get(shardName(id));
   }
 
-  /** Returns up to `limit` findings, oldest first. */
+  /** Returns up to `limit` of the shards found corrupt, oldest first. */
   list(limit: number): Finding[] {
     return [...this.#byName.values()].slice(0, limit);
   }
 
-  /** Records a finding. Returns false if it is already known or the list is full. */
+  /** Records a corrupt shard. Returns false if it is already known or the list is full. */
   async add(finding: Finding): Promise<boolean> {
     const name = shardName(finding.id);
     if (this.#byName.has(name) || this.#byName.size >= FINDINGS_MAX) return false;
@@ -61,7 +61,7 @@ export class Findings {
     return true;
   }
 
-  /** Removes a finding. Returns the change that also removes it from the index. */
+  /** Unmarks a shard as corrupt. Returns the index changes that persist this. */
   clear(id: ShardId): IndexChange[] {
     return this.#byName.delete(shardName(id)) ? [{ kind: 'deleteFinding', id }] : [];
   }
@@ -71,7 +71,7 @@ function encodeFinding(finding: Finding): Buffer {
   return Buffer.from(JSON.stringify({ pgId: finding.pgId, problem: finding.problem }));
 }
 
-/** Decodes a stored finding. An unreadable one still counts, with the problem `unknown`. */
+/** Decodes a stored corruption report. An unreadable one counts, with the problem `unknown`. */
 function decodeFinding(value: Buffer): { readonly pgId: number; readonly problem: string } {
   try {
     return JSON.parse(value.toString('utf8')) as { pgId: number; problem: string };

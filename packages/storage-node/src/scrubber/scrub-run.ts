@@ -38,7 +38,7 @@ export class ScrubRun {
   readonly #limits: ScrubLimits;
   readonly #startedMs: number;
   #bytesPerMs = 0;
-  /** The bytes read so far use up the allowed rate until this time. */
+  /** The earliest time at which the rate limit allows the next read. */
   #paidUntilMs: number;
   #current: ScrubSegment | null = null;
   #currentBytes = 0;

@@ -16,7 +16,10 @@ export function scrubUnits(
   });
 }
 
-/** Visits the completely written files of one scrub unit. Removes an empty run directory. */
+/**
+ * Visits one shared segment, or the completely written files in one directory of single-shard
+ * segments. Removes that directory if it is empty.
+ */
 export async function visitFiles(
   { table, runs }: SegmentContext,
   number: number,

@@ -61,7 +61,7 @@ export class Scrubber {
   #running: Promise<void> | null = null;
   #scrub: ScrubRun | null = null;
   #startedMs = 0;
-  /** Final numbers of the ended scrub. New segments during the pause belong to the next scrub. */
+  /** Final progress of the last scrub, frozen so that segments created since do not change it. */
   #ended: Pick<ScrubProgress, 'totalBytes' | 'expectedEndMs' | 'isLate'> | null = null;
   #scrubsCompleted = 0;
   #lastCompleteMs: number | null = null;

@@ -25,7 +25,6 @@ import { readSegment } from './segment-scan';
 import type { Segment } from './segment-table';
 import type { ShardId } from './shard-id';
 
-/** The parts of the store that compaction needs. */
 export interface CompactionAccess {
   readonly context: SegmentContext;
   readonly log: SegmentLog;
@@ -49,14 +48,14 @@ export interface CompactionAccess {
  */
 const LOW_FILL = { fill: 0.8, liveRatio: 0.5 };
 const FULL = { fill: 0.95, liveRatio: 0.95 };
-/**
- * Each restart seals the open segment, which may be small. Compaction merges small segments when
- * there are at least this many.
- */
+/** Compaction merges small segments once there are this many. Each restart can leave one. */
 const SMALL_SEGMENTS_MAX = 8;
 const COPIES_AT_A_TIME = 16;
 
-/** Bytes to reserve for compacting a segment. A few tombstones fit in the reserve for deletes. */
+/**
+ * Bytes to reserve for compacting a segment. It is 0 if only a few tombstones must be copied,
+ * because they fit in the space that a disk keeps free for deletes.
+ */
 export function copyBytesOf(
   { number, tombstoneBytes }: Segment,
   liveBytes: ReadonlyMap<number, number>,
@@ -87,7 +86,7 @@ export function chooseSegment(
     copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - LOW_FILL.fill) / (FULL.fill - LOW_FILL.fill)));
-  // Deletes wait for compaction when space is critical, so then any gain is worth a copy.
+  // On an almost full disk, deletes wait for compaction, so any gain is worth a copy.
   const liveRatio = space.isCritical(segmentBytesMax)
     ? 1
     : LOW_FILL.liveRatio + pressure * (FULL.liveRatio - LOW_FILL.liveRatio);
@@ -99,7 +98,7 @@ export function chooseSegment(
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }
   if (worst !== null) return worst;
-  // Tombstones can go only after the segments before them (C2), so those are rewritten in order.
+  // A tombstone must outlive older records (C2), so to drop many, compact the oldest segment first.
   const oldest = segments.find(({ kind }) => kind === 'shared');
   if (canDropTombstones && pressure > 0 && oldest !== undefined && oldest === sealed[0]) {
     const tombstoneBytes = sumOf(sealed.map((each) => each.tombstoneBytes));

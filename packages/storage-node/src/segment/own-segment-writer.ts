@@ -24,10 +24,7 @@ import type { Appended, SegmentContext } from './segment-log';
 import { segmentPath } from './segment-table';
 import type { SegmentName } from './segment-table';
 
-/**
- * Size of one write. Each write costs a system call, two thread switches and several promises.
- * Writes of half this size are measurably slower.
- */
+/** Size of one disk write. Half this is measurably slower, due to syscalls and thread switches. */
 export const WRITE_BYTES = 1024 * 1024;
 /** Unwritten bytes at which the sender must wait: one buffer fills while another is written. */
 export const UNWRITTEN_BYTES_MAX = 2 * WRITE_BYTES;

@@ -32,7 +32,7 @@ export class RunDirectories {
     return this.#newest.names;
   }
 
-  /** Syncs a run's directory. @throws StoreError DISK_FENCED · OVERLOADED */
+  /** Syncs one directory of single-shard segments. @throws StoreError DISK_FENCED · OVERLOADED */
   async sync(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     try {

@@ -19,7 +19,7 @@ import type { RunDirectories } from './run-directories';
 import { newSegment, segmentPath } from './segment-table';
 import type { Segment, SegmentName, SegmentTable } from './segment-table';
 
-/** The dependencies that both kinds of segment writers share. */
+/** The dependencies of the writers of shared and single-shard segments. */
 export interface SegmentContext {
   readonly disk: Disk;
   readonly diskId: string;
@@ -62,8 +62,8 @@ interface OpenSegment {
 
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * A segment is also sealed at this many records. Compacting it needs footer and index space for
- * each record, which must fit into the reserve of a full disk.
+ * Most records per shared segment. Compacting it needs footer and index space for each record,
+ * which must fit into the `lowSpaceBytes` that a full disk keeps free.
  */
 export const SEGMENT_RECORDS_MAX = 65_536;
 
@@ -260,7 +260,6 @@ export function newBinding(context: SegmentContext, segment: number): SegmentBin
   return { diskId: context.diskId, segment, salt };
 }
 
-/** Updates the counters of a segment after a new record. */
 export function noteEntry(segment: Segment, entry: RecordEntry): void {
   segment.footerBytes += FOOTER_ENTRY_BYTES;
   if (entry.kind === 'shard') {

@@ -220,7 +220,6 @@ export async function verifyRecord(
   return { entry: { ...head, offsetBytes, ...trailer } };
 }
 
-/** The end of the last record among `entries`. */
 export function endOfEntries(entries: readonly RecordEntry[]): number {
   return entries.reduce(
     (end, entry) => Math.max(end, entry.offsetBytes + entryBytes(entry)),

@@ -55,7 +55,7 @@ function digitsOf(number: number): string {
   return number.toString(16).padStart(12, '0');
 }
 
-/** Parses segment and run names from a directory listing, ignoring all other names. */
+/** Parses the names of segments and segment directories in a listing, ignoring all others. */
 function parseNames(names: readonly string[], pattern: RegExp): SegmentName[] {
   return names.flatMap((name) => {
     const match = pattern.exec(name);
@@ -92,7 +92,7 @@ export class SegmentTable {
   #sorted: readonly Segment[] | null = null;
   /** Open files, least recently used first. */
   readonly #files = new Map<number, OpenSegmentFile>();
-  /** The segments that are being written, or that the next startup must read for another reason. */
+  /** The segments that the next startup must rescan, such as those still being written. */
   readonly #unsettled = new Set<number>();
   readonly #openFilesMax: number;
   #nextNumber = 1;
@@ -137,17 +137,17 @@ export class SegmentTable {
     return [...this.#unsettled];
   }
 
-  /** True when no more segment files will be created in the run's directory. */
+  /** True when no more segment files will be created in the directory numbered `run`. */
   isRunClosed(run: number): boolean {
     return run < this.#nextNumber && !this.unsettled().some((number) => runOf(number) === run);
   }
 
-  /** Lists the shared segments and the run directories on the disk. */
+  /** Lists the shared segments, and the directories of single-shard segments, on the disk. */
   async list(): Promise<SegmentName[]> {
     return parseNames(await this.#disk.list(SEGMENT_DIRECTORY), TOP_PATTERN);
   }
 
-  /** The single-shard segments of a run that are on the disk, ascending. */
+  /** Lists the single-shard segments in the directory numbered `run`, ascending. */
   async listRun(run: number): Promise<SegmentName[]> {
     const names = await this.#disk.list(runPath(run)).catch(nullIfMissing);
     return parseNames(names ?? [], FILE_PATTERN).filter(
@@ -155,7 +155,7 @@ export class SegmentTable {
     );
   }
 
-  /** Reserves a segment number that an index entry names, even if that segment no longer exists. */
+  /** Prevents reuse of segment numbers up to `number`, which index entries may still refer to. */
   reserveNumber(number: number): void {
     this.#nextNumber = Math.max(this.#nextNumber, number + 1);
   }
@@ -170,7 +170,7 @@ export class SegmentTable {
     return this.#segments.get(number) ?? null;
   }
 
-  /** Returns all shared segments and runs, ascending by number. */
+  /** Returns all shared segments and directories of single-shard ones, ascending by number. */
   all(): readonly Segment[] {
     // The sorted list is cached: it is needed every second, and has thousands of segments.
     this.#sorted ??= [...this.#segments.values()].sort((a, b) => a.number - b.number);

@@ -88,7 +88,7 @@ export class BulkSessions {
     return session.role;
   }
 
-  /** Derives a session from its id. Only issued ids have known keys, so a valid MAC proves one. */
+  /** Derives a session from any id. A forged id is harmless, as its sender cannot know the key. */
   #sessionOf(sessionId: string): Session {
     const [role, expiresMs] = sessionId.split('.');
     const key = createHmac('sha256', this.#secret.key).update(sessionId).digest();
@@ -99,8 +99,7 @@ export class BulkSessions {
 function isMacOf(request: SignedShardRequest, key: Buffer, generation: string): boolean {
   const { expires, mac } = request;
   const expected = requestMac(key, request, generation, expires).digest();
-  // Check the length first: `timingSafeEqual` throws for unequal lengths, and hex decoding stops at
-  // the first invalid digit.
+  // Check lengths: `timingSafeEqual` throws if they differ, and invalid hex decodes short.
   if (mac.length !== MAC_HEX_LENGTH) return false;
   const given = Buffer.from(mac, 'hex');
   return given.byteLength === expected.byteLength && timingSafeEqual(given, expected);

@@ -25,7 +25,7 @@ import type { ResponseFields, Exchange } from './request-connection';
 import { statusOf } from './shard-error';
 import type { ShardRequest } from './shard-request';
 
-/** Timeout for each step of an in-process transfer, as on the network. See `QueueProgress`. */
+/** Timeout for each step of an in-process transfer. Extended while the disk's queue advances. */
 const PROGRESS_TIMEOUT_MS = 5_000;
 
 /** Most read buffer bytes that slow zero-copy readers may pin per node. Further reads copy. */

@@ -398,8 +398,8 @@ export class RequestConnection {
       if (filledBytes === scratch.length) this.#refuseHead();
       return;
     }
-    // The bytes after the head all come from this piece, because earlier pieces contained no end of
-    // a head. If the piece lies in `scratch`, `set` may just have moved it to the front.
+    // Keep the bytes after the request head, which all arrived in this read. If the read went into
+    // `scratch`, `set` may just have shifted them, so take them from `filled`.
     const restAt = end + HEAD_END.length;
     this.#pending = this.#isInScratch(pending)
       ? after(filled, restAt)
@@ -480,10 +480,7 @@ export class ShardExchange {
     return this.#connection.send([head, ...filled], isLast);
   }
 
-  /**
-   * Sends more pieces of the body. Resolves when the socket no longer uses their buffers, or when
-   * the connection is closed.
-   */
+  /** Sends more of the body. Resolves when the socket has released the buffers, or has closed. */
   send(pieces: readonly Uint8Array[], isLast: boolean): Promise<void> {
     return this.#connection.send(pieces, isLast);
   }

@@ -85,7 +85,7 @@ export class ShardListener {
   #plainServer(): Server {
     const { network } = this.#options;
     return network.createServer({ pauseOnConnect: true }).on('connection', (accepted) => {
-      // The process that has passed the connection to this worker has read some of it.
+      // The process that handed us the connection has already read its first bytes.
       const firstBytes =
         accepted.readableLength > 0
           ? (accepted.read(accepted.readableLength) as Buffer)

@@ -63,10 +63,7 @@ export interface ShardServer {
   close(): Promise<void>;
 }
 
-/**
- * Roles that may read and write shards. In mode `secure` the certificate proves the role, in mode
- * `crc` the session.
- */
+/** Roles that may read and write shards, proven by certificate (`secure`) or session (`crc`). */
 export const BULK_ROLES: readonly Role[] = ['gateway', 'curator', 'admin'];
 /** Roles that get a session key in mode `crc`. */
 export const SESSION_ROLES: readonly Role[] = [...BULK_ROLES, 'replication', 'storage'];
@@ -124,12 +121,12 @@ class ShardRequestHandler {
   async handle(exchange: ShardExchange): Promise<void> {
     let parsed: ShardRequest | null = null;
     try {
-      // Check the sender before the request. An unauthenticated sender must learn nothing, not even
-      // whether its request is valid.
+      // Authenticate before parsing, so that a stranger cannot even learn if its request is valid.
       const role = this.#authorize(exchange);
       exchange.trust();
       const { method, target, headers } = exchange.head;
-      // Storage nodes have no cluster map, and read only for rebuilds whose epoch they checked.
+      // Reject callers whose map predates a metadata recovery. Storage nodes are exempt: they have
+      // no map, and read only for rebuild requests that passed this check.
       if (role !== PULLING_ROLE)
         requireRecoveryEpoch(Number(headers.get('x-azimuth-recovery') ?? 0), this.#options.seen);
       parsed = parseShardRequest(method, target);
@@ -255,7 +252,7 @@ class ShardRequestHandler {
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
     const acquire = (signal: AbortSignal) =>
       this.#buffers.acquire(diskId, UNWRITTEN_BYTES_MAX, signal);
-    // A single block arrives at once. Further blocks arrive only as fast as the S3 client sends.
+    // A one-block shard arrives at once, so a slow S3 client cannot make it hold memory for long.
     const isOneBlock = shardSizeBytes <= attributes.blockBytes + TAGS_BYTES_MAX;
     const release =
       this.#buffers.tryReserve(sender, heldBytes) ??

@@ -18,7 +18,7 @@ import type { DiskCalls } from './disk-calls';
 import { parseRebuildRequest } from './rebuild-message';
 import { BULK_ROLES, requireRecoveryEpoch, SESSION_ROLES } from './shard-server';
 
-/** One disk in the view of the control service. */
+/** The parts of an open disk that the gRPC control service uses. */
 export interface ServedDisk {
   readonly store: SegmentStore;
   readonly backups: BackupDisk;

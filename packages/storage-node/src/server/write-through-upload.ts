@@ -6,7 +6,7 @@ import type { BodySink, ShardUpload } from '../store/shard-store';
 
 /** All uploads of the process receive into this buffer; `fill` copies from it before it returns. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** Most bytes that an upload receives before it acquires memory: enough to notice a block. */
+/** Most bytes that an upload reads without a write buffer: enough to see that data is arriving. */
 const FIRST_PIECE_BYTES = 2 * 1024;
 /** Longest hold on write buffers, so a gateway that stalls mid-block cannot starve others. */
 const HOLD_MS_MAX = 1_000;
@@ -23,9 +23,9 @@ export interface WriteThroughOptions {
 }
 
 /**
- * Receives a shard without a reservation. A gateway sends one block whenever its client has filled
- * a stripe. This sink acquires memory when a block begins, and writes the block to the disk when it
- * ends. So a slow client costs no buffer between two blocks.
+ * Receives a shard without reserving memory for the whole upload. A gateway sends one block
+ * whenever its client has filled a stripe. This sink acquires memory when a block begins, and
+ * writes the block to the disk when it ends. So a slow client costs no buffer between two blocks.
  */
 export class WriteThroughUpload implements BodySink {
   readonly #options: WriteThroughOptions;

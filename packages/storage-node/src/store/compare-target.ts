@@ -4,10 +4,7 @@ import { StoreError } from '@azimuth/common';
 import type { ShardId } from '../segment/shard-id';
 import type { UploadTarget } from './wire-shard';
 
-/**
- * The target for an upload of a shard that is already stored and intact. It ignores the bytes and
- * only compares the checksum table.
- */
+/** Upload target for a shard already stored intact. It only compares the page checksums. */
 export function compareTarget(id: ShardId, readTable: () => Promise<Buffer>): UploadTarget {
   const writeBuffer = Buffer.allocUnsafe(PAGE_BYTES);
   return {

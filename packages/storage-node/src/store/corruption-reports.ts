@@ -54,7 +54,7 @@ export class CorruptionReports {
     });
   }
 
-  /** Adds a finding. The caller must hold the shard's lock, and have just looked the shard up. */
+  /** Records a shard as corrupt. The caller must hold its lock, and have just looked it up. */
   async note(finding: Finding): Promise<void> {
     const { diskId, findings, logger } = this.#options;
     const { id, problem } = finding;
@@ -66,7 +66,7 @@ export class CorruptionReports {
     }
   }
 
-  /** Clears the finding `known`, a transient read error, after the shard was read intact. */
+  /** Withdraws the corruption report `known` after the shard was read intact. */
   async reportIntact(known: Finding, location: ShardLocation): Promise<void> {
     const { id } = location;
     await this.#exclusive(id, async () => {

@@ -9,7 +9,7 @@ import type { SegmentName, SegmentTable } from '../segment/segment-table';
 
 const PAGE_KEYS = 1_000;
 
-/** A segment that had no footer at startup. The index may point to records that it has lost. */
+/** A segment without a footer at startup. It may have lost records that the index points to. */
 export interface DoubtfulSegment extends SegmentName {
   /** The offsets of the segment's intact records. */
   readonly offsets: ReadonlySet<number>;
@@ -25,7 +25,7 @@ export interface IndexAuditOptions {
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
   /** True after a clean shutdown, when totals that differ from the entries mean corruption. */
   readonly isExact: boolean;
-  /** Reads a shard whose record seems to be missing, so that it becomes a finding. */
+  /** Reads a shard whose record seems to be missing, so that it is reported for repair. */
   check(location: ShardLocation): Promise<void>;
 }
 
@@ -39,7 +39,7 @@ export class IndexAudit {
   readonly #scan: IndexScan;
   readonly #claimed: StoredTotals;
   readonly #counted = new IndexTotals();
-  /** For each listed run directory, one byte per segment number: 1 if that file exists. */
+  /** For each segment directory listed so far, one byte per segment number: 1 if it exists. */
   readonly #runs = new Map<number, Uint8Array>();
   /** The index entries of the current page that are not yet audited. */
   #locations: ShardLocation[] = [];

@@ -1,6 +1,6 @@
 import type { CrashLoopDetector } from '@azimuth/common';
 
-import type { SegmentStoreOptions } from './segment-store';
+import type { SegmentStoreOptions } from './store-options';
 import { SegmentStore } from './segment-store';
 
 /**

@@ -19,8 +19,8 @@ import type { Checkpoint } from './checkpoint';
 import type { DoubtfulSegment } from './index-audit';
 
 /**
- * Sequence numbers that recovery skips, as it does segment numbers. The index may name some that
- * were allocated after the checkpoint, and whose records are unreadable now.
+ * Recovery advances the record sequence number by this much, to avoid reuse. The index may hold
+ * numbers that were allocated after the checkpoint, and whose records are unreadable now.
  */
 const SKIPPED_SEQUENCES = 2 ** 20;
 const SKIPPED_NUMBERS = 4 * RUN_LENGTH;
@@ -39,7 +39,7 @@ export interface RecoveryResult {
   readonly maxSequence: number;
   /** Shards that were acknowledged, or may have been, but are corrupt or missing. */
   readonly findings: readonly Finding[];
-  /** Segments left incomplete by the last run, by number. Rescanned until the audit finishes. */
+  /** Segments without a footer, by number. Each startup rescans them until the index is verified. */
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
   /** True when the index totals are exact, as after a clean shutdown (K2). */
   readonly isExact: boolean;
@@ -200,7 +200,7 @@ class Recovery {
     await index.sync();
   }
 
-  /** Entries of the old index that point to a missing or unsealed segment. */
+  /** Entries to keep across an index rebuild: those that point to a missing or unsealed segment. */
   async #acknowledged(names: readonly SegmentName[], isOurs: boolean): Promise<ShardLocation[]> {
     const { index } = this.#options;
     const isUnsealed = new Map<number, boolean>();

@@ -60,8 +60,6 @@ import type { SegmentStoreOptions } from './store-options';
 import { WireShardUpload } from './wire-shard';
 import type { UploadTarget } from './wire-shard';
 
-export type { SegmentStoreOptions };
-
 const IDLE_BUFFER_BYTES_MAX = 34 * 1024 * 1024;
 export const LIST_LIMIT_MAX = 10_000;
 
@@ -94,8 +92,8 @@ export class SegmentStore implements ScrubSource {
   readonly #uploads = new Set<ShardUpload>();
   readonly #operations = new Set<Promise<void>>();
   /**
-   * By name, the shards that are being received. `isAbsent` saves their commit a second read of the
-   * index. Every change of a shard removes it from here.
+   * The shards being received, by name. `isAbsent` caches that the index lacked the shard, which
+   * saves the commit a lookup. Any change to a shard drops its entry.
    */
   readonly #expected = new Map<string, { isAbsent: boolean }>();
   #sequence = 0;
@@ -262,8 +260,7 @@ export class SegmentStore implements ScrubSource {
       const location = await this.#locateOrReport(id);
       if (location === null && !this.#findings.has(id)) return;
       if (location?.segmentKind === 'shared') await this.#maintenance?.admitDelete();
-      // Without a location, a record may still exist on the disk. The tombstone prevents a rebuild
-      // from restoring it.
+      // A record may exist without an index entry. The tombstone keeps it dead in a rebuild.
       const attributes = { ...(location?.attributes ?? NO_ATTRIBUTES), shardSizeBytes: 0 };
       const head: RecordHead = { kind: 'tombstone', id, attributes };
       const { entry } = await this.#append(head, [], Buffer.alloc(0));
@@ -343,8 +340,7 @@ export class SegmentStore implements ScrubSource {
         return;
       }
       await this.#maintenance?.round().catch((error: unknown) => {
-        // Suspend until reopened: LevelDB's errors are sticky, and the audit's scan has ended
-        // early.
+        // Stay read-only until reopened: LevelDB errors are sticky, and end the index audit early.
         if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#requestIndexRebuild(error) : error;
@@ -525,7 +521,7 @@ export class SegmentStore implements ScrubSource {
     throw new StoreError('SHARD_EXISTS', { ...present.id });
   }
 
-  /** Looks up a shard. An entry with a wrong checksum becomes a finding and counts as absent. */
+  /** Looks up a shard. A corrupt index entry is reported for repair and counts as absent. */
   async #locateOrReport(id: ShardId): Promise<ShardLocation | null> {
     const location = await this.#index.find(id);
     if (location !== 'corrupt') return location;
@@ -555,7 +551,7 @@ export class SegmentStore implements ScrubSource {
     return table;
   }
 
-  /** Reads and verifies a shard. Records a finding if it is corrupt, and otherwise clears one. */
+  /** Reads and verifies a shard, and marks or unmarks it as corrupt accordingly. */
   async #readsIntact(location: ShardLocation): Promise<boolean> {
     const known = this.#findings.get(location.id);
     let reader: ShardReader | null = null;

@@ -33,10 +33,12 @@ const PAUSED_ROUNDS_MAX = 16;
 export const CORRUPTION_RETRY_ROUNDS = 3_600;
 /** The space that a delete takes: its tombstone, a footer entry, and the changes of the index. */
 const DELETE_BYTES = 512;
-/** Space that deletes may use ahead of compaction when critical, as a fraction of a segment. */
+/**
+ * On an almost full disk, the space that deletes may consume before they must wait for compaction,
+ * as a fraction of the segment size.
+ */
 const DELETE_BURST_SHARE = 1 / 32;
 
-/** The parts of the store that its maintenance needs. */
 export interface MaintenanceAccess extends Omit<CompactionAccess, 'index' | 'settle' | 'take'> {
   readonly space: DiskSpace;
   readonly index: ShardIndex;
@@ -60,9 +62,9 @@ export class StoreMaintenance {
   #audit: IndexAudit | null;
   /** The counts of records and segment numbers at the last checkpoint. */
   #saved = { records: 0, nextNumber: 0 };
-  /** The `#circumstances` when compaction last found nothing to do. */
+  /** Fingerprint of compaction's inputs when it last found no work. It rests until they change. */
   #idleAt = '';
-  /** Bytes that deletes have used, while space is critical, since compaction last caught up. */
+  /** Bytes that deletes have used on an almost full disk since compaction last caught up. */
   #burstBytes = 0;
   /** True when the file of a deleted shard could not be removed. */
   #hasLeftovers = false;
@@ -84,7 +86,7 @@ export class StoreMaintenance {
     return this.#audit === null;
   }
 
-  /** False while the totals lack the last changes before a crash (K2). */
+  /** False after a crash, until the index's shard and byte totals are recounted (K2). */
   get isExact(): boolean {
     return this.isAudited || this.#recovery.isExact;
   }
@@ -217,7 +219,7 @@ export class StoreMaintenance {
   async #save(isExact: boolean, isLast = false): Promise<void> {
     const { context, index } = this.#access;
     const { table } = context;
-    // Capture the tail boundary first (K1). All earlier records are indexed once the store drains.
+    // Note where recovery will start (K1) before draining, so that all earlier records are indexed.
     const { nextNumber } = table;
     const records = this.#records();
     const unsettled = table.unsettled();

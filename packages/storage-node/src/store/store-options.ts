@@ -33,6 +33,6 @@ export interface SegmentStoreOptions {
   readonly isIndexCorrupt?: boolean;
   /** Called on index corruption. The owner must reopen the store with `isIndexCorrupt`. */
   readonly onIndexCorrupt?: () => void;
-  /** Called when a suspended store has space and descriptors again. The owner must reopen it. */
+  /** Called when exhausted space or descriptors are back. The owner must reopen the store. */
   readonly onSpaceFreed?: () => void;
 }

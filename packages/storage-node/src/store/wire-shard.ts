@@ -28,7 +28,7 @@ export class WireShardUpload implements ShardUpload {
   #writeBuffer: Uint8Array = NO_BUFFER;
   #state: 'receiving' | 'ended' = 'receiving';
 
-  /** @param onEnded called when the shard is stored, and before it is discarded */
+  /** @param onEnded called after the shard is stored or, on failure, before it is discarded */
   constructor(shardSizeBytes: number, target: UploadTarget, onEnded: () => void) {
     this.#shardSizeBytes = shardSizeBytes;
     this.#target = target;

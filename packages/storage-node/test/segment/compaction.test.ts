@@ -2,7 +2,8 @@ import { hasCode, seededRandom, sumOf } from '@azimuth/common';
 import { makeShard, putShard, readShard } from '@azimuth/testkit';
 import type { ShardFixture } from '@azimuth/testkit';
 
-import type { SegmentStore, SegmentStoreOptions } from '../../src/store/segment-store';
+import type { SegmentStore } from '../../src/store/segment-store';
+import type { SegmentStoreOptions } from '../../src/store/store-options';
 import { CORRUPTION_RETRY_ROUNDS } from '../../src/store/store-maintenance';
 import { silentObserver } from '../../src/store/store-observer';
 import { MIB, openStore, simMachine } from '../store-fixture';

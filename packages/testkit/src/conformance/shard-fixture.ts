@@ -4,7 +4,6 @@ import { StoreError } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 import type { SegmentStore, ShardId, ShardUpload } from '@azimuth/storage-node';
 
-/** A shard and its bytes, for tests. */
 export interface ShardFixture {
   readonly id: ShardId;
   readonly attributes: ShardAttributes;

@@ -14,9 +14,8 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 type Args = IndexCommands['ApplyLifecycle']['args'];
 
 /**
- * Applies one lifecycle action. The curator evaluated the rules on an earlier state, so their
- * inputs are checked again here (L-16, L-17, L-20). The effects are not replicated to other
- * regions.
+ * Applies one lifecycle action, which is not replicated to other regions. The rules were evaluated
+ * on an earlier state, so their inputs are checked again here (L-16, L-17, L-20).
  */
 export function applyLifecycle(state: IndexState, args: Args, entry: CommandContext): void {
   const { versionId, versioning, effect, data } = args;
@@ -92,7 +91,8 @@ export function replaceData(
   blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
-  // The log index is a unique body id within the key: it is below every version sequence.
+  // Other versions still need a shared body, so the new one gets its own id. The log index cannot
+  // collide with the default ids, which are version sequences and far larger.
   const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
   state.releaseBody(at, head, nowMs);
   bodies.put(at, bodyIdOf(replaced), { ...data, parts });
@@ -106,7 +106,7 @@ function transitioned(
   { nowMs }: CommandContext,
 ): VersionHead {
   const moved = { ...head, storageClass, accessTier, transitionedMs: nowMs };
-  // Nobody has recorded the earlier reads, so the idle time begins now.
+  // Reads are tracked only in Intelligent-Tiering, so idle time starts on entering that class.
   const beginsTiering = storageClass === INTELLIGENT_TIERING && head.storageClass !== storageClass;
   return beginsTiering ? { ...moved, accessedMs: nowMs } : moved;
 }

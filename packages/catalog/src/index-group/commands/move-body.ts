@@ -9,7 +9,7 @@ import { addressOf } from '../index-state';
 import type { IndexState } from '../index-state';
 import { bodyOwner } from '../versions/version-bodies';
 
-/** Moves an inline body to a blob. The head is unchanged, so clients and consumers see nothing. */
+/** Moves an object's data from the index to a blob. Clients and event consumers see no change. */
 export function moveBody(
   { bodies, blobs, fences }: IndexState,
   args: IndexCommands['MoveBody']['args'],

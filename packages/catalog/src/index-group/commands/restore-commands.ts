@@ -56,6 +56,6 @@ function settled(head: VersionHead, restore: Restore, { nowMs }: CommandContext)
   if (restore.readyMs === null) return ended;
   if (head.storageClass !== INTELLIGENT_TIERING)
     return { ...head, restore: { ...restore, readyMs: null } };
-  // The version is readable for good. The next scan sees the access and moves its bytes.
+  // An Intelligent-Tiering restore never expires. The next tiering scan moves the data.
   return { ...ended, accessTier: 'ARCHIVE_INSTANT_ACCESS', accessedMs: nowMs };
 }

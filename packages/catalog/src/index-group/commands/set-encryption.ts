@@ -22,7 +22,8 @@ export function setEncryption(
     version.head.isDeleteMarker ||
     lifecycleStamp(version.head) !== stamp ||
     (version.head.encryption?.wrappedKey ?? null) !== expectedKey ||
-    // A version gets its data key once, so a transition that runs meanwhile stays readable.
+    // New data must come with the first encryption, and only then. Later changes just rewrap the
+    // data key, so that ciphertext copied by a concurrent lifecycle transition stays readable.
     (expectedKey === null) === (data === null)
   ) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'encryption' });

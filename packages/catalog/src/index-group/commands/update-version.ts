@@ -39,7 +39,7 @@ export function updateVersion(
   context: CommandContext,
 ): { readonly versionId: string } {
   usage.checkOpen(args.bucketId);
-  // The region fence blocks only clients, not replicated changes or replication states.
+  // A passive region rejects clients' changes, but accepts those that replication makes.
   if (changesAttributes(args) && typeof args.change !== 'object') region.check(undefined);
   const at = addressOf(args);
   const version = findVersion(versions, at, args);
@@ -95,7 +95,7 @@ function decideLock(
   if (remoteLock !== undefined) {
     const after = mergeLocks(head, remoteLock, nowMs, trustedMs);
     if (isDeepStrictEqual(after, lockOf(head))) return null;
-    // Each merge could add counters, and the head would grow without end.
+    // A legal hold has a counter per region. Cap them, or merges could grow the record forever.
     if (Object.keys(after.legalHold ?? {}).length > HOLD_REGIONS_MAX) {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: too many legal holds' });
     }
@@ -129,7 +129,8 @@ function withAttributes(
     return withChange(locked, args, context);
   }
   if (lock === undefined || head.replica !== undefined) return locked;
-  // Other regions need the merged lock. A newer time invalidates in-flight copies that lack it.
+  // Replicate the merged lock. Bump the change time, so that a copy already in flight without this
+  // lock cannot mark the version COMPLETED.
   const changed = { ...last, timeMs: last.timeMs + 1 };
   return { ...locked, ...pendingAgain(head.replication), changed };
 }
@@ -203,7 +204,7 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
       const next = isRepair ? { ...state, isRepair } : state;
       return [[destination, withCopyIds(next, old, state)] as const];
     }
-    // The result is stale, but its copy exists: record the copy's ids for later changes.
+    // This replication result is outdated. Keep only its copy's ids, which later updates need.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
   });
   if (accepted.length === 0) return head;

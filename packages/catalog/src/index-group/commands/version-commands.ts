@@ -49,7 +49,7 @@ export const VERSION_COMMANDS = {
     if (!checkDeletePrecondition(args.precondition, target)) {
       return { versionId, isDeleteMarker: false };
     }
-    // A quota never refuses to delete what it counts.
+    // Apply the quota only if the target is absent: deleting a stored object must work over quota.
     const sealBytesMax = target === null ? args.budget?.bytes : undefined;
     if (versionId !== null) {
       state.imports.requireCapacity(at, sealBytesMax);

@@ -10,7 +10,10 @@ import { QUERY_LIMIT_MAX } from '../queries/paging';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-keys';
 
 const LIFE_MS = 30 * DAY_MS;
-/** Change counts over all accounts. One account's share fits five continuously busy authors. */
+/**
+ * Maximum number of records that count a principal's overwrites and deletes in one minute, over all
+ * accounts. One account's fair share fits five principals that write nonstop.
+ */
 const COUNTS_MAX = 1_000_000;
 const MINUTE_BYTES = 4;
 
@@ -18,8 +21,8 @@ type Query = IndexQueries['ListChangeCounts'];
 type Change = 'overwrites' | 'deletes' | 'versionDeletes';
 
 /**
- * Counts a bucket's overwrites and deletes per minute and author. Each count is tagged with its
- * index group, so that after a split only the parent reports the earlier ones.
+ * Counts a bucket's overwrites and deletes per minute and author. A split copies the counts, so
+ * each names the index group that made it, and only that group reports it.
  */
 export class ChangeCounts {
   readonly #records: CheckedStore;

@@ -56,7 +56,7 @@ export const HISTORY_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Applies one key's rewind step. False if the key or its old version changed since planning. */
+/** Reverts one key to an earlier version. False if either changed since the rewind was planned. */
 function rewindKey(
   state: IndexState,
   { bucketId, tracking, defaultRetention, ...args }: RewindArgs,

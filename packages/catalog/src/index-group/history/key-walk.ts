@@ -24,10 +24,9 @@ import type { RemovedVersion } from './removed-versions';
 
 /** Approximate number of versions that one query reads, so that it cannot starve other tenants. */
 const VERSIONS_READ_MAX = 2_000;
-/** Extra versions that a rewind may read when it resumes within a key, after its newest ones. */
+/** Versions that a rewind may read beyond `VERSIONS_READ_MAX` in a key that it resumes. */
 const RESUMED_READ_MAX = 8_000;
 
-/** A version that exists, or one that was removed. */
 export type HistoricalVersion =
   RemovedVersion | { readonly head: VersionHead; readonly serial: null };
 
@@ -36,7 +35,7 @@ export function isReadable(version: HistoricalVersion, withKept = true): boolean
   return version.serial === null || (version.isKept && withKept);
 }
 
-/** A key with its current version, and those that were current at two earlier times. */
+/** A key's current version now, at a rewind's target time, and when that rewind started. */
 export interface KeyHistory {
   readonly key: string;
   readonly current: VersionHead | null;
@@ -88,7 +87,7 @@ export class KeyWalk {
     this.#removed.skipTo(past(recordKey('R', start)));
   }
 
-  /** The key that `take` would return; null at the end. */
+  /** Returns the next object key without advancing; null at the end. */
   async peek(): Promise<Buffer | null> {
     const pairs = [await this.#current.peek(), await this.#removed.peek()];
     const keys = pairs.flatMap((pair) => (pair === null ? [] : [keyBytesOf(pair[0])]));
@@ -108,9 +107,10 @@ export class KeyWalk {
   }
 
   /**
-   * Returns the peeked key's versions at `timeMs` and at a rewind's `startMs`, and advances. Over
-   * the read budget, `startMs` falls back to the current version if that existed then. If `timeMs`
-   * is unresolved, returns a position instead: end this walk, and resume `from` there in a new one.
+   * Returns the versions of the key from `peek` that were current at `timeMs` and at `startMs`,
+   * when a rewind began, and advances. If the key has too many versions to find the first, returns
+   * a position to pass as `from` to a new walk. If too many for the second, substitutes the current
+   * version, provided that it existed then.
    */
   async take(
     keyBytes: Buffer,

@@ -36,10 +36,10 @@ export interface RemovedVersion {
   readonly head: VersionHead;
   /** The next older version that existed at the removal; 0 for none. */
   readonly olderSequence: number;
-  /** Serial of the log entry that removed the version. */
+  /** Log index of the removal. It tells apart repeated removals of the same version. */
   readonly serial: number;
   readonly removedMs: number;
-  /** True while a recovery window holds its body. False for a tombstone. */
+  /** True while the version can still be recovered. False for a tombstone, which has no data. */
   readonly isKept: boolean;
   readonly account: string;
   /** Start time of the rewind that removed the version; null for any other removal. */
@@ -51,12 +51,12 @@ type Fields = [number, boolean, string, number | null, Uint8Array];
 /**
  * The versions that were removed from buckets with versioning or a recovery window.
  *
- * W1 A kept version has its whole head, and holds its body and its KMS key. It counts in the usage.
- * W2 A tombstone tells only that the version existed, and when. So a read at that time gets an
- *    error and not an older version. A kept version becomes one when its window ends.
+ * W1 During the window, a version keeps its metadata, data and KMS key, and counts as usage.
+ * W2 Afterwards, a tombstone tells only that the version existed, and when. So a read at that time
+ *    gets an error and not the version before it.
  * W3 Tombstones expire. The bucket then remembers up to which time its history is incomplete.
- * W4 No budget evicts the tombstone of a purge. Its time is inside the window, so by W3 a flood of
- *    deletes could otherwise block a rewind to versions that are still kept.
+ * W4 No size quota evicts the tombstone of a version that an operator purged within its window. A
+ *    flood of deletes could otherwise mark that time as incomplete, and so block a rewind.
  */
 export class RemovedVersions {
   readonly #records: CheckedStore;
@@ -105,7 +105,7 @@ export class RemovedVersions {
     } else this.#addTombstone(at, version, nowMs);
   }
 
-  /** Turns a kept version into a tombstone. The caller releases its body. */
+  /** Turns a recoverable version into a tombstone. The caller must release its data. */
   release(at: KeyAddress, version: RemovedVersion, nowMs: number, isPurge: boolean): void {
     this.#count(at, version, -1, nowMs);
     this.#addTombstone(at, version, nowMs, isPurge);

@@ -1,4 +1,3 @@
-/** Decides what a rewind does with one key. Pure. */
 import { haveSameTraits } from '@azimuth/records';
 import type { RewindStep, VersionHead } from '@azimuth/records';
 
@@ -6,7 +5,10 @@ import { bodyIdOf } from '../versions/version-bodies';
 import { isReadable } from './key-walk';
 import type { KeyHistory, HistoricalVersion } from './key-walk';
 
-/** Plans the rewind of one key. `rewindMs` is the rewind's start time, or null for a preview. */
+/**
+ * Plans what a rewind, which reverts a bucket to an earlier time, does with one key. Pure.
+ * `rewindMs` is when the rewind started, or null for a preview.
+ */
 export function stepOf(history: KeyHistory, rewindMs: number | null): RewindStep {
   const { key, current, atTime: then, atStart } = history;
   if (rewindMs === null) return stepTo(key, current, then);

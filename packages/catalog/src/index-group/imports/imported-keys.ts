@@ -14,7 +14,10 @@ import {
 } from '../record-keys';
 import type { KeyAddress } from '../versions/version-store';
 
-/** Seal bytes per bucket, some ten million keys: clients can delete any number of absent keys. */
+/**
+ * Per-bucket limit on the records that stop an import from recreating deleted keys: some ten
+ * million keys. Nothing else bounds them, since clients can delete any number of absent keys.
+ */
 const SEALS_BYTES_MAX = 2 ** 30;
 const BYTES_PER_SEAL = 48;
 
@@ -49,12 +52,12 @@ export class ImportedKeys {
     return this.#sealsBytes(at.bucketId) === null || this.#read(at)[0] !== null;
   }
 
-  /** Returns the bytes that a bucket's seals (keys closed to its import) occupy. */
+  /** Returns the size of the records that mark keys which the bucket's import must not touch. */
   sizeBytes(bucketId: string): number {
     return this.#sealsBytes(bucketId) ?? 0;
   }
 
-  /** Checks that a client's delete may add a seal. @throws StoreError INVALID_ARGUMENT if full */
+  /** Checks for space to record a delete during an import. @throws StoreError INVALID_ARGUMENT */
   requireCapacity(at: KeyAddress, bytesMax = Infinity): void {
     if (this.sizeBytes(at.bucketId) < Math.min(bytesMax, SEALS_BYTES_MAX) || this.isSealed(at))
       return;
@@ -83,7 +86,7 @@ export class ImportedKeys {
     });
   }
 
-  /** Returns the size of the bucket's seal records; null if it has no open import. */
+  /** Like {@link sizeBytes}, but null if the bucket has no running import. */
   #sealsBytes(bucketId: string): number | null {
     return this.#records.getRecord(importKey(bucketId)) as number | null;
   }

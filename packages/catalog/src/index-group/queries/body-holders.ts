@@ -8,7 +8,7 @@ import { decodeVersion } from '../record-codec';
 import { invertedSequence, pastAddress, recordKey } from '../record-keys';
 import { bodyIdOf } from '../versions/version-bodies';
 
-/** The newest noncurrent and removed versions of a key that one query searches. */
+/** Maximum noncurrent and removed versions of a key that one query searches, newest first. */
 const SEARCHED_VERSIONS_MAX = 5_000;
 
 type Query = IndexQueries['ListBodyHolders'];

@@ -7,8 +7,8 @@ import type { IndexState } from '../index-state';
 
 const READ_EVENTS = 500;
 /**
- * Events to search for the oldest pending copy. The first may be replicated already: replication
- * workers checkpoint their position with a delay, and finish copies out of order.
+ * Maximum events searched for the oldest version that awaits replication. Unconsumed events may be
+ * done already: replication workers checkpoint late, and finish copies out of order.
  */
 const ARRIVED_EVENTS_MAX = 10_000;
 

@@ -101,7 +101,7 @@ class ListScan {
     if (isDeleteMarker(content)) return true;
     const commonPrefix = commonPrefixOf(key, this.#prefix, this.#delimiter);
     if (commonPrefix !== null) this.#passing = commonPrefix;
-    // K-3: an earlier page had every common prefix that is not greater than the marker.
+    // Skip a common prefix at or before the marker: an earlier page returned it (K-3).
     const isPassed =
       commonPrefix !== null &&
       this.#after !== null &&

@@ -118,7 +118,7 @@ class VersionScan {
 
   #takePrefix(commonPrefix: Buffer): boolean {
     this.#current.skipTo(pastPrefix(this.#positionOf('k', commonPrefix)));
-    // K-3: an earlier page had every common prefix that is not greater than the marker.
+    // Skip a common prefix at or before the marker: an earlier page returned it (K-3).
     const isPassed = this.#after !== null && Buffer.compare(commonPrefix, this.#after) <= 0;
     if (isPassed) return true;
     if (!this.#hasCapacity()) return false;
@@ -176,7 +176,7 @@ class VersionScan {
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;
     if (versionId === null || this.#after === null || !key.equals(this.#after)) return Infinity;
-    // In a frozen scan, the id `null` may belong to another version by now.
+    // Resolve `null` from the listed snapshot: in the live state it may be another version by now.
     if (versionId === NULL_VERSION_ID && current.nullSequence > 0) return current.nullSequence;
     if (versionId === current.head.versionId) return current.head.sequence;
     const at = addressOf({ bucketId: this.#args.bucketId, key: current.head.key });

@@ -1,7 +1,7 @@
 import { StoreError } from '@azimuth/common';
 
 export const QUERY_LIMIT_MAX = 1_000;
-/** Byte limit of a result page. A count alone is no bound, since one head can take 50 KB. */
+/** Byte limit of a result page. A count is not enough: one version's metadata can take 50 KB. */
 export const PAGE_BYTES_MAX = 1024 * 1024;
 /** A listing's initial read-ahead, in records. It doubles with each read; a seek resets it. */
 export const READ_SIZE_MIN = 16;

@@ -14,17 +14,18 @@ export interface LastSplit {
   /** Log index of the split entry. */
   readonly index: number;
   readonly incarnations: readonly string[];
-  /** The record key where deletion of the other group's records resumes; null when finished. */
+  /** Where the deletion of records that the split gave away resumes; null when finished. */
   readonly sweepFrom: Uint8Array | null;
 }
 
 /**
- * The slots of an index group. See docs/decisions/0038-groups-that-split.md.
+ * The index slots (key hash partitions) that an index group owns. See
+ * docs/decisions/0038-groups-that-split.md.
  *
- * S1 The child starts with the very state of its parent. Only the name says which half is whose.
- * S2 From the entry of the split on, a group refuses whatever concerns a slot of the other. Above
- *    all, it never says that a blob of the other group is unreferenced.
- * S3 Until the sweep has deleted the records of the other group, range reads pass over them.
+ * S1 A split clones the parent's state. Only a group's name says which half of the slots it owns.
+ * S2 From the split's log entry on, each group refuses requests for the other's slots. Above all,
+ *    it never says that a blob of the other group is unreferenced.
+ * S3 Range reads skip the other group's records until a background sweep has deleted them.
  */
 export class OwnedSlots {
   readonly #records: CheckedStore;
@@ -94,7 +95,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** Hides foreign records from range reads (S3). Call again once a sweep has been written. */
+  /** Hides records that a split gave away from range reads (S3). Call again after deleting them. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

@@ -6,7 +6,7 @@ import { ALL_RECORDS } from '../../engine/state-scan';
 import type { IndexHandlers, IndexState } from '../index-state';
 import { idOfEntryKey } from '../outbox';
 
-/** Records examined per sweep command. A record can take 8 KiB, and its key 2 KiB. */
+/** Records examined per cleanup command after a split. Each can take 8 KiB, and its key 2 KiB. */
 const RECORDS_PER_SWEEP = 500;
 
 export const SPLIT_COMMANDS = {

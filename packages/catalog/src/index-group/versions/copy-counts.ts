@@ -5,7 +5,7 @@ import type { RuleBacklog, VersionHead } from '@azimuth/records';
 import type { CheckedStore } from '../../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey, shareKey } from '../record-keys';
 
-/** The failure reason under which PENDING copies are counted. FAILED ones have a real reason. */
+/** Backlog counts are keyed by failure reason. PENDING copies have none, and use this key. */
 const PENDING = '';
 const UNKNOWN_REASON = 'Unknown';
 
@@ -45,7 +45,7 @@ export class CopyCounts {
   #add(key: Buffer, [versions, bytes]: Counts): void {
     const before = (this.#records.getRecord(key) ?? [0, 0]) as Counts;
     const after: Counts = [before[0] + versions, before[1] + bytes];
-    // A wrong count must not stop a replica, so there is no assertion.
+    // Tolerate a negative count: an assertion would halt the Raft replica over a statistic.
     if (after[0] <= 0) this.#records.delete(key);
     else this.#records.putRecord(key, after);
   }

@@ -8,18 +8,21 @@ import { recordKey, uploadSuffix } from '../record-keys';
 import { isFromElsewhere, positionOf } from './version-order';
 import type { KeyAddress } from './version-store';
 
-/** Lifetime of a replica tombstone. A region that is cut off for longer may undo deletes. */
+/** How long deletes of replicated versions are remembered. A copy resent later undoes them. */
 export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
 /** Maximum replica tombstones over all accounts. Each takes about 350 bytes with its expiry. */
 const DELETED_MAX = 4_000_000;
-/** Budget share for tombstones of absent versions, so that made-up ids cannot stop replication. */
+/**
+ * Fraction of a metadata quota up to which deleting an absent version may add a tombstone. A full
+ * quota rejects incoming replication, which deletes of made-up ids must not cause.
+ */
 const ABSENT_SHARE = 1 / 2;
 
 interface Deletion {
   readonly versionId: string;
   /** The deleted version's head; null if this region did not have the version. */
   readonly head: VersionHead | null;
-  /** The account charged for the tombstone. Not the version's owner, which a replica can forge. */
+  /** The account charged for the tombstone. Not the version's owner, which its sender can forge. */
   readonly account: Holder;
 }
 
@@ -42,8 +45,7 @@ export class DeletedReplicas {
   }
 
   /**
-   * Checks that the records take less than `share` of the budget.
-   *
+   * Checks that the tombstones take less than the fraction `share` of a metadata quota.
    * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isQuota`
    */
   requireBudget(budget: MetadataBudget | undefined, share = 1): void {
@@ -52,7 +54,10 @@ export class DeletedReplicas {
     throw new StoreError('INVALID_ARGUMENT', { limit, isQuota: true });
   }
 
-  /** Adds a tombstone if a copy could still arrive. Checks the budget only for absent versions. */
+  /**
+   * Records a version's deletion if another region may still send a copy of it. The quota `budget`
+   * is enforced only if the version was absent, so that stored data can always be deleted.
+   */
   add(
     at: KeyAddress,
     { versionId, head, account }: Deletion,

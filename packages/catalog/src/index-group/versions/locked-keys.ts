@@ -24,7 +24,7 @@ export class LockedKeys {
     if (next !== null) this.#records.putRecord(next.key, next.endMs);
   }
 
-  /** Pins or unpins the KMS key of a version in the recovery window, removed at `serial`. */
+  /** Pins or unpins a deleted, recoverable version's KMS key. `serial`: the delete's log index. */
   hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
     const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
     if (entry === null) return;

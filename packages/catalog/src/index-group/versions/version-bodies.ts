@@ -9,12 +9,12 @@ import type { KeyAddress } from './version-store';
 type Holder = Pick<VersionHead, 'sequence' | 'bodyId'>;
 
 /**
- * The bodies of versions. Several versions of a key have the same one after a rewind.
+ * Stores versions' bodies: inline data or blob lists. After a rewind, versions can share one.
  *
- * Y1 A blob belongs to one body, however many versions hold that. So repair and moves change one
+ * Y1 A blob belongs to one body, however many versions share that. So replacing a blob changes one
  *    record, and sharing costs the same for any size.
- * Y2 A body lives until its last holder releases it. A version in a recovery window is a holder.
- * Y3 Each holder of a shared body has a `bodyId`. So other versions never read the count.
+ * Y2 Bodies are reference-counted. A deleted version in its recovery window still counts.
+ * Y3 Each version that shares a body has a `bodyId`. Those without one never read the count.
  */
 export class VersionBodies {
   readonly #records: CheckedStore;
@@ -66,7 +66,6 @@ export function bodyIdOf({ bodyId, sequence }: Holder): number {
   return bodyId ?? sequence;
 }
 
-/** The owner of the blobs of a body. */
 export function bodyOwner({ bucketId, key }: KeyAddress, bodyId: number): BlobOwner {
   return { bucketId, key, sequence: bodyId, uploadId: null, partNumber: null };
 }

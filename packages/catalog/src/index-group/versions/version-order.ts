@@ -30,7 +30,7 @@ import type { VersionIdParts } from './version-id';
  * O4 An imported version's id encodes nothing. Its sequence gives its position, as for `null`.
  */
 
-/** Half the sequence range of one position in the version order. Both ends stay unused. */
+/** Half the range of sequence numbers that one version id maps to. Both ends stay unused. */
 export const HALF_POSITION = SEQUENCES_PER_POSITION / 2;
 /** The lowest valid sequence (September 2001), far from 0, which means "no version". */
 const SEQUENCE_MIN = 1e12 * SEQUENCES_PER_MS;
@@ -39,7 +39,7 @@ const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 /** The fields that identify a version across regions. */
 type VersionIdentity = Pick<ReplicaOrigin, 'versionId' | 'sequence' | 'lastModifiedMs'>;
 
-/** Returns the default sequence for a version id: the middle of its position's range. */
+/** Returns a version id's default sort number: the middle of the range that the id maps to. */
 export function sequenceOf({ timeMs, sequence }: VersionIdParts): number {
   const first = timeMs * SEQUENCES_PER_MS;
   return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_POSITION + HALF_POSITION;
@@ -63,7 +63,7 @@ export function timeOfSequence(sequence: number): number {
   return Math.floor(sequence / SEQUENCES_PER_MS);
 }
 
-/** Returns when a version came into its bucket. A tenant chooses the other times of a replica. */
+/** Returns when a version arrived in this bucket, ignoring times that its sender could forge. */
 export function createdMsOf(
   head: Pick<VersionHead, 'replica' | 'existsSinceMs' | 'lastModifiedMs'>,
 ): number {
@@ -75,7 +75,7 @@ export function sequenceAfter(orderTimeMs: number): number {
   return (orderTimeMs + 1) * SEQUENCES_PER_MS;
 }
 
-/** Breaks the tie between versions at the same position. Newer versions have smaller ids. */
+/** True if `versionId` sorts as older than `other` when their times tie. Newer ids are smaller. */
 export function isOlderId(versionId: string, other: string): boolean {
   return versionId === NULL_VERSION_ID || (other !== NULL_VERSION_ID && versionId > other);
 }
@@ -90,7 +90,7 @@ export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number
   return isValidPosition(position, nowMs) && !isAhead ? position : null;
 }
 
-/** True if the position around `middle` is neither too old nor too far in the future. */
+/** True if the time in the version sequence `middle` is neither too old nor too far ahead. */
 export function isValidPosition(middle: number, nowMs: number): boolean {
   // Check the low end of the range, because a replica may get any sequence in it (O3).
   const isTimed = middle - HALF_POSITION >= SEQUENCE_MIN;
@@ -151,7 +151,10 @@ export function possibleSequences(versionId: string, current: StoredVersion): re
   return [middle, ...OTHER_SEQUENCES.map((offset) => middle + offset)];
 }
 
-/** Offsets from a position's middle sequence, in the order in which collisions use them. */
+/**
+ * Where a version goes if one from another region already has its sequence number: the offsets from
+ * that number, in the order in which they are used.
+ */
 const OTHER_SEQUENCES = [2, -2, 1, -1, 3, -3];
 
 /**

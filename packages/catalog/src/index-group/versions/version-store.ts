@@ -18,7 +18,7 @@ const PASSED_BEFORE_SKIP_LIST = 8;
 /** Limit of a linear search. A longer run without a skip list node has probability 2^-47. */
 const PASSED_MAX = 512;
 
-/** An object key as commands address it. `address` is the common part of all its record keys. */
+/** Identifies an S3 object. `address` is its encoding, shared by the KV keys of its records. */
 export interface KeyAddress {
   readonly bucketId: string;
   readonly key: string;
@@ -63,7 +63,6 @@ export class VersionStore {
     return content === null ? null : decodeVersion(at.key, content);
   }
 
-  /** Returns the version with this id; null when there is none. */
   find(at: KeyAddress, versionId: string): StoredVersion | null {
     const current = this.current(at);
     if (current === null || current.head.versionId === versionId) return current;
@@ -92,8 +91,8 @@ export class VersionStore {
   }
 
   /**
-   * Returns the sequence for a replica: the middle of its position, or one between the versions
-   * that other regions wrote at the same position (O3). Null when nothing is free.
+   * Returns a sequence for a replicated version: its default, `middle`, or a nearby one if versions
+   * from other regions collide with it (O3). Null when none is free.
    *
    * @throws StoreError PRECONDITION_FAILED when too many versions are newer
    */
@@ -119,10 +118,7 @@ export class VersionStore {
     return this.predecessor(at, this.#newerThan(at, current, sequence - 1));
   }
 
-  /**
-   * Makes `head` the current version instead of `previous`, or puts it below the versions that have
-   * a greater sequence.
-   */
+  /** Inserts `head` in sequence order. `previous` is the key's current version before the call. */
   insert(at: KeyAddress, previous: StoredVersion | null, head: VersionHead): void {
     if (previous !== null && previous.head.sequence > head.sequence) {
       this.#insertOlder(at, previous, head);
@@ -191,10 +187,7 @@ export class VersionStore {
     this.#track(at, version.head, head);
   }
 
-  /**
-   * Removes a version that was found before. If it was the current version, the next
-   * older one becomes current.
-   */
+  /** Removes a stored version. If it was current, the next older one becomes current. */
   remove(at: KeyAddress, version: StoredVersion): void {
     const current = required(this.current(at), 'current version');
     this.#skipList.remove(at, version.head.sequence);
@@ -264,7 +257,7 @@ export class VersionStore {
   }
 }
 
-/** True if the id encodes no position and needs a lookup record: imports, their replicas (O4). */
+/** True if the id came from another store, and so needs a record that maps it to a sequence. */
 function needsIdRecord(head: VersionHead | null): head is VersionHead {
   if (head === null || head.versionId === NULL_VERSION_ID) return false;
   return head.isImported === true || (head.replica !== undefined && isForeignId(head.versionId));

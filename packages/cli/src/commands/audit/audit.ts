@@ -25,7 +25,7 @@ interface AuditValues {
   readonly failOn: (typeof SEVERITIES)[number];
 }
 
-/** `azimuth audit`. Its commands `verify` and `log` are for the decisions of Object Lock. */
+/** `azimuth audit`: bucket access audits, and the audit trail of Object Lock decisions. */
 export function auditCommand(context: CliContext): CliCommand {
   const audit = new CliCommand('audit', context);
   audit
@@ -97,7 +97,8 @@ async function verifyLocks(admin: AdminSession, { anchors: file }: { readonly an
   const { files } = admin.context;
   const isNew = file !== undefined && !files.existsSync(file);
   const input = { anchors: file === undefined || isNew ? [] : readAnchors(files, file) };
-  // Warn about a missing anchors file: a typo or a missing mount looks like a first run.
+  // The anchors file holds audit trail hashes from earlier runs. Warn if it is missing, because a
+  // typo or a missing mount would otherwise pass for a first run.
   if (isNew)
     await admin.show([], () => `${file} does not exist, so no earlier anchors are compared`);
   const result = await admin.call('VerifyLockTrail', input, {

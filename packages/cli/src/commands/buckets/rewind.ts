@@ -34,7 +34,6 @@ interface RewindOptions extends Partial<Omit<InputOf<'RewindBucket'>, 'bucket'>>
   readonly timeLimit: number;
 }
 
-/** Adds `azimuth bucket rewind|history|undelete|purge`. */
 export function addRewindCommands(bucket: CliCommand): void {
   const alone = (flags: string, description: string, ...others: string[]): Option =>
     new Option(flags, description).conflicts(['to', 'prefix', 'dryRun', 'wait', ...others]);

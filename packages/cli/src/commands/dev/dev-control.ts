@@ -179,7 +179,7 @@ function controls(
     });
 }
 
-/** Describes newly added nodes. For a metadata node, includes the command that adds it. */
+/** Describes newly started nodes. For a metadata node, adds the command that makes it a member. */
 function describe({ data, region }: Target, nodes: readonly string[]): string[] {
   const { regions } = readClusterDocument(data);
   const own = regions.find(({ name }) => name === region) ?? regions[0];

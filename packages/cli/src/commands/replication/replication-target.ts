@@ -11,7 +11,6 @@ interface SetValues extends Omit<InputOf<'SetReplicationTarget'>, 'region' | 'se
   readonly secretKeyFile?: string;
 }
 
-/** Adds `azimuth replication target set|list|remove`. */
 export function addTargetCommands(role: CliCommand): void {
   const kinds = 'azimuth, the default of a new target, keeps ids and times; s3 is any other store';
   const target = role

@@ -7,7 +7,6 @@ import { renderComparison, renderReplication } from '../../output/replication-te
 import { renderBytes } from '../../output/table';
 import { addTargetCommands } from './replication-target';
 
-/** Adds the admin subcommands of `azimuth replication`. */
 export function addReplicationCommands(role: CliCommand): void {
   role
     .command('status')

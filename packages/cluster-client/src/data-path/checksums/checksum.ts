@@ -12,7 +12,7 @@ import { openXxHash } from './xx-hash';
 const LANE_BYTES_MIN = 256 * 1024;
 
 let lanes: Md5Lanes | undefined;
-/** The MD5 of the latest large body, until it is finished. */
+/** The newest unfinished MD5 of a large body. While it is set, a new upload overlaps another. */
 let latest: Digest | null = null;
 
 interface Digest {
@@ -20,10 +20,7 @@ interface Digest {
   finish(): Buffer | Promise<Buffer>;
 }
 
-/**
- * Computes all digests of a body in one pass, so that each piece is still in the CPU cache for the
- * second digest.
- */
+/** Computes all digests of a body in one pass, while each piece is still in the CPU cache. */
 export class BodyDigests {
   readonly #digests: ReadonlyMap<ChecksumAlgorithm, Digest>;
 
@@ -31,7 +28,7 @@ export class BodyDigests {
     this.#digests = digests;
   }
 
-  /** @param sizeBytes the expected size, which only selects the faster method */
+  /** @param sizeBytes the expected size of the body; only a hint for choosing an implementation */
   static async open(algorithms: Iterable<ChecksumAlgorithm>, sizeBytes = 0): Promise<BodyDigests> {
     const digests = new Map<ChecksumAlgorithm, Digest>();
     for (const name of new Set(algorithms)) digests.set(name, await OPENERS[name](sizeBytes));
@@ -113,10 +110,7 @@ function crc64Digest(): Digest {
   };
 }
 
-/**
- * Computes one digest of a few bytes in memory, such as documents and the digests of parts.
- * Numeric digests are big-endian.
- */
+/** Computes one digest of a small buffer. Numeric digests, such as CRCs, are big-endian. */
 export async function digestBytes(
   algorithm: ChecksumAlgorithm,
   bytes: Uint8Array,

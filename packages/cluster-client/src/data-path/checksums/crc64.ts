@@ -2,7 +2,7 @@ import { instantiateWasm } from '@azimuth/erasure';
 
 import { KERNEL_WASM_BASE64 } from '../../gen/crc64-wasm';
 
-/** The tables fill the first half of one page of memory, and the input the second half. */
+/** Where the input starts in the 64 KiB of WASM memory. The CRC lookup tables precede it. */
 const INPUT_OFFSET = 32 * 1024;
 
 const { memory, exports: kernel } = instantiateWasm(KERNEL_WASM_BASE64, 1) as {

@@ -31,17 +31,15 @@ export async function openXxHash(algorithm: XxHashAlgorithm): Promise<XxHash> {
   return hasher.open();
 }
 
-/** The saved state of a hash while others use the instance; null before its first byte. */
+/** A hash's saved state while other hashes use the shared WASM instance; null before any input. */
 interface Run {
   state: Uint8Array | null;
 }
 
 /**
- * One WASM instance that all bodies in flight share. Each call runs to its end without
- * interruption, so it is enough to swap the state (at most 600 bytes) when the next call is for
- * another body. A swap takes 3 µs; hashing 64 KiB takes 7 to 13 µs. An instance for each body would
- * need 128 KiB and asynchronous creation, and every code path that abandons a body would have to
- * free it.
+ * One WASM instance that all bodies in flight share. Calls are synchronous, so it is enough to swap
+ * the state (at most 600 bytes) between bodies. A swap takes 3 µs; hashing 64 KiB takes 7 to 13 µs.
+ * An instance per body would need 128 KiB, asynchronous creation, and freeing on every error path.
  */
 class SharedHasher {
   readonly #hasher: IHasher;

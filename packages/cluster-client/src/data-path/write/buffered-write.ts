@@ -17,7 +17,7 @@ const ATTEMPTS_MAX = 4;
 
 /**
  * Stores a body that fits in memory. The whole body is read first, so that a failed attempt can be
- * repeated in another group, also in one with another profile.
+ * repeated in another placement group, even one with another erasure profile.
  */
 export async function writeBuffered(
   context: DataPathContext,

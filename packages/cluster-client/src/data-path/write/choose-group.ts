@@ -10,7 +10,7 @@ import type { ChosenGroup } from './stripe-writer';
 
 /** How long a write waits for the leader to detect a dead zone and open new placement groups. */
 export const GROUP_WAIT_MS = 10_000;
-/** How long a write avoids suspect disks. The leader marks a dead node down after 3 s. */
+/** How long a write waits rather than use disks that just failed. Marking a node down takes 3 s. */
 const SUSPECT_WAIT_MS = 4_000;
 const POLL_MS = 200;
 
@@ -83,9 +83,7 @@ export function requireHealthyGroup(map: ClusterMap, kind: GroupKind, spread?: S
   });
 }
 
-/**
- * The map, or null when the view is too old for writes: a zone may have been given up since then.
- */
+/** The cluster map; null when it is too stale for writes, as it may list an abandoned zone. */
 function freshMap({ view }: DataPathContext, { storageClass }: BlobWrite): ClusterMap | null {
   if (view.ageMs() > WATCH_AGE_MAX_MS) return null;
   try {

@@ -14,7 +14,7 @@ import type { ChosenGroup, UnsafeBlob, WrittenBlob } from './stripe-writer';
 
 /** Most moves of one upload to another placement group. Each copies the bytes written so far. */
 const MOVES_MAX = 8;
-/** Pause after a failed move, which gives the leader time to mark the node down. */
+/** Pause after an upload fails to switch placement groups, so that a dead node gets marked down. */
 const RETRY_PAUSE_MS = 500;
 
 /** Stores a body stripe by stripe, and moves it to another placement group if its own fails. */

@@ -26,8 +26,8 @@ export class StripeBuffer {
   }
 
   /**
-   * Returns the offset for the next stripe. Only an upload that has moved to a wider profile waits,
-   * and it holds no upload memory meanwhile.
+   * Returns the memory offset for the next stripe. If the upload has switched to a placement group
+   * with larger stripes, frees the buffer and waits for a larger one.
    *
    * @throws StoreError CANCELLED
    */

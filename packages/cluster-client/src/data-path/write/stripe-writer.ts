@@ -21,13 +21,16 @@ import type { ShardWriter } from '../../storage/storage-client';
 import type { DataPathContext } from '../data-path-context';
 
 /**
- * Minimum wait for the last shards once the blob is zone-safe. If that took longer, the write waits
- * as long again, because shards abandoned under load add repairs to that load.
+ * Minimum wait for the last shards once a blob can survive a zone loss. A write that took longer to
+ * get there waits that long again, because shards abandoned under load add repairs to the load.
  */
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
-/** How long a streamed write waits for a down node (W3). Moving would copy all written bytes. */
+/**
+ * How long a streamed write waits for a node that is marked down (W3). Giving up its shard may
+ * force the upload to copy all bytes written so far to another placement group.
+ */
 const STREAM_STALL_TIMEOUT_MS = 3_000;
 /** A shard write that fails after idling this long is blamed on the client, not on the disk. */
 const IDLE_MS_MAX = 20_000;
@@ -38,7 +41,10 @@ const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INT
 /** The placement group chosen for a write, with the map used and the disks to avoid. */
 export interface ChosenGroup {
   readonly map: ClusterMap;
-  /** The kind that fits the body's size. `group` has the other kind if none of this one exists. */
+  /**
+   * Whether the body's size calls for replication or erasure coding. `group` is of the other kind
+   * when the cluster has no placement group of this one.
+   */
   readonly kind: GroupKind;
   readonly group: PlacementGroup;
   isSuspect(diskId: DiskId): boolean;
@@ -52,7 +58,7 @@ export interface WrittenBlob {
   readonly mapVersion: number;
 }
 
-/** A blob that is readable but not zone-safe, and so must not be committed. */
+/** A blob that is readable but would not survive a zone loss, and so must not be committed. */
 export interface UnsafeBlob {
   readonly blob: BlobRef;
   /** The placement group as written. A shard slot without a durable shard has an empty disk id. */
@@ -101,8 +107,8 @@ export class StripeWriter {
   /** When each shard's node last accepted a block, by the monotonic clock. */
   readonly #progressMs: number[] = [];
   /**
-   * How long the pending call of each shard has taken. It advances with the node checks, so that a
-   * stall of this process is not blamed on the shard.
+   * How long each shard's pending call has taken, counted in timer ticks rather than by the clock,
+   * so that a stall of this process is not blamed on the shard.
    */
   readonly #waitedMs = new Map<number, number>();
   /** How long each shard's node has been marked down since it last accepted a block. */
@@ -204,8 +210,8 @@ export class StripeWriter {
   }
 
   /**
-   * Ends a write that cannot be safe, and makes its stripes readable on the disks that are left.
-   * It may follow a `finish` that has failed.
+   * Ends a write that can no longer survive a zone loss, and makes its stripes readable on the
+   * remaining disks, so that they can be copied elsewhere. It may follow a failed `finish`.
    *
    * @param sizeBytes the bytes of the body in the stripes that were written
    * @throws StoreError QUORUM_NOT_REACHED when fewer than k shards are durable; CANCELLED

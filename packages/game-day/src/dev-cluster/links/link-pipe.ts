@@ -93,10 +93,7 @@ export class LinkPipe {
     if (this.#packets.length === 1) this.deliver();
   }
 
-  /**
-   * Queues the end or the reset of the connection. Only the first call counts: a `close` event
-   * after an `end` adds no information.
-   */
+  /** Queues the connection's end or reset. Only the first call counts; `close` follows `end`. */
   #takeEnd(kind: 'end' | 'reset'): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

@@ -29,7 +29,6 @@ export interface ScopedRule {
   readonly rule: LinkRule;
 }
 
-/** The node and zone at one end of a link. */
 export interface LinkEnd {
   readonly nodeId: string;
   readonly zone: string;

@@ -64,10 +64,7 @@ export function abandonedNamespaces(
   });
 }
 
-/**
- * Finds the first network from `first` on that has no uplink in the output of `ip -o link show`.
- * Null when all are in use.
- */
+/** The first subnet from `first` on that `ip -o link show` lists no device for; null if none. */
 export function freeNetwork(listed: string, first: number): number | null {
   const used = new Set([...listed.matchAll(/\bazimuth(\d+)[@:]/g)].map(([, n]) => Number(n)));
   for (let step = 0; step < NETWORKS; step += 1) {

@@ -166,10 +166,7 @@ function ip(namespace: string | null): readonly string[] {
   return namespace === null ? ['ip'] : ['ip', '-netns', namespace];
 }
 
-/**
- * Command prefix that runs a program in the namespace. `nsenter` replaces itself with the program,
- * so the process id stays the same.
- */
+/** Command prefix that runs a program in the namespace. `nsenter` execs it, so the PID is kept. */
 function within(namespace: string): readonly string[] {
   return ['nsenter', `--net=${NAMESPACE_DIRECTORY}/${namespace}`, '--'];
 }

@@ -7,7 +7,6 @@ import { ProxyLinks } from './proxy-links';
 import type { ProxyLinksOptions } from './proxy-links';
 import type { RegionLinks } from './region-links';
 
-/** The values of `--links`. */
 export const LINK_KINDS = ['auto', 'proxy', 'netns'] as const;
 export type LinkKind = (typeof LINK_KINDS)[number];
 

@@ -15,9 +15,8 @@ export interface ProxyLinksOptions {
 }
 
 /**
- * Links through TCP proxies. There is a proxy for each connection between zones, and for each
- * connection from a gateway to the metadata node of its own zone. Other traffic within a zone is
- * direct.
+ * Links through TCP proxies: one for each connection between zones, and for each from a gateway to
+ * its own zone's metadata node. Other traffic within a zone is direct.
  */
 export class ProxyLinks extends RegionLinks {
   readonly #proxies: TcpProxy[] = [];

@@ -18,7 +18,7 @@ export abstract class RegionLinks {
 
   /** The address on which a node listens and at which the launcher reaches it. */
   hostOf?(nodeId: string): string;
-  /** The address replacements for the configuration of a node, by original address. */
+  /** Maps each peer address to the proxy address that this node must dial instead. */
   addressMapOf?(nodeId: string): Readonly<Record<string, string>> | undefined;
   /** The command prefix that starts the process of a node. */
   commandPrefixOf?(nodeId: string): readonly string[];

@@ -2,8 +2,8 @@ import { Buffer } from 'node:buffer';
 
 const BUFFER_BYTES = 64 * 1024;
 /**
- * Size of the pooled read buffers, which uploads get while any are left. Large reads are cheaper,
- * because each read has a fixed cost and splits a signed chunk.
+ * Size of the pooled buffers for reading uploads from sockets. Large reads are cheaper, because
+ * each read has a fixed cost and splits a signed chunk.
  */
 const LARGE_BUFFER_BYTES = 256 * 1024;
 const LARGE_BUFFERS_MAX = 32;
@@ -22,7 +22,6 @@ export class BodyBuffers {
     return Buffer.allocUnsafeSlow(LARGE_BUFFER_BYTES);
   }
 
-  /** Takes back a buffer for reuse. */
   release(buffer: Buffer): void {
     if (buffer.length === LARGE_BUFFER_BYTES) this.#idle.push(buffer);
   }

@@ -32,7 +32,7 @@ const headBuffer = Buffer.allocUnsafeSlow(HEAD_BUFFER_BYTES);
  * - `body`: directly to the request body, bypassing the parser.
  * - `held`: the body is complete, but the response is not sent. New bytes wait.
  * - `idle`: the response is sent, and nothing more has arrived.
- * - `repaired`: a repaired request waits for earlier responses. Reading is paused.
+ * - `repaired`: a request whose raw UTF-8 URL we escaped awaits earlier responses. Reading pauses.
  * - `ending`: we have half-closed. New bytes are dropped until the client closes too.
  */
 type Phase =
@@ -155,7 +155,7 @@ export class WireConnection {
   }
 
   /**
-   * Feeds a repaired request to a new parser, after the parser of `http` has rejected it.
+   * Feeds a new parser a request that was rejected for raw UTF-8 in its URL, now percent-encoded.
    *
    * @param last the last unsent response, which the request waits for.
    */
@@ -257,8 +257,8 @@ export class WireConnection {
   }
 
   /**
-   * Switches the candidate body to direct socket reads. Returns whether to keep reading, or null if
-   * nothing was switched. Call it only after a read, so that the next uses the body's buffer.
+   * Makes the pending request body bypass the HTTP parser. Returns whether to keep reading, or null
+   * if no body can. Call it only after a socket read, so that the next uses the body's buffer.
    */
   #bypassParser(): boolean | null {
     const body = this.#candidate;
@@ -288,14 +288,14 @@ export class WireConnection {
         return;
       }
       if (phase.kind === 'held') {
-        // The whole request has arrived, but the parser would call it incomplete.
+        // Hide the client's FIN from the parser: it missed the body, and would report it truncated.
         phase.isHalfClosed = true;
         this.#probe(http);
         return;
       }
       if (http.hasCompleteRequest) this.#probe(http);
       http.push(null);
-      // Node pauses `http` while a body is not read. It holds no bytes, so let it end.
+      // Node pauses `http` while a body is unread. It is empty, so resume it to emit `end`.
       if (phase.kind === 'body') http.resume();
     });
   }
@@ -435,7 +435,7 @@ export class HttpConnection extends Duplex {
     this.wire.resumeReading();
   }
 
-  // The socket buffers the writes. The cork count stays here, where `ServerResponse.end` resets it.
+  // Cork the real socket, but count corks on this stream, where `ServerResponse.end` resets them.
 
   override cork(): void {
     if (this.writableCorked === 0) this.#socket.cork();
@@ -481,7 +481,7 @@ export class HttpConnection extends Duplex {
 /**
  * Wraps a TLS socket in a `WireConnection`, to reparse a request that its parser rejected.
  *
- * @param last the last unsent response, which the repaired request waits for.
+ * @param last the last unsent response, which the reparsed request waits for.
  */
 export function readDecrypted(
   socket: TLSSocket,
@@ -530,9 +530,8 @@ export function readIntoOwnBuffers(
 }
 
 /**
- * Returns the stream of a request's body. It is a `WireBody` when the body is large and the request
- * came through an `HttpConnection`, else the request itself. Call it as soon as the request is
- * emitted.
+ * Returns a request's body stream: for a large body on an `HttpConnection`, a `WireBody` that
+ * bypasses the HTTP parser, or else the request itself. Call it as soon as the request is emitted.
  */
 export function bodyStreamOf(
   request: IncomingMessage,
@@ -558,7 +557,7 @@ export function bodyStreamOf(
   return body;
 }
 
-/** Reads a TLS connection that Node's parser has read until now. */
+/** Detaches a TLS socket from Node's HTTP parser, and passes its data to `receive` instead. */
 function takeFromParser(
   socket: TLSSocket,
   receive: (count: number, bytes: Uint8Array) => boolean,

@@ -19,7 +19,6 @@ export interface ConnectionLimits {
 /** The fields of a socket that identify its client. An `HttpConnection` has them too. */
 export type Peer = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localPort'>;
 
-/** An accepted connection. */
 export interface OpenConnection {
   readonly socket: Socket;
   readonly peer: string;
@@ -151,7 +150,7 @@ function peerOf({ remoteAddress = '', remotePort = 0, localPort = 0 }: Peer): st
   return `${remoteAddress} ${remotePort} ${localPort}`;
 }
 
-/** Returns the key for per-client limits: the address of a proxy or IPv4 client, or the /64. */
+/** Returns the key for per-client limits: a proxy's or IPv4 client's address, or an IPv6 /64. */
 function sourceOf(remoteAddress: string, trustedProxies: IpRanges): string {
   const address = normalizedIp(remoteAddress);
   return trustedProxies.has(address) ? address : clientNetworkOf(address);

@@ -1,6 +1,5 @@
 import { Buffer } from 'node:buffer';
 
-/** A parse error from Node's HTTP parser. */
 export interface ParserError extends Error {
   readonly code?: string;
   /** The last bytes that the parser received. */

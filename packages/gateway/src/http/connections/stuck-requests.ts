@@ -38,7 +38,7 @@ export function keepEndingStuckRequests(
     for (const server of servers) server.closeIdle();
   };
   const wait = (): void => {
-    // When idle, sleep until the next shared timer tick: no new request can be stuck before it.
+    // When idle, wake with the other periodic timers: no new request can be stuck before then.
     const delayMs = pipeline.requestsInFlight > 0 ? INTERVAL_MS : untilBeatMs(clock);
     const dueMs = clock.monotonicMs() + delayMs;
     cancel = clock.schedule(delayMs, () => {

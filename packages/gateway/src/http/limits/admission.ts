@@ -25,7 +25,7 @@ import { meteredMetadata } from '../witnessed-metadata';
 import type { Congestion } from './congestion';
 import type { Charges, RateLimits } from './rate-limits';
 
-/** Largest share of the permits left by others, for anonymous senders and for one account. */
+/** Of the permits that others do not hold, the most for anonymous clients and for one account. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
 /** Extra request permits for the control plane, as a fraction of `requestsInFlightMax`. */
@@ -37,19 +37,19 @@ const AWAITED_BODY_MS_MAX = 20_000;
 /** How many requests run concurrently while the gateway's thread is congested. */
 const CPU_PERMITS = 16;
 const CPU_SHARE_MAX = 1 / 4;
-/** CPU permits that a listing takes under congestion. One page costs as much as many requests. */
+/** Concurrency permits that a listing takes on a contended CPU: a page costs many requests. */
 const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
-/** Longest time a CPU permit is held. A slower request is not CPU-bound. */
+/** How long a request counts against the CPU concurrency limit. A slower one is not CPU-bound. */
 const CPU_PERMIT_MS_MAX = 5_000;
-/** The largest write that keeps its CPU permit. A larger one mostly waits for its client. */
+/** Writes above this size leave the CPU concurrency limit, as they mostly wait for the client. */
 const SHORT_WRITE_BYTES_MAX = 128 * 1024;
-/** Smallest read that needs a download permit. Smaller ones use less memory than their socket. */
+/** Smallest read under the download concurrency limit. Below it, the socket uses more memory. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
-/** The bytes of a transfer that count as one scheduler step. TLS delivers chunks of 16 KiB. */
+/** Bytes that a transfer moves between yields to other accounts. TLS delivers 16 KiB chunks. */
 const BYTES_PER_STEP = 48 * 1024;
-/** The size above which a body is parsed in a time slice of its own. */
+/** Body size above which a request yields the CPU to other clients before parsing it. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
-/** Body chunks read per time slice. Each chunk has a fixed cost, however small it is. */
+/** Body chunks read between yields to other clients. Even a tiny chunk has a fixed CPU cost. */
 const PIECES_PER_SLICE = 1_024;
 
 type Plane = 'data' | 'control';
@@ -76,7 +76,7 @@ export class AdmissionControl {
   readonly control: FairSemaphore;
   readonly scheduler: ThreadScheduler;
   readonly downloads: FairSemaphore;
-  /** Permits to run on a congested thread. The in-flight request limits bound the queue. */
+  /** Limits running requests while accounts compete for CPU. Admission bounds its queue. */
   readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
    * Bounds the bodies being read without an authenticated sender: POST forms, IAM and STS requests,
@@ -114,7 +114,7 @@ export class AdmissionControl {
     return this.scheduler.step(`${kind} ${accountOf(sender)}`);
   }
 
-  /** Wraps an authorizer in time slicing, because policy evaluation may be slow. */
+  /** Wraps an authorizer to yield the CPU to other accounts, as policy evaluation may be slow. */
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
@@ -153,7 +153,7 @@ export class AdmissionTicket {
     this.#signal = signal;
   }
 
-  /** The sender key under which this request counts for fair sharing of permits, CPU and memory. */
+  /** The client identity that this request counts under when permits, CPU and memory are shared. */
   get sender(): string {
     return this.#sender ?? ANONYMOUS_SENDER;
   }
@@ -163,7 +163,7 @@ export class AdmissionTicket {
     return this.#releaseDownload !== null && this.#admission.downloads.hasWaiting(this.sender);
   }
 
-  /** Enters the pre-authentication queue while the body that identifies the sender is read. */
+  /** Bounds the wait for a body that must be read before its sender can be authenticated. */
   awaitSender(body: IncomingBody, address: string, plane: Plane = 'data'): void {
     this.#endWait = this.#admission.awaitBody(body, address, plane);
   }
@@ -185,8 +185,8 @@ export class AdmissionTicket {
   }
 
   /**
-   * Charges an authorized request to its bucket. The anonymous clients of each account are one
-   * sender, so that a flood of one public bucket leaves permits for those of other accounts.
+   * Charges an authorized request to its bucket's rate limits. Anonymous requests share permits per
+   * bucket owner, so that a flood of one public bucket cannot starve those of other accounts.
    *
    * @throws StoreError OVERLOADED
    */
@@ -197,8 +197,8 @@ export class AdmissionTicket {
   }
 
   /**
-   * Waits for a CPU permit while the gateway is congested. A listing always does: it would
-   * otherwise wait at a metadata node, time out, be sent again and make the queue longer.
+   * Waits for a permit to run while accounts compete for the CPU. A listing always needs one: it
+   * would otherwise queue at a metadata node, time out, be resent and lengthen that queue.
    *
    * @throws StoreError CANCELLED
    */
@@ -275,7 +275,7 @@ export class AdmissionTicket {
       discard: (blobs) => dataPath.discard(blobs),
     };
     const onCopySource = (bucket: BucketRecord): void => {
-      // The bytes of a copy count once, when they are written.
+      // Rate limits count a copy's bytes only when they are written, not also when they are read.
       this.#isCopy = true;
       this.useBucket(bucket);
     };

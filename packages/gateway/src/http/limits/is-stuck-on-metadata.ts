@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 
 import { CUT_OFF_AGE_MS } from '@azimuth/cluster-client';
 
-/** When a read counts as stuck. With a reachable leader, a linearizable read takes milliseconds. */
+/** How long a GET or HEAD may stall in a partition. Normally, metadata reads take milliseconds. */
 const STUCK_READ_MS = 1_000;
 const STUCK_WRITE_MS = 4_000;
 

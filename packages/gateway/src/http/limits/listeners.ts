@@ -8,7 +8,7 @@ const LISTENERS_MAX = 256;
 const LISTENERS_SHARE_MAX = 1 / 4;
 
 export interface Listener {
-  /** The sender key, whose account is charged for the event stream's permit. */
+  /** The client identity whose account this event stream counts against. */
   readonly sender: string;
   /** Aborts the listener's request. */
   readonly abort: AbortController;

@@ -22,14 +22,20 @@ import type { RateLimit } from '@azimuth/s3-protocol';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-/** How much of the one-second burst each class of sender leaves for higher priorities (L2). */
+/** Rate limit tokens, in ms of refill, that each sender class leaves for higher classes (L2). */
 const RESERVE_MS = { owner: 0, foreign: 333, anonymous: 667 } as const;
-/** Token debt up to which the owner's running transfers continue. New requests are rejected. */
+/**
+ * How far, in ms of refill, an account's running transfers may overdraw its own bandwidth limit.
+ * New requests are rejected while it is overdrawn.
+ */
 const DEBT_MS_MAX = 1_000;
-/** Byte tokens are taken this many ms' worth at a time, so big chunks cannot drain the reserve. */
+/**
+ * Most bandwidth tokens taken at once, in ms of refill. Otherwise one large chunk could use up the
+ * tokens that are reserved for the bucket's owner.
+ */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
-/** How long after a rejection a caller of the control plane has the lower priority (L5). */
+/** How long a rate-limited user's control plane calls rank below other users' calls (L5). */
 const PENALTY_MS = 1_000;
 
 interface Budget {
@@ -41,7 +47,7 @@ interface Budget {
   readonly bytes: TokenBucket;
 }
 
-/** The rate limit budgets charged for a request, each with the reserve (ms) that it must leave. */
+/** The rate limits that a request counts against, each with the tokens (in ms) it must leave. */
 export type Charges = Map<Budget, number>;
 
 export interface RateLimitsOptions {
@@ -141,7 +147,7 @@ export class RateLimits {
     }
   }
 
-  /** Records demand for a budget, and returns this worker's share of it (invariant L4). */
+  /** Marks this worker process as using a rate limit, and returns its fraction of it (L4). */
   #claim({ id }: Budget, reserveMs: number): number {
     const amongAll = this.#demand.claim(id);
     return reserveMs === RESERVE_MS.owner ? this.#demand.claim(`${id}/owner`) : amongAll;

@@ -23,7 +23,6 @@ const GRANT_HEADERS: readonly (readonly [header: string, permission: AclPermissi
   ['x-amz-grant-write-acp', 'WRITE_ACP'],
 ];
 
-/** All request headers that set an ACL. */
 export const ACL_HEADERS = ['x-amz-acl', ...GRANT_HEADERS.map(([header]) => header)];
 
 /**

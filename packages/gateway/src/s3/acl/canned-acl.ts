@@ -20,7 +20,6 @@ const EXTRA_GRANTS = {
 } satisfies Record<string, (owners: AclOwners) => readonly Grant[]>;
 export type CannedAcl = keyof typeof EXTRA_GRANTS;
 
-/** The kind of resource that has the ACL. */
 export type AclResource = 'bucket' | 'object';
 
 export interface AclOwners {

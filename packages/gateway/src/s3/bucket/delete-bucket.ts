@@ -14,7 +14,7 @@ const UPLOADS_PAGE_LENGTH = 1000;
 /**
  * Marks the bucket as deleting, fences it against writes in every index group, and then removes it
  * if it is empty, or else lifts the fences. If the gateway crashes or an index group fails in
- * between, the curator finishes the deletion or lifts the fences.
+ * between, a background job in the curator finishes the deletion or lifts the fences.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucket.html
  */
@@ -84,7 +84,7 @@ async function rollBack(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
-/** True if the bucket has a recovery window that retains nothing. Fence the bucket first. */
+/** True if the bucket keeps deleted versions for recovery, but has none. Block writes first. */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
   const { settings } = context.view.map();
   if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)

@@ -107,7 +107,7 @@ async function ownBuckets(
   return { buckets: own.slice(0, limit), isTruncated: own.length > limit };
 }
 
-/** Whether a caller without `s3:ListAllMyBuckets` may see this bucket, by MinIO's rule. */
+/** As in MinIO, `s3:ListBucket` or `s3:GetBucketLocation` makes a bucket show in ListBuckets. */
 async function mayUse(bucket: BucketRecord, { access }: S3Request): Promise<boolean> {
   const target = bucketTarget({ bucket });
   return (

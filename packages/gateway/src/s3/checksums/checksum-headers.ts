@@ -97,10 +97,7 @@ export function parseExpectedDigests(request: S3Request): ExpectedDigests {
   };
 }
 
-/**
- * The decoded value of the only `x-amz-checksum-<algorithm>` header. Query parameters do not count
- * (G-14).
- */
+/** Decodes the one `x-amz-checksum-<algorithm>` header. Query parameters do not count (G-14). */
 function checksumValueHeader(headers: Headers): ExpectedDigests['checksum'] {
   let found: ExpectedDigests['checksum'] = null;
   for (const [name, text] of headers) {
@@ -155,8 +152,7 @@ function decodeBase64(text: string, sizeBytes: number): Buffer | null {
 }
 
 /**
- * Compares the received body with the digests that the client sent. Call it after the body was
- * read.
+ * Compares the digests of a fully read body with those that the client sent.
  *
  * @throws S3Error BadDigest (KC-4), MalformedTrailerError when an announced checksum is missing.
  */

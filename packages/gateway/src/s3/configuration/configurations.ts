@@ -24,7 +24,6 @@ import { TAGGING_OPERATIONS } from './tagging';
 import { VERSIONING_OPERATIONS } from './versioning';
 import { WEBSITE_OPERATIONS } from './website';
 
-/** The operations on the configurations of buckets, and of accounts. */
 export const CONFIGURATION_OPERATIONS: readonly Operation[] = [
   ...ABAC_OPERATIONS,
   ...ACCELERATE_OPERATIONS,

@@ -44,7 +44,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
   }
   const { kind, members } = shape;
   const children = childrenOf(found, Object.keys(members));
-  // Check children before counts: an unimplemented element may replace a required one.
+  // Validate children first: an unsupported one in place of a required one must give 501, not 400.
   for (const child of children) {
     const member = lookUp(members, child.name);
     if (member !== undefined) requireShape(child, member);

@@ -2,10 +2,8 @@ import type { ClusterView } from '@azimuth/cluster-client';
 import { bucketConfiguration, listItems, matchCors, S3Error } from '@azimuth/s3-protocol';
 import type { CorsRequest, CorsRule, RequestHead, S3Response } from '@azimuth/s3-protocol';
 
-/** Finds buckets by name. */
 type BucketLookup = Pick<ClusterView, 'bucket'>;
 
-/** The parts of a request head that CORS needs. */
 type CrossOriginRequest = Pick<RequestHead, 'method' | 'bucket' | 'key' | 'headers'>;
 
 /** The Vary header, so that caches do not give the response for one origin to another. */

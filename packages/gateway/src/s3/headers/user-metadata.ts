@@ -34,7 +34,6 @@ export function parseUserMetadata(headers: Headers): VersionAttributes['userMeta
   return Object.fromEntries(metadata);
 }
 
-/** The `x-amz-meta-` headers of a response. */
 export function userMetadataHeaders(
   metadata: VersionAttributes['userMetadata'],
 ): Record<string, string> {

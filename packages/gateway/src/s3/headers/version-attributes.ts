@@ -94,8 +94,7 @@ function parseStoredHeaders(headers: Headers): Record<string, string> {
 }
 
 /**
- * The address to which the website endpoint redirects readers of the object; null when the header
- * is absent (Q-3).
+ * Parses the URL to which the website endpoint redirects an object's readers, if any (Q-3).
  *
  * @throws S3Error InvalidRedirectLocation.
  */

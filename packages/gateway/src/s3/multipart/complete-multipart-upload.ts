@@ -74,7 +74,8 @@ export const completeMultipartUpload: Operation = {
     const named = parseCompletion(document);
 
     const stored = await storedParts(location, named, request, context);
-    // Skip these checks on a retried completion, whose own object would fail the condition (M-6).
+    // A retry finds no upload. Skip its preconditions, which the object it created would fail
+    // (M-6).
     if (stored !== null) {
       requireUploader(stored.upload, location, request);
       if (parseCustomerKey(request) !== null)
@@ -115,10 +116,7 @@ interface StoredUpload {
   readonly partsCount: number;
 }
 
-/**
- * The stored parts up to the last named one; null when the upload does not exist. Then it was
- * completed before, aborted, or never created.
- */
+/** Loads the parts up to the last one that the client listed. Null if there is no such upload. */
 async function storedParts(
   location: ObjectLocation,
   named: readonly NamedPart[],

@@ -62,10 +62,7 @@ function parsePart(part: XmlElement): NamedPart {
   };
 }
 
-/**
- * Reads the checksum of a part. Empty elements are ignored, because some libraries write every
- * member.
- */
+/** Parses a part's checksum. Ignores empty elements, because some SDKs write every field. */
 function parseChecksum(part: XmlElement): NamedChecksum | null {
   const named: NamedChecksum[] = [];
   for (const algorithm of CHECKSUM_ALGORITHMS) {

@@ -13,7 +13,10 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
-/** How many derived upload ids a replica tries. An ended upload's id stays reserved for a day. */
+/**
+ * How many deterministic upload ids are tried for a replica before a random one is used. An id is
+ * unusable for a day after its upload was completed or aborted.
+ */
 const ENDED_UPLOADS_MAX = 16;
 
 /**
@@ -57,7 +60,8 @@ function replicaUploadId(
   { versionId, sequence, lastModifiedMs, isRepair }: ReplicaOrigin,
   ended: number,
 ): string {
-  // A repair needs its own id: resuming a normal upload would not restore a deleted version (R-27).
+  // Only an upload made by `verify --repair` may recreate a deleted replica (R-27). It gets its own
+  // id, so that it does not resume an ordinary upload.
   const name = [versionId, sequence, ended, isRepair].join(' ');
   return uploadIdFrom(lastModifiedMs, createHash('sha256').update(name).digest());
 }

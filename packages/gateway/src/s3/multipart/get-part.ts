@@ -90,8 +90,8 @@ async function findUploadWithPart(
   const found = await context.metadata.queryIndex(location.group, 'GetPart', args, { signal });
   if (found === null) return null;
   if (found.status === 'open') {
-    // Hide a part that is only a slice of an SSE-C replica's ciphertext: it is undecryptable
-    //
+    // An SSE-C replica may arrive as one ciphertext cut into parts. Hide such a part, because it
+    // cannot be decrypted alone.
     return openUpload(found.upload, found.upload.whole?.streams === undefined ? found.part : null);
   }
   const query = { versionId: found.versionId, withBody: true };

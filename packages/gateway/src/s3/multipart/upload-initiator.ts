@@ -7,10 +7,7 @@ import { accountElement } from '../owner-element';
 
 const ARN_PREFIX = 'arn:';
 
-/**
- * The identity that created an upload: the canonical id for an account root, or the ARN of a user
- * or role.
- */
+/** Names an upload's creator: the canonical id of an account root, or a user's or role's ARN. */
 export function initiatorOf({ kind, canonicalId, arn }: Principal): string {
   return kind === 'user' || kind === 'assumed-role' ? arn : canonicalId;
 }

@@ -8,7 +8,7 @@ import type { ListedPage } from '../object/list/list-page';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
-/** Query size when listing uploads with a delimiter, where often only the first result is used. */
+/** Uploads per query in a delimited listing. Small, since one common prefix often hides them. */
 const ROLL_UP_PAGE_LENGTH = 50;
 
 export interface UploadPosition {
@@ -27,17 +27,13 @@ export interface UploadQuery {
 export interface UploadPage {
   readonly uploads: readonly UploadRecord[];
   readonly commonPrefixes: readonly string[];
-  /**
-   * The last upload or prefix of the page when more follow; null on the last page. A prefix has no
-   * upload id.
-   */
+  /** The page's last upload or common prefix (which has no upload id). Null on the last page. */
   readonly next: UploadPosition | null;
 }
 
 /**
- * Reads one page of uploads, sorted by key and then by time of initiation (M-9). Uploads with the
- * same common prefix are rolled up. The rest of a prefix is skipped by a new query after it, and is
- * not read.
+ * Reads one page of uploads, sorted by key and then by initiation time (M-9). Uploads with a common
+ * prefix are rolled up into one entry, and a new query skips the rest of that prefix.
  */
 export async function uploadPage(
   bucket: BucketRecord,

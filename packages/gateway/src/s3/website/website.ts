@@ -17,10 +17,7 @@ import { REDIRECT_HEADER } from '../headers/version-attributes';
 import { errorPage, redirectPage } from './website-page';
 import type { PageContext } from './website-page';
 
-/**
- * Reads the objects of the website with the permissions of the caller. Errors as GetObject and
- * HeadObject.
- */
+/** Reads a website's objects with the caller's permissions. Fails like GetObject and HeadObject. */
 export interface WebsiteObjects {
   /** Reads only the headers, and ignores the conditions of the request. */
   head(key: string): Promise<S3Response>;

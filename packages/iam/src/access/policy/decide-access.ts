@@ -26,7 +26,7 @@ export interface AccessCase {
   readonly isInitiator: boolean;
   /** The access that an ACL grants, or that an upload grants to the account of its initiator. */
   readonly grant: PrincipalMatch;
-  /** The ACL leaves the owner the permission that the action needs. */
+  /** True unless the ACL withholds from the target's owner the permission for this action. */
   readonly isOwnerGranted: boolean;
 }
 

@@ -34,7 +34,7 @@ interface OpenStatement {
   readonly conditions: readonly Condition[];
 }
 
-/** The statements that may apply, by policy. */
+/** By policy, the statements that match a request before its target resource is considered. */
 export type OpenStatements = Map<PolicyDocument, readonly OpenStatement[]>;
 
 /** Evaluates one policy. An explicit deny wins over every allow, in any order. */
@@ -101,14 +101,14 @@ function concernsTarget(
   // The target is not known yet, so count each possible allow, and ignore each possible deny.
   if (query.resource === null) return verdict !== 'deny';
   if (resource !== null) {
-    // A Deny still covers a former name, and a `NotResource` still excludes it from an Allow.
+    // After a bucket rename, its former names still match wherever that restricts access.
     const isRestriction = (verdict === 'deny') !== resource.isNegated;
     const isListed =
       lists(resource, query.resource, query.context) ||
       (isRestriction &&
         query.formerResources?.some((arn) => lists(resource, arn, query.context)) === true);
     if (isListed === resource.isNegated) return false;
-    // A `NotResource` without a resolved name would allow everything.
+    // An unresolved variable matches nothing, so in a `NotResource` it would allow everything.
     const isUnclear = (): boolean =>
       resource.patterns.some((pattern) => isUnresolved(pattern, query.context));
     if (verdict !== 'deny' && resource.isNegated && isUnclear()) return false;

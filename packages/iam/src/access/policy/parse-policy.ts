@@ -31,8 +31,7 @@ const ACTION = /^(?:\*|[a-zA-Z0-9*?-]+:[\w*?-]+)$/;
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Parses and compiles a policy of any kind. `parseBucketPolicy` makes the checks that need a
- * certain bucket.
+ * Parses and compiles a policy of any kind. `parseBucketPolicy` adds the bucket-specific checks.
  *
  * @throws S3Error MalformedPolicy with AWS's wording.
  */

@@ -48,7 +48,7 @@ interface Applicable {
   readonly hasAcls: boolean;
 }
 
-/** The stored records for the decision. Null when a record does not exist or does not matter. */
+/** The object version and upload to authorize against. Each is null if absent or not needed. */
 interface Stored {
   readonly object: VersionHead | null;
   readonly upload: UploadRecord | null;
@@ -202,8 +202,8 @@ export class PolicyAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns the request's cache of candidate statements. Any condition may read per-target
-   * condition values, so a decision that has them bypasses the cache.
+   * Returns the request's cache of the policy statements that match its caller and action. A check
+   * with its own `conditions` gets an empty cache, because those can change which statements match.
    */
   #openStatements({ principal, action, facts, conditions }: AccessRequest): OpenStatements {
     if (conditions !== undefined) return new Map();
@@ -246,10 +246,7 @@ export class PolicyAuthorizer implements Authorizer {
   }
 }
 
-/**
- * Fast path: true for an account root that uses its own resources, when only ownership matters.
- * This covers nearly every request in a single-user cluster.
- */
+/** Fast path: true if an account's root uses its own resources and only ownership matters. */
 function isPlainlyOwn({ principal, target }: AccessRequest): boolean {
   if (principal.kind !== 'root') return false;
   if (principal.session !== null && principal.session.policies.length > 0) return false;

@@ -33,10 +33,7 @@ export class PolicyCache {
     return this.#characters;
   }
 
-  /**
-   * Compiles a text that was checked when it was stored. If it can no longer be read, the result
-   * denies everything, because nothing that the policy denied may become allowed.
-   */
+  /** Compiles a stored policy. If it no longer parses, it denies all, so that no Deny is lost. */
   compile(text: string, kind: PolicyKind): PolicyDocument {
     const name = `${kind} ${text}`;
     const known = this.#policies.get(name);

@@ -4,7 +4,6 @@ import { codePoints, ONE, SearchedText } from './searched-text';
 /** Returns the values of a condition key, by lower-case name. Policy variables use it. */
 export type VariableSource = (key: string) => readonly string[] | undefined;
 
-/** A part of a pattern: text, wildcard or variable. */
 type Part =
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'any' }
@@ -20,7 +19,7 @@ export interface PolicyPattern {
   readonly parts: readonly Part[];
   /** The text itself when the pattern has neither wildcards nor variables. */
   readonly literal: string | null;
-  /** The beginning of every matching text. It is enough to decide most patterns. */
+  /** The literal text before the first wildcard or variable, which settles most comparisons. */
   readonly prefix: string;
   /** True if the pattern is `prefix` followed by a single `*`. */
   readonly isPrefix: boolean;

@@ -130,10 +130,7 @@ export const S3_ACTIONS: ReadonlyMap<string, ActionScope> = new Map([
   ...SERVICE_ACTIONS.map((name) => [`s3:${name}`, 'service'] as const),
 ]);
 
-/**
- * Condition keys that a bucket policy may use, without `s3:` and in lower case. A key that ends
- * with a slash is followed by a name.
- */
+/** Condition keys for bucket policies, in lower case without `s3:`. A final `/` marks a prefix. */
 export const S3_CONDITION_KEYS: ReadonlySet<string> = new Set([
   'accessgrantsinstancearn',
   'accesspointnetworkorigin',

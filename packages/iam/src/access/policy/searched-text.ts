@@ -34,7 +34,7 @@ export class SearchedText {
     }
   }
 
-  /** The number of steps of all matches so far. */
+  /** The 32-position comparisons made by all matches so far, as a measure of their cost. */
   get steps(): number {
     return this.#steps;
   }

@@ -14,8 +14,8 @@ export interface AccountDirectory {
 type AccountIndex = Readonly<Record<keyof AccountDirectory, ReadonlyMap<string, Account>>>;
 
 /**
- * Contains the accounts in the view, and the account that owns the cluster. That account exists
- * from the start. A record with its id adds what was configured later.
+ * Looks up the stored accounts, and the account of the cluster's root credentials. The latter
+ * exists without a stored record; if it has one, that adds its later settings.
  */
 export function accountDirectory(
   view: Pick<ClusterView, 'identities'>,

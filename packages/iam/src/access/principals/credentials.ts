@@ -25,10 +25,7 @@ export interface CredentialStore {
 
 const ACCOUNT_ID_DIGITS = 12;
 
-/**
- * The root of the account that owns the cluster. Its ids follow from the cluster id. So they are
- * the same on every gateway, and a new access key does not change them.
- */
+/** The cluster owner's root. Its ids derive from the cluster id, so they survive key changes. */
 export function clusterRootPrincipal(clusterId: string): Principal {
   const digest = createHash('sha256').update(`azimuth root account\n${clusterId}`).digest();
   const number = digest.readUIntBE(0, 6) % 10 ** ACCOUNT_ID_DIGITS;
@@ -39,7 +36,6 @@ export function clusterRootPrincipal(clusterId: string): Principal {
   });
 }
 
-/** A store with a single key. */
 export function singleCredentialStore(credential: Credential): CredentialStore {
   return {
     lookup(accessKeyId, sessionToken) {

@@ -51,7 +51,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // Any document change replaces the revocation map, so ignore that if both are empty.
+    // Unrelated metadata changes also replace the revocation map. Keep the cache if it stays empty.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
     if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];
@@ -88,8 +88,8 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
 }
 
 /**
- * Throws unless this gateway knows all credentials. Clients do not retry after being told that
- * theirs are invalid.
+ * Throws a retryable error if this gateway may not know all credentials. Calling them invalid
+ * instead would make clients give up.
  *
  * @throws StoreError UNAVAILABLE, KMS_UNAVAILABLE
  */
@@ -99,7 +99,7 @@ function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
 }
 
-/** Returns a long-term credential with its lineage; null when it is unknown, inactive or revoked. */
+/** Returns a long-term credential; null if unknown, inactive, or it or a creator is revoked. */
 function unrevokedKey(
   accessKeyId: string,
   snapshot: IdentitySnapshot,
@@ -169,7 +169,7 @@ function holderOf(
   return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 
-/** Resolves a session token, which needs a valid source key. @throws S3Error InvalidToken */
+/** Resolves a session token, if the key that obtained it is valid. @throws S3Error InvalidToken */
 function sessionCredential(
   accessKeyId: string,
   sessionToken: string,

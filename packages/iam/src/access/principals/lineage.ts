@@ -1,4 +1,7 @@
-/** Decides what a revocation covers. Pure. See docs/decisions/0046-revocation.md. */
+/**
+ * A credential's lineage lists the principals from which it derives. Revoking one of them revokes
+ * the credential. Pure. See docs/decisions/0046-revocation.md.
+ */
 import { hash } from 'node:crypto';
 
 import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/records';
@@ -6,12 +9,12 @@ import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/record
 /** The revoked principals, by id. */
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
-/** How many of the oldest and of the newest aliases a lineage keeps. Key rotation adds more. */
+/** How many of its oldest, and of its newest, ARNs and key ids a credential records per creator. */
 const ALIASES_PER_END = 4;
 
 type Claims = Readonly<Record<string, string>>;
 
-/** True when a revocation covers any principal of the lineage. */
+/** True if a revocation covers any principal from which a credential derives (its `lineage`). */
 export function isRevoked(lineage: Lineage, revocations: Revocations): boolean {
   return lineage.some(({ id, generation, timeMs }) => {
     const later = revocations.get(id)?.revocations.slice(generation) ?? [];
@@ -25,8 +28,9 @@ export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
 }
 
 /**
- * The lineage entries that a principal adds to credentials that it creates now. A suspended one
- * stays in the revoked generation. Omit `revocations` for a session from release 1.0.
+ * The entries that record a principal as the creator of a new credential. `generation` counts its
+ * reinstatements, so what it creates while suspended is revoked too. Omit `revocations` for a
+ * session from release 1.0.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];
@@ -38,7 +42,7 @@ export function ownLineage(entityId: string, claims: Claims, revocations?: Revoc
   });
 }
 
-/** Adds aliases to a result of {@link ownLineage}. A subject does not get those of its role. */
+/** Adds ARNs and key ids to the user's or role's entry in `own`, but not to an OpenID subject's. */
 export function withAliases(own: Lineage, aliases: readonly string[]): Lineage {
   return own.map((entry, at) => (at === 0 ? { ...entry, aliases } : entry));
 }
@@ -49,8 +53,8 @@ export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage
 }
 
 /**
- * Keeps one entry for each principal, so that key rotation and role chaining do not grow a lineage.
- * The lineage must not be revoked: a later generation would hide that.
+ * Merges a credential's list of creators into one entry per principal, so that key rotation and
+ * role chaining do not grow it. Check `isRevoked` first: merging can hide a revoked entry.
  */
 export function compactLineage(lineage: Lineage): Lineage {
   const byId = new Map<string, Lineage[number]>();

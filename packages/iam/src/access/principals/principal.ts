@@ -28,7 +28,7 @@ export interface Principal {
   readonly tags: Readonly<Record<string, string>>;
   /** Set for temporary credentials, and for stored keys that expire or have a policy. */
   readonly session: PrincipalSession | null;
-  /** The key that signed the request, unless it is that of a session. */
+  /** The access key that signed the request. Absent for temporary credentials. */
   readonly accessKeyId?: string;
   /** The principals whose revocation ends this credential, its own included. */
   readonly lineage?: Lineage | undefined;
@@ -68,7 +68,6 @@ export const ANONYMOUS: Principal = {
 
 type AccountNames = Pick<Principal, 'accountId' | 'canonicalId' | 'displayName'>;
 
-/** The root of an account. */
 export function rootOfAccount(account: AccountNames): Principal {
   const { accountId, canonicalId, displayName } = account;
   return {
@@ -109,7 +108,6 @@ export function principalOfUser(account: AccountNames, user: UserRecord): Princi
   };
 }
 
-/** A session of a role. */
 export function principalOfRole(
   account: AccountNames,
   role: RoleRecord,

@@ -9,24 +9,24 @@ import type { Principal } from './principal';
 export const ANONYMOUS_SENDER = 'anonymous/';
 
 /**
- * The sender of an S3 request: an access key within its account. The anonymous clients of each
- * account's buckets are one further account.
+ * The id under which an S3 request gets its fair share of capacity: its account and access key.
+ * Anonymous requests count as one extra account for each bucket owner.
  */
 export function senderOf(principal: Principal, bucket: BucketRecord | null = null): string {
   const account = senderAccountOf(principal, bucket);
   return principal.kind === 'anonymous' ? account : credentialIn(account, principal);
 }
 
-/** The account of the sender of an S3 request: the top level of {@link senderOf}. */
+/** The account whose fair share of capacity an S3 request uses; see {@link senderOf}. */
 export function senderAccountOf(principal: Principal, bucket: BucketRecord | null): string {
   if (principal.kind === 'anonymous') return ANONYMOUS_SENDER + (bucket?.owner ?? '');
   return principal.canonicalId;
 }
 
 /**
- * The sender of a request to the control plane: IAM, STS, KMS, the admin API and sign-in. It shares
- * nothing with S3 requests. The root is separate from the users and roles of its account, so that
- * it can revoke them while they flood the control plane itself.
+ * The fair-queuing id of a control plane request (IAM, STS, KMS, admin API, sign-in), distinct from
+ * those of S3 requests. An account's root has its own, so that it can still revoke users and roles
+ * that are flooding the control plane.
  */
 export function controlSenderOf(principal: Principal): string {
   const { kind, canonicalId } = principal;
@@ -34,7 +34,7 @@ export function controlSenderOf(principal: Principal): string {
   return credentialIn(`control/${canonicalId}${kind === 'root' ? '/root' : ''}`, principal);
 }
 
-/** A credential's sender id. All sessions of a user or role share one, since they are unlimited. */
+/** A credential's fair-queuing id. Sessions share their user's or role's, so more gain nothing. */
 function credentialIn(account: string, principal: Principal): string {
   const member = memberOf(account, principal.accessKeyId ?? entityIdOf(principal));
   return principal.kind === 'assumed-role' ? memberOf(member, principal.userId) : member;

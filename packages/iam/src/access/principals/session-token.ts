@@ -54,17 +54,16 @@ const contentSchema = z.object({
   sourceKey: z.object({ accessKeyId: z.string(), secretHash: z.string() }).optional(),
 });
 
-/** The content of a token. */
 export type SessionContent = Readonly<z.infer<typeof contentSchema>>;
 
-/** A plaintext token key. `secret` is 32 bytes in base64. */
+/** A key that encrypts session tokens, in plaintext. `secret` is 32 bytes in base64. */
 export type SessionKey = Omit<TokenKeyRecord, 'sealedSecret'> & { readonly secret: string };
 
 export function wrapTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): TokenKeyRecord {
   return { ...key, sealedSecret: encryptText(rootKey, `token-key:${key.keyId}`, secret) };
 }
 
-/** Unwraps a token key. Null if another root key wrapped it, so sessions end with that key. */
+/** Decrypts a key for session tokens. Null after a root key rotation, which ends its sessions. */
 export function unwrapTokenKey(
   { sealedSecret, ...key }: TokenKeyRecord,
   rootKey: Buffer,

@@ -52,10 +52,7 @@ export interface AuthenticatedRequest {
 }
 
 export interface AuthenticatorOptions {
-  /**
-   * Regions whose signatures are accepted too: those behind the same failover endpoint. Their
-   * clients keep their settings after a failover.
-   */
+  /** Other regions that a signature may name, so clients keep their settings after a failover. */
   readonly otherRegions?: ExpectedScope['otherRegions'];
   /** Accepts Signature Version 2 in the Authorization header. Off by default. */
   readonly allowsSignatureV2?: boolean;
@@ -96,10 +93,7 @@ export class Authenticator {
     this.#options = options;
   }
 
-  /**
-   * Makes a request count as signed with a credential. It is for the console, which has verified
-   * a session of that credential instead.
-   */
+  /** Treats a request as signed with `credential`. For the console, which verifies sessions. */
   vouchFor(head: RequestHead, credential: CredentialName): void {
     this.#vouched.set(head, credential);
   }
@@ -132,8 +126,7 @@ export class Authenticator {
   }
 
   /**
-   * Returns the sender of a request to a service of the query protocol, whose body is already read.
-   * Null when the request is not signed.
+   * Returns the signer of a query protocol request whose body is already read; null if unsigned.
    *
    * @throws S3Error as `authenticate`.
    */
@@ -249,8 +242,8 @@ export class Authenticator {
     requireSignedHeaders(signed, head);
     const { signingKey, principal } = this.#signingKey(scope, sessionTokenOf(mechanism, head));
     const canonical = canonicalRequest(head, signed.signedHeaders, payloadHash);
-    // mc signs the events of a listener in the order in which it sends them. They are a set, and
-    // the signature covers each of them in either order.
+    // For ListenBucketNotification, MinIO's `mc` signs the repeated `events` parameter unsorted.
+    // Accepting that is safe: every value is still signed, and their order has no meaning.
     const isSignedAsSent =
       expected.service === S3_SERVICE &&
       isListener(head) &&

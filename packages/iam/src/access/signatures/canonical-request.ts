@@ -23,10 +23,7 @@ export function canonicalRequest(
   return `${head.method}\n${path}\n${query}\n${headerLines}\n${signedHeaders.join(';')}\n${payloadHash}`;
 }
 
-/**
- * Sorts the parameters by encoded name, then by encoded value, in byte order. Leaves out the
- * signature itself.
- */
+/** The SigV4 canonical query: all but the signature, byte-sorted by encoded name, then value. */
 export function canonicalQuery(parameters: readonly RawParameter[], unsorted?: string): string {
   if (parameters.length === 0) return '';
   const encoded: [string, string][] = [];

@@ -7,7 +7,10 @@ import type { CredentialScope } from './sigv4';
 
 export const CLOCK_SKEW_MS_MAX = 15 * 60 * 1000;
 const TERMINAL = 'aws4_request';
-/** The region names accepted as `any`. Bounded for the key cache; DuckDB signs an empty one. */
+/**
+ * The region names that a signature may use when any region is accepted. Their length is bounded
+ * because the signing key cache stores them. DuckDB signs with an empty name.
+ */
 const ANY_REGION = /^[ -~]{0,64}$/;
 
 /** The credential scope that a request must have. */
@@ -103,7 +106,7 @@ export function requestExpired(
   );
 }
 
-/** G-3: `host` and all `x-amz-` headers must be signed. Others could have added unsigned ones. */
+/** Requires `host` and all `x-amz-` headers to be signed, so that nobody can inject one (G-3). */
 export function requireSignedHeaders(signed: SignedRequest, head: RequestHead): void {
   let unsigned = signed.signedHeaders.includes('host') ? '' : 'host';
   for (const name of head.receivedHeaders.keys()) {

@@ -193,10 +193,7 @@ function parsePresigned({ query }: RequestHead): SignedRequest {
   };
 }
 
-/**
- * Parses SignedHeaders, and accepts only valid header names. With a line feed in a name, two
- * different requests could have the same canonical request.
- */
+/** Parses SignedHeaders strictly: a line feed in a name could make two requests sign alike. */
 function parseSignedHeaders(mechanism: AuthMechanism, text: string): readonly string[] {
   if (/^[a-z0-9!#$%&'*+.^_`|~;-]+$/.test(text)) return text.split(';');
   const reason = 'SignedHeaders must be lower-case header names, separated by ";".';

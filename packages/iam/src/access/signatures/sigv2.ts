@@ -7,9 +7,8 @@ import { requestExpired, requireNoSkew } from './signature-checks';
 import type { AuthMechanism } from './signed-request';
 
 /**
- * Signature Version 2. SDKs still use it for presigned URLs, but only old clients use it in
- * headers. It covers neither the body nor ordinary headers, and only the query parameters in the
- * lists below.
+ * Signature Version 2, which SDKs still use for presigned URLs, and old clients in headers. It
+ * covers neither the body nor ordinary headers, and only certain query parameters.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/RESTAuthentication.html
  */

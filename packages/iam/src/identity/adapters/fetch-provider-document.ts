@@ -131,10 +131,7 @@ function isUntrusted(error: unknown): boolean {
   return UNTRUSTED.has((error.cause as NodeJS.ErrnoException | undefined)?.code);
 }
 
-/**
- * Returns the certificate from the server's chain that a thumbprint names, as PEM, or null when
- * there is none. This proves nothing about the server yet.
- */
+/** The server's chain certificate with a pinned thumbprint, as PEM, or null. Not yet verified. */
 async function pinnedCertificate(
   endpoint: Endpoint,
   thumbprints: readonly string[],

@@ -19,10 +19,7 @@ import type { HolderName, HolderRecord, OwnedRecord } from './identity-address';
 /** The kinds of records whose names are unique in their account. */
 type NamedKind = HolderName | 'policy' | 'oidc-provider';
 
-/**
- * The identities of one account in one snapshot. This class does not read or change the identities
- * of another account, so an action that works through it cannot either.
- */
+/** One account's identities in a snapshot. Actions that use it cannot reach other accounts. */
 export class AccountIdentities {
   readonly accountId: string;
   readonly #snapshot: IdentitySnapshot;
@@ -120,8 +117,7 @@ export function isSameName(a: string | null, b: string | null): boolean {
 }
 
 /**
- * Refuses to change a record that a file declares. It must be changed in the file, because the next
- * reload would undo any other change.
+ * Refuses to change a record from the identities file, because the next reload would undo that.
  *
  * @throws QueryError UnmodifiableEntity
  */

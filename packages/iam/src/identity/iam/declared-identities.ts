@@ -18,7 +18,7 @@ import {
   USER_NAME,
 } from './iam-limits';
 
-/** The schema for accounts and their identities, as a file declares them. */
+/** The schema of an IAM name, with the length limit and the pattern of `rule`. */
 const name = (rule: typeof USER_NAME): z.ZodString =>
   z
     .string()
@@ -204,10 +204,7 @@ function requireReferences({ accounts }: DeclaredIdentities): void {
   }
 }
 
-/**
- * True for a policy that is declared with the account or built in. A policy that the API created
- * does not count, because it may be gone at the next reload.
- */
+/** True for a declared or built-in policy. An API-created one may be gone by the next reload. */
 function isKnownPolicy(arn: string, { id, managedPolicies }: DeclaredAccount): boolean {
   if (builtInPolicies().some((policy) => policyArn(policy) === arn)) return true;
   return managedPolicies.some(

@@ -20,7 +20,7 @@ export interface IamCall {
   readonly rootKey: RootKey;
   /** OpenID Connect providers may have `http:` URLs. This is for tests. */
   readonly allowsHttpProviders: boolean;
-  /** False during an upgrade from release 1.0, whose metadata nodes refuse a lineage. */
+  /** Whether keys and roles record their creators. False while metadata nodes may run 1.0. */
   readonly storesLineage: boolean;
 }
 
@@ -53,10 +53,10 @@ export function done(...changes: readonly IdentityChange[]): IamOutcome {
 }
 
 /**
- * The lineage to store with a key or a trust policy that the caller creates.
+ * The principals to record as creators of a new key or trust policy, so that revoking them ends it.
  *
  * @param timeMs null for a key that continues the caller's session
- * @throws QueryError LimitExceeded, because dropping an ancestor would escape its revocation
+ * @throws QueryError LimitExceeded for too many, because a dropped one could no longer revoke it
  */
 export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {
   const { lineage = [] } = call.caller;

@@ -11,7 +11,6 @@ import { TAG_ACTIONS } from './actions/tag-actions';
 import { USER_ACTIONS } from './actions/user-actions';
 import type { IamAction } from './iam-action';
 
-/** Every action of the IAM API that this gateway implements, by its exact name. */
 export const IAM_ACTIONS: ReadonlyMap<string, IamAction> = new Map(
   Object.entries({
     ...USER_ACTIONS,

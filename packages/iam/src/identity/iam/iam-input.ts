@@ -17,8 +17,6 @@ import {
   TAGS_MAX,
 } from './iam-limits';
 
-/** Parameters that several actions have. */
-
 export function pathOf(parameters: QueryParameters): string {
   return parameters.optionalText('Path', PATH) ?? '/';
 }

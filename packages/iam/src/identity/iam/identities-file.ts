@@ -27,10 +27,7 @@ export interface IdentitiesFileOptions {
   readonly logger: Logger;
 }
 
-/**
- * The file that declares accounts and users. It is applied at startup, when it changes, and on
- * reload. An invalid file is not applied at all.
- */
+/** Applies the file of accounts and users at startup, on change and on reload, if it is valid. */
 export class IdentitiesFile {
   readonly #options: IdentitiesFileOptions;
   readonly #abort = new AbortController();
@@ -96,7 +93,7 @@ export class IdentitiesFile {
       this.reload();
       return;
     }
-    // Before the first response of the watch, all identities would seem to be missing.
+    // Wait for the identity cache to load, or all identities would seem to be missing.
     if (this.#options.view.ageMs() === Number.POSITIVE_INFINITY) {
       this.#schedule(VIEW_POLL_MS);
       return;

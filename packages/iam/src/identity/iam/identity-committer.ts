@@ -16,7 +16,7 @@ interface CommitterOptions {
   readonly clock: Clock;
 }
 
-/** Serializes a gateway's identity commits, so they never conflict. Senders go round-robin. */
+/** Serializes a gateway's IAM changes so that they never conflict. Callers take turns. */
 export class IdentityCommitter {
   readonly view: CommitterOptions['view'];
   readonly #options: CommitterOptions;

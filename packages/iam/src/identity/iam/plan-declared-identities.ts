@@ -32,10 +32,9 @@ type Declared = Map<string, IdentityChange>;
 const idOfAddress = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
 
 /**
- * Returns the changes that make the identities match a declared file. It writes records that are
- * missing or different, and removes declared records that are no longer in the file. It leaves
- * records alone that the API created. An existing record keeps its id and its creation time. The
- * result is empty when everything matches.
+ * Returns the changes, if any, that make the identities match the identities file. It writes
+ * missing or different records, and removes those that the file no longer declares. Records created
+ * through the API stay. An existing record keeps its id and creation time.
  */
 export function planDeclaredIdentities(
   { accounts }: DeclaredIdentities,
@@ -54,7 +53,7 @@ export function planDeclaredIdentities(
   return [...removals(snapshot, desired), ...changes];
 }
 
-/** Puts ids into the trust policies, when every declared identity has an id. */
+/** Replaces ARNs in trust policies with unique ids. All declared identities must have ids first. */
 function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void {
   const get: IdentitySnapshot['get'] = <Kind extends IdentityKind>(kind: Kind, name: string) =>
     (desired.get(idOfAddress({ kind, name }))?.record ?? null) as IdentityRecords[Kind] | null;
@@ -66,8 +65,8 @@ function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void 
       before?.declaredTrustPolicy === declared
         ? boundNames(declared, before.assumeRolePolicy)
         : null;
-    // An identity that the API created is bound when the policy is new. A successor with the same
-    // name needs a new policy, as on AWS.
+    // While the policy text is unchanged, an API-created principal keeps the id it first resolved
+    // to. So, as on AWS, deleting and recreating that user or role does not regain the trust.
     const idOf = (arn: string): string | null =>
       principalIdOf(arn, { get }) ?? bound?.get(arn) ?? principalIdOf(arn, snapshot);
     const assumeRolePolicy = bindPrincipals(declared, { idOf });
@@ -115,7 +114,6 @@ function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange
   return changes;
 }
 
-/** The planning inputs, narrowed to one account. */
 type Scope = Sources & { readonly accountId: string };
 
 function recordsOf(account: DeclaredAccount, sources: Sources): OwnedRecord[] {

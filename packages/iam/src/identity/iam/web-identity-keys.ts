@@ -12,7 +12,7 @@ import { entityIdOf } from '../../access/principals/principal';
 import { QueryError } from '../query/query-error';
 import type { IamCall } from './iam-action';
 
-/** Lifetime of a web identity's access key. Providers never report that a person was removed. */
+/** A web identity's access key expires, because its provider never tells us that a person left. */
 const KEY_MS = 30 * DAY_MS;
 
 /** The key holder name of a web identity that manages its own keys; null for other calls. */
@@ -28,7 +28,10 @@ export function namedRole({ parameters }: IamCall): string | null {
   return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
 }
 
-/** The web identity to store with a key. @throws QueryError AccessDenied for a limited session */
+/**
+ * The OpenID sign-in that a new key will act as.
+ * @throws QueryError AccessDenied unless the caller is a role session without session policies
+ */
 export function keptIdentity({ caller, nowMs }: IamCall): AccessKeyRecord['webIdentity'] {
   const { session, roleName, userId } = caller;
   if (

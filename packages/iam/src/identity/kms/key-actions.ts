@@ -205,7 +205,7 @@ function keysOf({ kms, principal }: KmsCall): readonly KeyRecord[] {
   );
 }
 
-/** Throws if the key encrypts a locked version (E-12). Names none: it may be another account's. */
+/** Throws if the key encrypts a locked version (E-12), without revealing whose or which. */
 async function requireUnlocked(arn: string, { lockEndOf, nowMs }: KmsCall): Promise<void> {
   const endMs = await lockEndOf(arn);
   if (endMs <= nowMs) return;

@@ -62,7 +62,7 @@ export function defaultKeyPolicy(accountId: string): string {
   return JSON.stringify({ Version: '2012-10-17', Id: 'key-default-1', Statement: [statement] });
 }
 
-/** Returns a key policy in its stored form. It refuses one that its author could not change. */
+/** Returns a key policy in its stored form. Refuses one that would lock its author out. */
 export async function checkedKeyPolicy(
   input: z.infer<z.ZodObject<typeof POLICY_INPUT>>,
   key: Omit<GuardedKey, 'policy'>,

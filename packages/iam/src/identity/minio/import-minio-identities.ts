@@ -34,9 +34,9 @@ export interface IdentityImportOptions {
   /** The key that has read the export. Without it, the root's service accounts are left out. */
   readonly sourceAccessKey?: string;
   /**
-   * Persists write-ahead digests, which distinguish an interrupted run from someone else's change.
-   * Called first with the current digest and the one after each command, and at the end (not in a
-   * dry run) with only the last. It may throw to stop the run.
+   * Persists digests of the imported identities, so that a later run can tell an interrupted import
+   * from someone else's change. It first gets the current digest and the one expected after each
+   * commit; at the end (not in a dry run), only the final one. It may throw to stop the run.
    */
   readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }

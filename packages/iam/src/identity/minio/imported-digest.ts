@@ -30,7 +30,7 @@ function hashOf(source: string, record: IdentityChange['record']): bigint {
   return BigInt(`0x${hash('sha256', text)}`);
 }
 
-/** A JSON replacer that sorts fields, because stored and planned records may order them apart. */
+/** A JSON replacer that sorts fields, so that equal records hash equally in any field order. */
 function withSortedFields(_name: string, value: unknown): unknown {
   if (!isDictionary(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));

@@ -77,7 +77,7 @@ export const COUNTERPARTS: readonly Counterpart[] = [
   },
 ];
 
-/** MinIO accepts these actions, but they allow nothing that another action does not allow. */
+/** MinIO actions that need no translation, because they grant nothing beyond other actions. */
 export const IDLE_ACTIONS: readonly string[] = [
   'GetObjectVersion',
   'DeleteObjectVersion',

@@ -89,8 +89,7 @@ const serviceAccount = z
   });
 
 /**
- * Reads the zip archive of an export. An entry with a field that we do not know becomes null, and
- * then grants nothing.
+ * Reads a MinIO IAM export. An entry with an unknown field becomes null, and grants nothing.
  *
  * @throws StoreError INVALID_ARGUMENT when the archive is corrupt, incomplete or too large
  */

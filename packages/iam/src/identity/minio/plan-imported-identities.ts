@@ -89,7 +89,7 @@ export function planImportedIdentities(
   };
 }
 
-/** The records that should exist, in the order in which they can be written (I3). */
+/** The IAM records that should exist, ordered so that each follows those it refers to (I3). */
 class Plan {
   readonly notes: ImportNote[] = [];
   readonly #scope: Scope;

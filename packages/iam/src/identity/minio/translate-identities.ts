@@ -29,7 +29,7 @@ export interface WantedKey extends Pick<AccessKeyRecord, 'accessKeyId' | 'isActi
   readonly user: string;
 }
 
-/** Maximum IAM groups per user, and policies per user or group. A record holds 1,000. */
+/** Maximum IAM groups per user, and policies per user or group: half of what a record can hold. */
 const ATTACHED_MAX = 500;
 const UNREADABLE = 'has fields that are unknown or malformed';
 
@@ -127,8 +127,8 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
 }
 
 /**
- * Infers the name of MinIO's root from the key that read the export, which does not name it. A
- * service account's non-user parent is no proof: it may be a former root without rights.
+ * Infers the name of MinIO's root, which the export omits, from the access key that fetched it. The
+ * parents of other service accounts prove nothing: one may be a former root without rights.
  */
 function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
   const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;

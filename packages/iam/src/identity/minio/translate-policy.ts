@@ -1,4 +1,4 @@
-/** Translates MinIO policy documents. `translate-statement.ts` has the invariants T1 and T2. */
+/** Translates MinIO policy documents, deterministically and never allowing more than MinIO. */
 import { getOrAdd, parseJson } from '@azimuth/common';
 import { S3Error } from '@azimuth/s3-protocol';
 import * as z from 'zod';
@@ -74,7 +74,7 @@ export function translateMinioBucketPolicy(
   const use = { kind: 'bucket', bucket, report: (each: string) => problems.add(each) } as const;
   const parsed = text.length > SOURCE_LENGTH_MAX ? null : parseJson(text);
   const statements = statementsOf(parsed ?? null, use);
-  // AWS takes `private` only from the bucket's own account, and so do we (P-8).
+  // Like AWS, we accept `x-amz-acl: private` only from the bucket owner's account (P-8).
   if (statements?.some((each) => each.effect === 'Allow' && each.actions.includes('s3:PutObject')))
     problems.add(
       'an anonymous upload with x-amz-acl: private is refused without --minio-compatibility',

@@ -84,7 +84,7 @@ export function translateStatement(input: unknown, use: Use): Rule[] | null {
   });
 }
 
-/** True if a principal matches the empty name in MinIO, where `?` also matches the end. */
+/** True if MinIO's matching applies the statement to anonymous callers, whose name is empty. */
 function isForAnonymous({ Principal }: Statement): boolean {
   return Principal === '*' || Principal?.AWS.some((name) => /^\**(?:\?|$)/.test(name)) === true;
 }

@@ -45,10 +45,7 @@ export interface QueryApiOptions {
   readonly logger: Logger;
 }
 
-/**
- * True for requests of the query protocol (IAM, STS), and false for S3. Such a request sends a form
- * to the root of the endpoint, or has the parameters in its URL.
- */
+/** True for an IAM or STS request, which sends a form or URL parameters to `/`. False for S3. */
 export function isQueryRequest({ method, bucket, rawPath, query, headers }: RequestHead): boolean {
   if (bucket !== null || rawPath !== '/') return false;
   // WriteGetObjectResponse uses the root too, but belongs to S3.
@@ -56,10 +53,7 @@ export function isQueryRequest({ method, bucket, rawPath, query, headers }: Requ
   return method === 'POST' || (method === 'GET' && query.has('Action'));
 }
 
-/**
- * Serves the query protocol. It reads the body, verifies the signature over it, and renders the
- * result or the error as clients of IAM and STS expect it.
- */
+/** Serves the AWS query protocol of IAM and STS: verifies signatures, and renders the responses. */
 export class QueryApi {
   readonly #options: QueryApiOptions;
 
@@ -106,10 +100,7 @@ export class QueryApi {
     }
   }
 
-  /**
-   * Finds the service by the version in the request, which differs between the two services.
-   * Without a version, the credential scope decides.
-   */
+  /** Picks IAM or STS by the request's API version or, without one, by its credential scope. */
   #serviceOf(head: RequestHead, parameters: QueryParameters): QueryService {
     const { services } = this.#options;
     const version = parameters.optional('Version');

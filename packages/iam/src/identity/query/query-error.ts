@@ -39,7 +39,6 @@ export const QUERY_ERRORS = {
 
 export type QueryErrorCode = keyof typeof QUERY_ERRORS;
 
-/** An error of IAM or STS. */
 export class QueryError extends Error {
   override readonly name = 'QueryError';
   readonly code: QueryErrorCode;

@@ -10,9 +10,8 @@ const PAGE_ITEMS_MAX = 1_000;
 const MARKER = { lengthMax: 1_024, pattern: /^[\u0020-\u00ff]+$/ };
 
 /**
- * Returns one page of items in the order of their names, according to `Marker` and `MaxItems`. A
- * marker names the last item that was sent, so pages stay correct while items are added and
- * removed.
+ * Returns one page of items by name, according to `Marker` and `MaxItems`. A marker names the last
+ * item sent, so pages stay correct while items are added and removed.
  *
  * @param render makes the elements of the page. `IsTruncated` and `Marker` follow them.
  * @throws QueryError ValidationError

@@ -11,8 +11,7 @@ export interface TextRule {
 }
 
 /**
- * The parameters of a request of AWS's query protocol. They are a form, and lists in it look like
- * `Tags.member.1.Key=…`.
+ * The form parameters of an AWS query protocol request. Lists look like `Tags.member.1.Key=…`.
  *
  * @see https://smithy.io/2.0/aws/protocols/aws-query-protocol.html
  */

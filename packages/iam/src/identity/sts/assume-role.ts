@@ -140,10 +140,7 @@ interface TrustSources {
   readonly action: string;
 }
 
-/**
- * True if the trust policy names the caller or its account, and the caller's own policies permit
- * the action.
- */
+/** True if the role trusts the caller or its account, and the caller's own policies allow it. */
 function trustsCaller(sources: TrustSources): boolean {
   const { call, role, action } = sources;
   const { caller, snapshot } = call;
@@ -245,7 +242,7 @@ async function startSession(
   ];
 }
 
-/** A new session's lineage: its caller, its role, and the author of the trust policy. */
+/** The principals whose revocation ends a new session: caller, role and trust policy author. */
 function originOf(call: StsCall, role: RoleRecord, claims: SessionRequest['claims']) {
   const [{ caller }, revocations] = [call, call.revocations()];
   const own = withAliases(ownLineage(role.roleId, claims, revocations), [roleArn(role)]);

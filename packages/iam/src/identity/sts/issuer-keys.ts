@@ -15,14 +15,10 @@ const KEPT_MS = 24 * 3_600_000;
 const ATTEMPTS_AT_ONCE = 3;
 const ATTEMPT_INTERVAL_MS = 30_000;
 const ISSUERS_MAX = 1_024;
-/**
- * Concurrent fetches for one account. So its providers do not delay those of other accounts, and
- * leave threads for DNS lookups.
- */
+/** Concurrent key fetches per account, so that it cannot delay others or use up the DNS threads. */
 const FETCHES_MAX = 2;
 const FETCHES_WAITING_MAX = 64;
 
-/** An identity provider whose keys are fetched. */
 export interface FetchedIssuer {
   /** The issuer URL, exactly as in the `iss` claim. */
   readonly issuer: string;
@@ -35,7 +31,7 @@ interface Entry {
   keys: readonly TokenKey[];
   /** When the keys were fetched. `-Infinity` before the first time. */
   fetchedMs: number;
-  /** Rate limiter state: when past fetch attempts are paid off, at one interval each. */
+  /** When the leaky bucket that limits fetches is empty again. Each attempt adds one interval. */
   attemptsCountUntilMs: number;
   renewal: Promise<void> | null;
 }

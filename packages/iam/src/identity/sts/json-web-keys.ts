@@ -32,8 +32,7 @@ const keySchema = z.looseObject({
 const jsonWebKeySetSchema = z.looseObject({ keys: z.array(keySchema).max(KEYS_MAX) });
 
 /**
- * Returns the keys of a key set (RFC 7517) that can verify tokens. Other kinds of keys are left
- * out.
+ * Returns those keys of a JSON Web Key Set (RFC 7517) that can verify tokens.
  *
  * @throws StoreError INVALID_ARGUMENT when it is not a key set, or none of its keys can be used.
  */

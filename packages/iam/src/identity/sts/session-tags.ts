@@ -91,8 +91,7 @@ function isText(text: string, { lengthMin = 1, lengthMax, pattern = /^/ }: TextR
 }
 
 /**
- * Adds the transitive tags of the session that assumes the next role. The request cannot change
- * them.
+ * Adds the calling session's transitive tags, which an AssumeRole request cannot override.
  *
  * @throws QueryError ValidationError
  */
@@ -110,7 +109,6 @@ export function withInheritedTags(own: SessionTags, caller: PrincipalSession | n
   };
 }
 
-/** Returns the condition keys for the tags of the request. */
 export function sessionTagConditions({ tags, transitiveTagKeys }: SessionTags): Conditions {
   return {
     ...requestTags(tags),

@@ -20,7 +20,6 @@ export interface StsServiceOptions {
   readonly root: { readonly accessKeyId: string; readonly accountId: string };
 }
 
-/** A call of the STS API. */
 export interface StsCall extends QueryCall, StsServiceOptions {
   readonly snapshot: IdentitySnapshot;
 }

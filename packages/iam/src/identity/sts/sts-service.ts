@@ -14,7 +14,6 @@ const USER_SECONDS_MAX = 129_600;
 /** Maximum duration of a root session, as on AWS. */
 const ROOT_SECONDS_MAX = 3_600;
 
-/** The STS query API. */
 export function stsService(options: StsServiceOptions): QueryService {
   const { view } = options.committer;
   return {
@@ -92,7 +91,6 @@ const getAccessKeyInfo: StsAction = async ({
   return [textElement('Account', key.accountId)];
 };
 
-/** Every action of the STS API that this gateway implements, by its exact name. */
 export const STS_ACTIONS: ReadonlyMap<string, StsAction> = new Map([
   ['AssumeRole', assumeRole],
   ['AssumeRoleWithWebIdentity', assumeRoleWithWebIdentity],

@@ -38,7 +38,7 @@ const KEYS_IN_FLIGHT_MAX = 128;
 /** Maximum number of keys that may be processed ahead of a slow one. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
-/** Page sizes for walks by folder. They vary by pass, since listings fail at page boundaries. */
+/** Page sizes for listing by folder. They vary by pass: some stores drop keys between pages. */
 const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
 const UNTRACKED =
   'too many keys are listed out of order to tell whether the listing of all versions omits one';
@@ -79,7 +79,7 @@ export async function runTimeSlice(
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Only progress clears a failure, which may take long to recur, such as on a full disk.
+  // Clear the last failure only after progress: an error such as a full disk can be slow to recur.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -122,7 +122,10 @@ function isSamePosition(a: Pass, b: Pass): boolean {
   return a.phase === b.phase && a.afterKey === b.afterKey && a.crossCheck === b.crossCheck;
 }
 
-/** The disagreements to store after a requested pass. A walk by folder outranks a flat one. */
+/**
+ * The contradictions in the source's listings to store after an operator-requested pass. A pass
+ * with a flat listing keeps the omitted keys found earlier, since listing by folder finds more.
+ */
 function verdictOf(
   bucket: BucketRecord,
   record: BucketImport,
@@ -137,11 +140,11 @@ function verdictOf(
 
 /** True when the pass lists the source folder by folder, instead of with one flat listing. */
 function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
-  // ListObjectsV2 shows no history, so only the walk by folder cross-checks that.
+  // ListObjectsV2 cannot cross-check noncurrent versions, so that takes a listing by folder.
   return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
-/** Picks the pass to run. A request preempts any pass but the first, which does most copying. */
+/** Picks the pass to run. An operator's request preempts any pass but the initial bulk copy. */
 function passOf(record: BucketImport, startedMs: number): Pass {
   const { running, request, last } = record;
   if (running !== null && (last === null || running.id === request.id)) return running;
@@ -209,7 +212,7 @@ async function runTasks(
   return isAtEnd;
 }
 
-/** Yields a check for each ListObjectsV2 key (P3), by point lookup, so order does not matter. */
+/** Yields a task per key in the source's ListObjectsV2, in any order, to check our copy (P3). */
 async function* crossCheckTasks(
   work: BucketWork,
   pass: Pass,
@@ -222,7 +225,7 @@ async function* crossCheckTasks(
     const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
     const head = found?.head.isDeleteMarker === false ? found.head : null;
     if (head?.etag === etag && head.sizeBytes === sizeBytes) return { counts: {} };
-    // The last phase retries each key that has a report.
+    // Skip a key with a recorded problem: the last phase of the pass retries those.
     if ((await recordOf(work, location))?.report !== undefined) return { counts: {} };
     const outcome = await syncKey(work, key, {
       depth: 'listing',
@@ -249,7 +252,8 @@ async function* keyTasks(
   const syncSkipped = async (key: string) => {
     if (!audit.skipped(key) && pass.crossCheck !== undefined) work.remarks.add(UNTRACKED);
     const outcome = await syncKey(work, key, options);
-    // A hidden key has a report of its own, and every report names MinIO's blind spot.
+    // Do not count keys that the source is known not to list, such as MinIO's `a/b` below an object
+    // `a`: the operator is told about those separately.
     const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
     audit.resolveSkipped(key, isListable && !(await isBelowMinioObject(work.there, key)));
     return outcome;
@@ -260,16 +264,16 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // The first pass skips reading a new key's record. If the write is rejected, the retry does.
+    // On the first pass, skip reading a new key's import state. A rejected write retries with it.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
-    // The key is unchanged since its report, so the reports phase retries it when it is due.
+    // The source is unchanged since the key's problem was recorded. The last phase will retry it.
     if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
-    // A listing alone must not clear what a HEAD has reported.
+    // Reread a key with a recorded problem: the listing may not show what a HEAD found.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
   };
   const syncLate = async (key: string, there: KeyView['there']) => {
-    // Only with versioning can the listing have shown a part of the key.
+    // An unordered listing may split up a key's versions, so read a versioned key again in full.
     if (bucket.versioning !== 'unversioned') return sync(key);
     const here = await versionsHere(work, locateObject(bucket, key, context));
     return syncListed(key, { there, here });
@@ -352,7 +356,7 @@ export async function* keysHere(
   }
 }
 
-/** Yields the keys after `afterKey` that are sealed (closed to the import) or have a report. */
+/** Yields the keys after `afterKey` that are closed to the import or have a recorded problem. */
 export async function* importedKeys(
   { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
   { bucketId }: Pick<BucketRecord, 'bucketId'>,

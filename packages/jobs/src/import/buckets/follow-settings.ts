@@ -17,10 +17,7 @@ export type Configure = (
   request: { readonly bucket: BucketRecord; readonly document: string; readonly caller: Caller },
 ) => Promise<unknown>;
 
-/**
- * Applies each bucket setting that changed at the source since the last call. An operator's local
- * change stays until the source changes that setting.
- */
+/** Applies bucket settings that changed at the source. Local changes to other settings stay. */
 export async function followSettings(
   work: BucketWork,
   documents: ImportDocuments,

@@ -1,7 +1,7 @@
 import type { Disagreements } from '../import-documents';
 import type { KeyView } from '../keys/sync-key';
 
-/** Maximum skipped keys to track. One omitted key fails verification, so a sample is enough. */
+/** Maximum tracked keys that the source's listing skipped. One omission fails verification. */
 const TRACKED_KEYS_MAX = 20_000;
 /** Maximum example keys per kind of disagreement, because the root group stores them. */
 const EXAMPLES_MAX = 5;
@@ -36,13 +36,13 @@ export class ListingAudit {
     this.#skipped.delete(key);
   }
 
-  /** Records the lookup of a skipped key. */
+  /** Records whether a key that the listing skipped exists at the source after all. */
   resolveSkipped(key: string, isOmitted: boolean): void {
     if (!isOmitted) this.#skipped.delete(key);
     else if (this.#skipped.has(key)) this.#skipped.set(key, true);
   }
 
-  /** Records the lookup of a listed key. */
+  /** Records a listed key as a phantom if looking it up found no version on either side. */
   resolveListed(key: string, { there, here }: KeyView): void {
     if (there.length + here.length === 0 && this.#phantoms.size < EXAMPLES_MAX)
       this.#phantoms.add(key);

@@ -49,10 +49,7 @@ export async function inspectBucket(
   }
 }
 
-/**
- * Creates a bucket for its import, and returns null; or why it cannot. After a crash at any step,
- * the next call completes it.
- */
+/** Creates a bucket to import into. Returns null, or why it cannot. Safe to rerun after a crash. */
 export async function openBucket(opening: Opening, name: string): Promise<string | null> {
   const { metadata, view, documents } = opening;
   const settings = await inspectBucket(opening, name);

@@ -85,7 +85,8 @@ export async function readSettings(
     ],
     ['BucketEncryption', encryptionOf(await orNote('encryption'), notes)],
     ['BucketLifecycleConfiguration', lifecycleOf(await orNote('lifecycle'), notes)],
-    // Another store may block public access for a whole account, where we cannot see it.
+    // Allow a public policy only from MinIO. Other stores may override it with an account-wide
+    // Block Public Access setting, which the import cannot read.
     ['PublicAccessBlock', source.isMinio && policy !== null ? ONLY_ACLS_BLOCKED : null],
     ['BucketPolicy', policy],
   ]);

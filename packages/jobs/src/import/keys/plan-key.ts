@@ -6,7 +6,7 @@ import { wholeSeconds } from '@azimuth/s3-protocol';
 import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
 import type { SourceEntry } from '../source/source-listing';
 
-/** The earliest time used for ordering (November 2004). The index has no positions before 2001. */
+/** The earliest time used to order versions (November 2004). The index allows none before 2001. */
 const POSITION_MS_MIN = 1.1e12;
 const LATE = 'the source got it after a client had changed the key here';
 const POSITIONS_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
@@ -17,7 +17,7 @@ export interface KeySides {
   readonly here: readonly VersionHead[];
   readonly sealedMs?: number | undefined;
   readonly nowMs: number;
-  /** True lets an older `null` version replace a newer one. */
+  /** True to replace our `null` version even if the source's is older, as after a rollback. */
   readonly mayGoBack?: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface KeyPlan {
   /** Versions to copy, newest first, so that the current version is always right. */
   readonly additions: readonly Addition[];
   readonly pairs: readonly Pair[];
-  /** The ids of versions that belong here, but cannot be added. Each has a problem. */
+  /** The ids of source versions that should be copied but cannot be. `problems` says why. */
   readonly rejectedIds: readonly string[];
   /** Imported versions that the listing lacks, oldest first. */
   readonly removals: readonly VersionHead[];
@@ -80,7 +80,7 @@ export function planKey(sides: KeySides): KeyPlan {
   return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
-/** The versions of the source that are here, or belong here (K1). */
+/** The source versions that are or should be imported: not those after a local write (K1). */
 function slotsOf(
   sides: KeySides,
   ownedMs: number,
@@ -98,7 +98,8 @@ function slotsOf(
       slots.push({ entry, head, position: positionOf(head) });
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
-      // Below a replica of ours, it may be the replica of a version that a client has deleted.
+      // Do not report versions that we replicated to the source. If a client has deleted versions
+      // here, entries older than such a replica may be replicas of the deleted ones.
       if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
       isBelowEcho ||= isEcho;
     } else if (!isOwn) {
@@ -112,7 +113,10 @@ function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry)
   return echoes.has(versionId) || echoes.has(etag);
 }
 
-/** Plans a missing version. A sealed key gets none, but one that cannot be imported is reported. */
+/**
+ * Plans the copy of a version that is missing here, or reports why it cannot be imported. Plans
+ * nothing for a key that a client's change has closed to the import.
+ */
 function newSlot(
   entry: SourceEntry,
   head: VersionHead | undefined,
@@ -154,7 +158,7 @@ export function about({ versionId }: { readonly versionId: string }, problem: st
   return `version ${versionId}: ${problem}`;
 }
 
-/** The ids and the ETag by which a version of ours shows at the source after its replication. */
+/** The version ids and ETag that identify a local version if we replicated it to the source. */
 function echoesOf({ versionId, etag, replication = {} }: VersionHead): string[] {
   const copyIds = Object.values(replication).flatMap(({ copyIds = [] }) => copyIds);
   return [...(versionId === 'null' ? [] : [versionId]), etag, ...copyIds];

@@ -52,10 +52,10 @@ const KEPT =
 const BEHIND = 'it has other tags or a stronger lock at the source, but a client has the key here';
 const GONE = 'the source has deleted it, and it is still here';
 
-/** Asks the next pass to look at a key that its listing may not show. */
+/** An empty problem report. It makes the next pass visit a key that the source may not list. */
 export const UNSEEN: KeyReport = { problems: [], stamp: '', attempts: 0, retryMs: 0 };
 
-/** What is known of a key on both sides. */
+/** A key's versions at the import source (`there`) and in this cluster (`here`). */
 export interface KeyView {
   readonly there: readonly SourceEntry[];
   readonly here: readonly VersionHead[];
@@ -65,10 +65,10 @@ export interface KeyView {
 
 export interface SyncOptions {
   readonly depth: Depth;
-  /** True removes the versions that the source has been seen to lack twice. */
+  /** True to delete imported versions once a second look confirms that the source lacks them. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** True if a client request caused the sync. It stores no report: clients can name any key. */
+  /** True if a client caused the sync. Problems are then not stored: clients can name any key. */
   readonly isForClient?: boolean;
 }
 
@@ -202,8 +202,7 @@ class Attempt {
 
   async #look(): Promise<KeyView> {
     const work = this.#work;
-    // Read our side first, so that a version imported meanwhile does not look deleted at the
-    // source.
+    // Read our side first, or a version imported meanwhile would look deleted at the source.
     const [here, record] = await Promise.all([
       versionsHere(work, this.#location),
       recordOf(work, this.#location),
@@ -220,7 +219,7 @@ class Attempt {
     }
   }
 
-  /** Replaces each listed ETag that is empty, differs from our copy's, or may have failed a copy. */
+  /** Rereads by HEAD each listed ETag that is empty, differs from ours, or whose copy failed. */
   async #confirmEtags(isRetry: boolean): Promise<SourceEntry[]> {
     const ours = new Map(this.view.here.map(({ versionId, etag }) => [versionId, etag]));
     const confirmed = [];
@@ -255,8 +254,8 @@ class Attempt {
   }
 
   /**
-   * Backdates a key's future-dated first version to the bucket's creation. Otherwise a rewind would
-   * take the key for a new one, and delete it.
+   * If a key's oldest version is dated in the future, marks it as existing since the bucket's
+   * creation. Otherwise a point-in-time restore would take the key for a new one, and delete it.
    */
   #dated({ entry, origin }: Addition): Addition {
     const { bucket, context } = this.#work;
@@ -324,7 +323,7 @@ class Attempt {
   }
 }
 
-/** Gives the first version, which only a HEAD has shown, the time with which it was imported. */
+/** Gives the latest source version, known only from a HEAD, the timestamp of our copy, if any. */
 function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here']): SourceEntry[] {
   if (served === undefined) return [];
   const copy = here.find((head) => head.isImported === true && hasSameContent(served, head));
@@ -413,7 +412,7 @@ export function versionsHere(
   });
 }
 
-/** True when a failed key is due again. A wait beyond the longest is from a clock that was ahead. */
+/** True if a failed key's retry is due, or so far off that a wrong clock must have set it. */
 export function isRetryDue({ retryMs }: KeyReport, nowMs: number): boolean {
   return retryMs <= nowMs || isFutureDated(retryMs, nowMs + RETRY_MS_MAX);
 }

@@ -29,8 +29,8 @@ interface Marks {
 }
 
 /**
- * Adds tags and locks from MinIO's metadata listing. Tenants control most of that response, so it
- * never decides what exists, and counts for a version only if it has that exactly once.
+ * Adds tags and locks from MinIO's metadata listing. Tenants can inject XML into that response, so
+ * it never decides which versions exist, and is used only for versions that it lists exactly once.
  */
 export async function withMarks(
   entries: readonly ListedVersion[],

@@ -53,7 +53,7 @@ export async function* listPages(
   listing: Listing,
   signal: AbortSignal,
 ): AsyncGenerator<SourcePage> {
-  // MinIO's own form of a marker gives a full page where the plain key does not.
+  // MinIO can return a short page for a plain key as marker, so use its own marker format.
   const after = (key: string): ListCursor => ({
     key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
   });
@@ -191,7 +191,6 @@ function folderOf(key: string, prefix: string): string {
   return key.slice(0, key.indexOf('/', prefix.length) + 1);
 }
 
-/** The names of all buckets. */
 export async function listBuckets(source: SourceStore, signal: AbortSignal): Promise<string[]> {
   const { body } = await source.send({ bucket: '' }, signal);
   try {

@@ -11,7 +11,7 @@ const DONE = new StoreError('CANCELLED');
 
 export type SourceHeaders = S3ClientResponse['headers'];
 
-/** A read of the source. It has no other methods, so an import cannot change the source. */
+/** A request to the import source. Only read methods are allowed, so it cannot change anything. */
 export interface SourceCall {
   readonly method?: 'GET' | 'HEAD';
   readonly bucket: string;
@@ -133,9 +133,8 @@ export class SourceStore {
   }
 
   /**
-   * Sends a GET, and lets `use` read the body after it has seen the headers. The body rejects
-   * unless it has exactly `sizeBytes`; with null, at most 16 KiB.
-   * The errors of `use` and of its sink stay as they are.
+   * Sends a GET, and lets `use` see the headers and then read the body, which must have exactly
+   * `sizeBytes` or, with null, at most 16 KiB. Errors of `use` and its sink pass through unchanged.
    */
   async read<Result>(
     { sizeBytes, ...call }: SourceCall & { readonly sizeBytes: number | null },
@@ -174,7 +173,7 @@ export function headerOf(headers: SourceHeaders, name: string): string | undefin
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-/** Holds the bytes of a response back until its reader is there. */
+/** Delays a response body until its consumer is attached. */
 class AwaitedSink {
   readonly #sizeBytes: number | null;
   #receivedBytes = 0;

@@ -125,7 +125,7 @@ export async function withServedEtag(
   return isSame ? { ...entry, etag: served.etag } : entry;
 }
 
-/** Maps a SourceError to null, so one version cannot block others. Its copy reports it later. */
+/** Maps a SourceError to null, so one version cannot block others. Copying it reports the error. */
 function unlessUnreadable(error: unknown): null {
   if (error instanceof SourceError) return null;
   throw error;
@@ -207,7 +207,7 @@ export async function attributesIn(
   };
 }
 
-/** True when the listing shows other tags or another lock than our copy has, or has failed. */
+/** True if the listed tags or Object Lock differ from our copy's, or could not be listed. */
 export function hasOtherMarks({ marks }: SourceEntry, head: VersionHead): boolean {
   if (marks == null) return marks === null;
   const sorted = (tags: Iterable<readonly string[]>) => JSON.stringify([...tags].sort());

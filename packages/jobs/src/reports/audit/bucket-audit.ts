@@ -45,9 +45,9 @@ const BUCKETS_PER_FILE = 1_000;
 const MIB = 1024 * 1024;
 const FILE_LENGTH_MAX = 8 * MIB;
 /**
- * Limits for the lists of principals, in characters of JSON. Accounts get equal shares of an audit,
- * and buckets equal shares of their account, so no policy shortens the list of another bucket.
- * A response is held in memory, and a report is not.
+ * Limits on an audit's lists of who can access each bucket, in characters of JSON. Accounts get
+ * equal shares, and so do an account's buckets, so one large policy cannot truncate other lists. An
+ * API `response` gets less than a written `report`, because it is held in memory.
  */
 const REACH_LENGTH_MAX = {
   bucket: 4 * MIB,
@@ -147,7 +147,7 @@ export async function* auditBuckets(
           (name) => targets.find(name, accountId) === null,
         ),
       }));
-      // The checks see all grants, so that a tenant cannot hide one behind the end of the list.
+      // Check the untruncated grants, so that a tenant cannot hide one by padding its policy.
       const findings = await task.run(() => findingsOf({ ...facts, reach: grants }, baseline));
       yield { ...facts, findings };
     }
@@ -239,7 +239,7 @@ async function kmsKeyOf(
   }
 }
 
-/** The durability of the weakest placement group. All buckets share those, so it holds for each. */
+/** The durability of the weakest placement group. Any bucket may have data in it. */
 async function durabilityOf({ metadata, view }: AuditAccess): Promise<BucketFacts['durability']> {
   const map = view.map();
   const groups = [...map.groups.values()].filter(({ zone, interim }) =>

@@ -8,7 +8,6 @@ import type { GroupRecord, RoleRecord, UserRecord } from '@azimuth/records';
 import { conditionsOf, firstLimits, RIGHTS, rightsOf } from './reach';
 import type { Reach, Right } from './reach';
 
-/** A user, IAM group or role that has policies. */
 interface Holder {
   /** The users, or the role, to whom the holder's policies apply. Never empty. */
   readonly members: Pick<Reach, 'who' | 'accountId' | 'limits'>[];
@@ -21,7 +20,7 @@ interface Policy {
   readonly attachments: { readonly why: string; readonly members: Holder['members'] }[];
 }
 
-/** The Allow statements of a policy that have the same scope and the same condition keys. */
+/** A policy's Allow statements that share a resource ARN prefix and the same condition keys. */
 interface Rule extends Pick<Policy, 'attachments'> {
   rights: readonly Right[];
   readonly conditions: readonly string[];

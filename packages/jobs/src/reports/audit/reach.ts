@@ -2,7 +2,7 @@
 import { matchesPattern } from '@azimuth/iam';
 import type { Statement } from '@azimuth/iam';
 
-/** Maximum restrictions listed per rule. It is small because each principal repeats them. */
+/** Maximum conditions, denials and boundaries listed per rule. Each principal repeats the list. */
 const LIMITS_MAX = 8;
 const LABEL_LENGTH_MAX = 128;
 const MORE_LIMITS = 'and more';
@@ -62,7 +62,7 @@ export function firstLimits(limits: readonly string[]): readonly string[] {
   return distinct.length > LIMITS_MAX ? [...distinct.slice(0, LIMITS_MAX), MORE_LIMITS] : distinct;
 }
 
-/** Shortens a name whose length only the size of its policy bounds. */
+/** Truncates a name taken from a policy, which could otherwise be as long as the policy. */
 export function truncateLabel(label: string): string {
   return label.length > LABEL_LENGTH_MAX ? `${label.slice(0, LABEL_LENGTH_MAX)}…` : label;
 }

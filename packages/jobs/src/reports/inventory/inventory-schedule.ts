@@ -19,7 +19,10 @@ import type { WrittenInventory } from './write-inventory';
 const RUN_PREFIX = 'inventory-run/';
 /** Delay before an inventory runs again after its outcome could not be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
-/** Throttle after storing an outcome, which makes every node reload the bucket's inventories. */
+/**
+ * A bucket with over `fromInventories` inventories pauses `msForEach` per inventory after storing a
+ * run's outcome, because each such write makes every node reload all of them.
+ */
 const PAUSE = { fromInventories: 16, msForEach: 5 };
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
 /** The first of January 1970 was a Thursday, and a week begins on Sunday (I-1). */

@@ -35,7 +35,7 @@ export interface TrailSettings {
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
-  /** A liveness probe counter. Each gateway whose trail works copies it into its anchor. */
+  /** A counter raised to check liveness. Each gateway that can write the trail echoes it. */
   readonly probe: number;
 }
 
@@ -51,7 +51,7 @@ interface Chain {
   readonly id: string;
   readonly trailId: string;
   end: ChainEnd;
-  /** The last probe after which a delivery has succeeded, or none was due. */
+  /** The last liveness check number confirmed, by a successful delivery or by having none due. */
   probe: number;
   /** The file being delivered. A retry sends the same text, so the chain never forks. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
@@ -70,7 +70,7 @@ export class AuditTrail {
   /** The last trail settings seen, kept so that turning the trail off loses no events. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
-  /** The events of the outbox that are among the waiting ones. */
+  /** The admin events claimed from the cluster's shared outbox, and now queued in `#waiting`. */
   #claimed: Pending | null = null;
 
   constructor(reports: ReportContext, intervalMs: number) {
@@ -154,7 +154,7 @@ export class AuditTrail {
 
   async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // Claim nothing while deliveries fail here: another gateway may succeed.
+    // Leave the shared outbox alone while our deliveries fail: another gateway may succeed.
     if (this.#claimed !== null || this.#chain?.unsent != null) return;
     this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
     if (this.#claimed === null) return;
@@ -172,7 +172,7 @@ export class AuditTrail {
     for (let left = this.#waiting.length; left > 0;) {
       chain.unsent ??= this.#nextFile(chain);
       const { end, records, droppedEvents } = chain.unsent;
-      // First the anchor: a crash then shows as a missing file, not as a forged one.
+      // Record the chain's new end first: a crash then shows as a missing file, not a forged one.
       await this.#anchor(chain, end, false);
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');
@@ -243,7 +243,8 @@ export class AuditTrail {
         signal,
       );
     } else if ('directory' in destination) {
-      // The setting may come from release 1.0, or from a server with other paths.
+      // Never write into this server's data. The server that accepted the destination may have
+      // other data paths, or run release 1.0, which did not check them.
       if (this.#reports.isReservedPath?.(destination.directory) === true)
         throw invalidArgument(`${destination.directory} is reserved for the data of this server`);
       await this.#reports.files.mkdir(join(destination.directory, day), {

@@ -88,10 +88,10 @@ export async function verifyTrail(
 }
 
 /**
- * Finds the signs that the trail has stopped. An open chain must have confirmed the probe, unless
- * its gateway has crashed and begun a later chain. Otherwise complete files would prove nothing.
+ * Finds gateways that stopped writing the audit trail, which intact files cannot reveal. Each open
+ * hash chain must have echoed the liveness counter `probe`, unless its gateway began a later chain.
  *
- * @param isExpected false for a time that the check is not about.
+ * @param isExpected false for a time outside the period being verified.
  */
 export function findStops(
   anchors: ReadonlyMap<string, ChainAnchor>,

@@ -30,7 +30,7 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
-/** True for the probe of `audit trail verify`. Recording it would outdate the verified copy. */
+/** True for a verifier's liveness check. Auditing it would outdate the copy being verified. */
 export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
   return operation === 'ProbeAuditTrail' && errorCode === undefined;
 }
@@ -39,7 +39,7 @@ interface EventContext {
   readonly eventId: string;
   readonly timeMs: number;
   readonly region: string;
-  /** The account of the bucket. */
+  /** The id of the account that owns the bucket. */
   readonly ownerId: string | undefined;
 }
 

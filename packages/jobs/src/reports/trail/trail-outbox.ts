@@ -6,14 +6,14 @@ import { isTrailProbe } from './trail-event';
 import type { PrivilegedCall } from './trail-event';
 
 const NAME = 'default';
-/** Outbox capacity: half the document size limit, or several hundred calls. */
+/** Maximum bytes of queued audit events: several hundred calls, half a metadata record's limit. */
 const OUTBOX_BYTES_MAX = 128 * 1024;
 /** How long a gateway's claim on the outbox lasts before another may take over. */
 const CLAIM_MS = 60_000;
 
 export interface Pending {
   readonly calls: readonly (PrivilegedCall & { eventId: string; timeMs: number })[];
-  /** Calls that did not fit. The trail reports their number. */
+  /** The number of audit events dropped because the outbox was full. The trail reports it. */
   readonly droppedEvents: number;
   /** When a gateway began to deliver, by its wall clock. */
   readonly claimedMs?: number;
@@ -21,10 +21,7 @@ export interface Pending {
 
 const EMPTY: Pending = { calls: [], droppedEvents: 0 };
 
-/**
- * The audit events of calls that no gateway has served. They wait in the root group until a gateway
- * has delivered them in its chain.
- */
+/** Queues audit events of admin calls that bypass gateways, until a gateway delivers them. */
 export class TrailOutbox {
   readonly #documents: Documents<Pending>;
 

@@ -14,7 +14,10 @@ export interface TierRule {
   readonly days: number;
 }
 
-/** @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/intelligent-tiering-overview.html */
+/**
+ * The tier transitions that apply to every INTELLIGENT_TIERING object, without a configuration.
+ * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/intelligent-tiering-overview.html
+ */
 const AUTOMATIC: readonly TierRule[] = [
   { filter: {}, tier: 'INFREQUENT_ACCESS', days: 30 },
   { filter: {}, tier: 'ARCHIVE_INSTANT_ACCESS', days: 90 },

@@ -42,8 +42,8 @@ export interface PlannedVersion {
 }
 
 /**
- * Evaluates the lifecycle rules and the storage classes of a bucket over its versions. The curator
- * and the preview both use it. It needs constant memory, however many versions a key has.
+ * Computes the transitions and expirations of a bucket's versions, for both the background scan and
+ * the dry-run preview. It needs constant memory, however many versions a key has.
  */
 export class LifecyclePlanner {
   readonly #bucket: BucketRecord;
@@ -164,12 +164,12 @@ export class LifecyclePlanner {
   #ofClass(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (isMonitored(head)) return this.#ofTiers(head, nowMs);
     if (!isArchived(head) || head.transitionedMs !== undefined) return [];
-    // An upload into an archive class is packed later, so that the client does not wait (S-11).
+    // An upload to an archive class is rewritten as an archive later, so the PUT is fast (S-11).
     const effect = { kind: 'transition', storageClass: head.storageClass } as const;
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }
 
-  /** Plans Intelligent-Tiering moves: to the tier due since the last read, then to colder ones. */
+  /** Plans Intelligent-Tiering transitions: to the tier for the idle time so far, then colder. */
   #ofTiers(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (head.restore !== undefined) return [];
     const sinceMs = idleSinceMs(head, this.#dayMs);
@@ -237,7 +237,10 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
   return storageClass === undefined ? null : { kind: 'transition', storageClass };
 }
 
-/** Drops forbidden transitions (L-13), and those that lost to the current class's rule (L-14). */
+/**
+ * Drops transitions that S3 forbids (L-13). Also drops those that are outranked by, and due no
+ * later than, a rule's transition to the version's current storage class (L-14).
+ */
 function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
   const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;
   const winners = all.filter(
@@ -256,7 +259,7 @@ function possibleOf(all: readonly LifecycleAction[], head: VersionHead): Lifecyc
   });
 }
 
-/** Keeps only the earliest action for each effect, which its rank identifies. */
+/** Of the lifecycle actions with the same effect, keeps only the one that is due first. */
 function earliestOfEach(actions: readonly LifecycleAction[]): readonly LifecycleAction[] {
   if (actions.length < 2) return actions;
   const byRank = new Map<number, LifecycleAction>();

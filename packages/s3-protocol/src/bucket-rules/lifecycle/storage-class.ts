@@ -3,7 +3,6 @@ import type { AccessTier, StorageClassName, VersionHead } from '@azimuth/records
 
 import { DAY_MS } from './days';
 
-/** What a storage class means for the objects that have it. */
 export interface StorageClass {
   readonly spread: Spread;
   /** True when RestoreObject must come before a read. */
@@ -68,7 +67,7 @@ export function isArchived(version: Classed): boolean {
   return STORAGE_CLASSES.get(storageClassOf(version))?.isArchive === true;
 }
 
-/** True for a class whose versions can be archived. The curator moves them even without a rule. */
+/** True for Intelligent-Tiering and archive classes, which transition without a lifecycle rule. */
 export function isTiered(storageClass: string): boolean {
   return storageClass === INTELLIGENT_TIERING || isArchived({ storageClass });
 }

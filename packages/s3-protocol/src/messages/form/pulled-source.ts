@@ -18,10 +18,7 @@ export class PulledSource {
     this.#source = source;
   }
 
-  /**
-   * Returns the next chunk, or null at the end, and invalidates the previous chunk. Rejects if the
-   * source fails.
-   */
+  /** Returns the next chunk, valid until the next call, or null at the end. Rejects on failure. */
   next(): Promise<Uint8Array | null> {
     assert(this.#wanted === null, 'one reader, one read at a time');
     return new Promise((resolve, reject) => {

@@ -20,9 +20,8 @@ const NO_HEADERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Checksums of an empty body, by header. An SDK that signs a URL for an upload has no body yet, so
- * it signs the checksum of an empty one. That says nothing about the later upload, and AWS ignores
- * it.
+ * Checksums of an empty body, by header. An SDK that presigns an upload URL has no body yet, so it
+ * signs one of these. That says nothing about the later upload, and AWS ignores it.
  */
 export const EMPTY_CHECKSUMS: ReadonlyMap<string, string> = new Map([
   ['x-amz-checksum-crc32', 'AAAAAA=='],

@@ -38,7 +38,7 @@ export function parseHeaders(rawHeaders: readonly string[]): Headers {
     const rawName = rawHeaders[index] ?? '';
     const value = rawHeaders[index + 1] ?? '';
     const name = rawName.toLowerCase();
-    // The replica header is exempt from the size limit: it holds all attributes and the ACL.
+    // Exempt cross-region replication's header from the size limit: it holds all object metadata.
     if (name !== REPLICA_HEADER) sectionBytes += rawName.length + value.length + 4;
     const previous = headers.get(name);
     if (previous === undefined) {

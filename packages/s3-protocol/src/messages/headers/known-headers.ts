@@ -126,7 +126,7 @@ export function checkHeaders(operation: string, headers: Headers): readonly stri
   return ignored;
 }
 
-/** True for an empty header, which some SDKs send, except If-Match, which then fails (C-12). */
+/** True if a header is empty and so ignored. An empty If-Match is not: it must fail (C-12). */
 export function isEmptyHeader(name: string, value: string): boolean {
   return value === '' && !name.endsWith('if-match');
 }

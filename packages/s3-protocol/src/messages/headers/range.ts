@@ -5,10 +5,7 @@ export interface ByteRange {
 }
 
 export type RangeDecision =
-  /**
-   * The whole object with status 200: there is no Range header, or it has several ranges, another
-   * unit or an invalid syntax.
-   */
+  /** Status 200: the Range header is absent, invalid, not in bytes, or has several ranges. */
   | { readonly kind: 'whole' }
   | { readonly kind: 'partial'; readonly range: ByteRange }
   /** Status 416: the range is well-formed, but the object has none of its bytes. */

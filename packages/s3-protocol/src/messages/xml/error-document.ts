@@ -6,7 +6,6 @@ export interface ErrorContext {
   readonly resource: string;
   readonly requestId: string;
   readonly hostId: string;
-  /** True for a request of S3 Control. */
   readonly isControl?: boolean;
 }
 

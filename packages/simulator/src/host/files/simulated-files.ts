@@ -154,7 +154,7 @@ export class SimulatedFiles implements FileSystem {
     if (replaced.entries.some((each) => each.directory === inode))
       throw systemError('EINVAL', from);
     if (replaced.inode !== undefined) this.#requireRemovable(to, inode.kind);
-    // A power loss cannot keep the move of a file and lose the directory that then holds it.
+    // Order a move after the creation of its parent directories, or a power loss could orphan it.
     const isMove = source.directory !== target.directory;
     volume.changeEntries(
       [

@@ -30,7 +30,7 @@ interface EntryChange extends Entry {
   readonly inode: Inode | undefined;
 }
 
-/** Changes that reach the device together, and after earlier ones that share one of the keys. */
+/** Directory changes that persist atomically, after earlier transactions with any of `keys`. */
 interface Transaction {
   readonly changes: readonly EntryChange[];
   readonly keys: readonly string[];

@@ -117,7 +117,7 @@ class SimulatedDatabase extends MemoryDatabase {
       try {
         await this.#lsm.rotateLog();
       } catch {
-        // LevelDB keeps its old log, and forgets the error.
+        // Like LevelDB, ignore a failure to open a new log, and keep writing to the old one.
         return;
       }
       await this.#lsm.flush();

@@ -13,8 +13,8 @@ interface SessionOptions {
 }
 
 /**
- * Either end of a connection: its calls and its keepalive. Pings keep the schedule that they have
- * in grpc-js, but are sent only while the connection is impaired, so a healthy one costs no events.
+ * Either end of an RPC connection: its calls and its keepalive. Pings follow the grpc-js schedule,
+ * but are sent only while a fault could delay them, so a healthy connection costs no events.
  */
 export class Session {
   readonly #connection: Connection<Frame>;
@@ -65,7 +65,7 @@ export class Session {
     }
   }
 
-  /** Schedules the next ping if it could fail. Call it when the connection becomes impaired. */
+  /** Schedules the next ping if it could fail. Call it when a fault hits the connection. */
   keepAlive(): void {
     if (this.#cancelTimer !== null || !this.#mayPing() || !this.#connection.isImpaired) return;
     const { pingIntervalMs } = this.#options;

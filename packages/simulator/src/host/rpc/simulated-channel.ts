@@ -99,7 +99,7 @@ export class SimulatedChannel implements Channel {
     this.#state = { kind: 'closed' };
     this.#settle('the channel is closed');
     if (state.kind === 'backoff') state.cancel();
-    // grpc-js lets a handshake run on, so that its timeout still lengthens the next one.
+    // Like grpc-js, do not abort a pending handshake: if it times out, the next one gets longer.
     if (state.kind === 'ready') state.session.drain();
   }
 

@@ -13,7 +13,7 @@ const ID_LENGTH_MAX = 255;
 /** Minimum days in an Infrequent Access class before the next transition (L-12). */
 const IA_DAYS = 30;
 
-/** The names of the elements for current or for noncurrent versions. */
+/** XML element names for error messages. They differ for current and noncurrent versions. */
 type Names = Readonly<Record<'days' | 'transition' | 'expiration', string>>;
 const CURRENT: Names = { days: 'Days', transition: 'Transition', expiration: 'Expiration' };
 const NONCURRENT: Names = {
@@ -46,7 +46,7 @@ export function checkLifecycleRules(rules: readonly LifecycleRule[]): void {
   }
 }
 
-/** Validates a rule's size range, and the actions that forbid filters (L-3, L-9, L-10). */
+/** Checks a rule's size range, and that its actions allow a tag or size filter (L-3, L-9, L-10). */
 function checkFilter({ filter, removesMarkers, abortDays }: LifecycleRule): void {
   const { tags, largerThan = 0, smallerThan = Infinity } = filter;
   if (largerThan < 0 || largerThan >= smallerThan) {

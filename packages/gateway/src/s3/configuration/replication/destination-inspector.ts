@@ -11,7 +11,7 @@ export interface InspectedDestination {
   readonly accountId: string | null;
   /** The destination's endpoint and credentials. Only operators set them, which prevents SSRF. */
   readonly target: ReplicationTarget;
-  /** The purpose label under which the target's secret key is encrypted. */
+  /** The context string that the secret key in `target` was encrypted with, needed to decrypt. */
   readonly secretPurpose: string;
   /** True when the source bucket has Object Lock (O-25). */
   readonly needsLock?: boolean;
@@ -61,7 +61,7 @@ export function destinationInspector(
           return 'without-lock';
         if (accountId === null) return stateOf(await get({}), target);
         const state = stateOf(await get({ 'x-amz-expected-bucket-owner': accountId }), target);
-        // Bad credentials and a wrong owner get the same error, so retry without the owner.
+        // Bad credentials and a wrong owner get the same error. Omit the owner to tell them apart.
         return state === 'refused' && stateOf(await get({}), target) !== 'refused'
           ? 'other-owner'
           : state;

@@ -351,7 +351,6 @@ function requireMinutes(found: XmlElement, name: string, message: string): void 
 
 const ABSENT: XmlElement = { name: '', children: [], text: '' };
 
-/** Returns the child element with this name, or the `ABSENT` placeholder. */
 function child(parent: XmlElement, name: string): XmlElement {
   return parent.children.find((each) => each.name === name) ?? ABSENT;
 }

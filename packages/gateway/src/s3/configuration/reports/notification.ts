@@ -40,7 +40,10 @@ import {
 
 const KINDS = ['Topic', 'Queue', 'CloudFunction'] as const;
 const RULES_MAX = 100;
-/** Notification targets per bucket: half its event log's consumers. Replication gets the rest. */
+/**
+ * Limit on notification targets per bucket. Each reads the bucket's event log, which allows a fixed
+ * number of consumers. Half of them are left for replication.
+ */
 const TARGETS_MAX = 15;
 
 const READ_EVENTS = /^s3:ObjectAccessed:(?:\*|Get|Head|GetRetention|GetLegalHold|Attributes)$/;
@@ -94,7 +97,7 @@ export const NOTIFICATION_OPERATIONS = configurationOperations({
     const kept = notificationTargetsOf(notificationOf(after));
     for (const name of notificationTargetsOf(notificationOf(before))) {
       if (kept.includes(name)) continue;
-      // Best effort: if this fails, the dispatcher removes the stale event log consumer later.
+      // Best effort: if this fails, the event delivery job unsubscribes the removed target later.
       await withConsumer(before, name, context, (consumer) => consumer.remove()).catch(
         () => undefined,
       );
@@ -191,7 +194,7 @@ function renderRule({ id, kind, arn, events, prefix, suffix }: NotificationRule)
   ]);
 }
 
-/** Tests each target (N-4), then registers its event log consumer, so no later event is missed. */
+/** Tests each notification target (N-4), and subscribes it now so that it misses no event. */
 async function openTargets(
   configuration: NotificationConfiguration | null,
   bucket: BucketRecord,

@@ -62,7 +62,7 @@ export const updateObjectEncryption: Operation = {
       usesBucketKey,
       context: old.context,
     });
-    // Commit only if the version is unchanged. The stamp covers the tags, ACL and lock read above.
+    // Commit only if the version is unchanged. `stamp` is a fingerprint of its tags, ACL and lock.
     const seen = {
       versionId: head.versionId,
       stamp: lifecycleStamp(head),

@@ -65,7 +65,8 @@ export const deleteObjects: Operation = {
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'required');
     const { entries, isQuiet } = parseDelete(document);
     const deletesKeys = entries.some(({ versionId }) => versionId === null);
-    // Exempt quiet version deletes: Ceph tools empty any bucket that way, with the bypass header.
+    // Reject the governance bypass header on a bucket without Object Lock, except in a quiet delete
+    // by version id: Ceph's tools send that to empty any bucket.
     if (deletesKeys || !isQuiet) refuseIdleBypass(request.headers, bucket);
     if (deletesKeys) await refuseMarkersOverQuota(bucket, context);
 

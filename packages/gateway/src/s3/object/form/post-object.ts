@@ -53,7 +53,6 @@ const FORMS_SHARE_MAX = 2 / 3;
 /** Limit on queued form uploads per access key. Each holds its fields in memory. */
 const FORMS_WAITING_MAX = 256;
 
-/** Creates the concurrency limiter for the form uploads of one gateway. */
 export function formUploadLimiter(): FairSemaphore {
   return new FairSemaphore({
     permits: FORMS_IN_FLIGHT_MAX,
@@ -63,8 +62,7 @@ export function formUploadLimiter(): FairSemaphore {
 }
 
 /**
- * An upload from an HTML form. The credentials and the attributes are in the form and not in the
- * headers of the request.
+ * Uploads from an HTML form, whose fields carry the credentials and the object's attributes.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html
  */

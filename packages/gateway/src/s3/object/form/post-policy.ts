@@ -12,10 +12,7 @@ type PolicyCondition =
 /** A parsed POST policy: the uploads that the form's signer allows (G-12). */
 export type PostPolicy = Readonly<ReturnType<typeof parsePostPolicy>>;
 
-/**
- * The allowed size of the file, inclusive: the intersection of all `content-length-range`
- * conditions.
- */
+/** Allowed file sizes, inclusive: the intersection of all `content-length-range` conditions. */
 export interface FileSizeRange {
   readonly minBytes: number;
   readonly maxBytes: number;

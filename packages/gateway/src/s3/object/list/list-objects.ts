@@ -46,9 +46,9 @@ export const listObjects: Operation = {
 };
 
 /**
- * The prefix as the response shows it. botocore asks for encoded keys and decodes all fields of
- * this document except the prefix. A prefix that consists only of line ends and tabs is not
- * encoded: decoding does not change it, and XML can represent it.
+ * Encodes the prefix for a ListObjects response. botocore requests URL encoding, but never decodes
+ * this field. So a prefix of only line breaks and tabs is left unencoded, which suits every client:
+ * decoding does not change it, and XML can represent it.
  */
 function shownPrefix({ prefix, encode }: ListingParameters): string {
   return /^[\t\n\r]+$/.test(prefix) ? prefix : encode(prefix);

@@ -19,8 +19,8 @@ import { requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 
 /**
- * Standard deviations added to an index group's expected share of a listing page. One index group
- * in a thousand has more.
+ * Safety margin, in standard deviations, on the keys that a listing requests from each index group
+ * (metadata shard). Only one in a thousand then holds more of the page than was requested.
  */
 const SHARE_DEVIATIONS = 3;
 
@@ -34,7 +34,6 @@ export interface ListedPage<Entry, Position> {
 export type ObjectPage = ListedPage<ListEntry, ListPosition>;
 export type VersionPage = ListedPage<ListVersionEntry, VersionPosition>;
 
-/** One index group's page of a listing. */
 interface GroupPage<Entry> extends ListedPage<Entry, ListPosition> {
   readonly isTruncated: boolean;
 }
@@ -59,7 +58,7 @@ export async function listPage(
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
   if (asOf !== undefined) return listPageAt({ ...common, ...asOf, after, limit }, signal, context);
-  // List the import source first, so that a key written here meanwhile shows in the local pages.
+  // During an import, list the old store first: a key written here meanwhile is then found locally.
   const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
@@ -75,7 +74,7 @@ export async function listPage(
   );
 }
 
-/** Adds the import source's page to the local pages. For a key in both, the newer entry wins. */
+/** Adds a page from the store being imported. For a key in both stores, the last modified wins. */
 function withSource(pages: readonly GroupPage<ListEntry>[], theirs: GroupPage<ListEntry>) {
   const newer = new Map(theirs.entries.map((entry) => [entry.key, entry]));
   const isKept = ({ key, lastModifiedMs }: ListEntry): boolean => {
@@ -122,7 +121,7 @@ export async function listVersionPage(
   context: OperationContext,
 ): Promise<VersionPage> {
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
-  // Version heads can be large, so request encoded rows: only those pages have a byte limit.
+  // Full version metadata can be large, so request the row encoding, whose pages have a byte limit.
   const withRows = query.withHeads === true;
   const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
   const pages = await inEachGroup(context, async (group) => {

@@ -55,8 +55,8 @@ function optionalText(name: string, value: string | null): string {
 }
 
 /**
- * `<Version>` or `<DeleteMarker>` of each entry, in the order of the entries (V-14). `describe`
- * returns what only another region of Azimuth may see; null for everybody else.
+ * Renders each entry as `<Version>` or `<DeleteMarker>`, in order (V-14). `describe` returns the
+ * version's full attributes if the client is a replicating Azimuth region, or else null.
  */
 export function versionElements(
   entries: readonly WithRestore<ListVersionEntry>[],

@@ -93,7 +93,10 @@ export function putLockOperation(
   };
 }
 
-/** Returns the IAM condition keys for releasing an event hold, which may omit the date. */
+/**
+ * Returns the IAM condition keys for turning off an Object Lock event hold, which starts the
+ * retention period. Without a retain-until date, only the mode and hold keys are set.
+ */
 function ofRelease(requested: Conditions, retention: VersionChange['retention']): Conditions {
   const mode = retention == null ? {} : { 's3:object-lock-mode': [retention.mode] };
   return { ...(retention?.untilMs === 0 ? mode : requested), 's3:object-lock-event-hold': ['OFF'] };

@@ -125,7 +125,10 @@ function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | unde
   return { ...period, isOn: true, changedMs: Math.floor(clock.wallMs()) };
 }
 
-/** Rejects Object Lock headers where they do not set the lock, since policies would trust them. */
+/**
+ * Rejects Object Lock headers on an operation that ignores them. They could otherwise satisfy a
+ * policy that requires a lock, although none is set.
+ */
 export function refuseLockHeaders(headers: Headers): void {
   for (const name of [...RETENTION_HEADERS, LEGAL_HOLD]) {
     const value = headers.get(name);

@@ -60,10 +60,7 @@ export const getObjectAttributes: Operation = {
   },
 };
 
-/**
- * Removes the suffix `-N` of a composite checksum, because this response has the parts count in its
- * own element.
- */
+/** Strips a composite checksum's `-N` suffix: GetObjectAttributes reports the count separately. */
 function withoutPartsCount(checksum: StoredChecksum | null): StoredChecksum | null {
   return checksum === null ? null : { ...checksum, value: checksum.value.replace(/-\d+$/, '') };
 }
@@ -99,10 +96,7 @@ interface PartsPaging {
   readonly after: number;
 }
 
-/**
- * The list of parts; null when the object was not uploaded in parts. The parts are listed only when
- * they have checksums (KC-8).
- */
+/** Renders a multipart object's parts, or null. Lists them only if they have checksums (KC-8). */
 function partsElement({ head, body }: FoundVersion, paging: PartsPaging): XmlFragment | null {
   if (head.partsCount === 0) return null;
   const count = textElement('PartsCount', head.partsCount);

@@ -18,8 +18,8 @@ export const headObject: Operation = {
     const overrides = parseResponseOverrides(request);
     const location = await requireObject(request, context);
 
-    // Load the body record only for the sizes of parts, or for the zone of an object in one zone.
-    // Any other HEAD needs only the head.
+    // The data layout is a separate metadata record. Load it only for part sizes, or to report the
+    // zone of a one-zone object.
     const withBody = query.has('partNumber');
     let version = await requireVersion(location, { versionId, withBody }, request, context);
     refuseEncryptionChoice(headers);

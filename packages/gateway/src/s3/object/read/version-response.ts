@@ -24,7 +24,6 @@ import { selectBytes } from './object-selection';
 import type { ObjectSelection } from './object-selection';
 import { zoneHeaders } from './zone-headers';
 
-/** A GET or HEAD of an object. */
 export interface ObjectRead {
   readonly request: S3Request;
   readonly location: ObjectLocation;

@@ -40,7 +40,8 @@ export function invalidAttributeOf(
 ): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  // `horizonMs` does not apply to recovery points: a future one would cover unwritten versions.
+  // Unlike other times, a "replicated up to" time may not use the future limit `horizonMs`: it
+  // would claim that versions not yet written have arrived.
   const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
   const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);

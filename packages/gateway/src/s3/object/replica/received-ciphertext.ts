@@ -122,7 +122,10 @@ export function ciphertextOfRequest(
   };
 }
 
-/** Parses the ciphertext header. A part has one stream with its number; others count from 0. */
+/**
+ * Parses the header that describes an SSE-C replica's separately encrypted streams. A part has one
+ * stream, numbered like the part. The streams of a whole object are numbered from 0.
+ */
 function parseCiphertext(headers: Headers, partNumber: number | null): Ciphertext {
   const { etag, checksum, streams } = parseHeader(headers, CIPHERTEXT_HEADER, factsSchema);
   const sizeBytes = streams.reduce((sum, each) => sum + each.sizeBytes, 0);

@@ -103,7 +103,8 @@ async function requireLocking(
 }
 
 /**
- * Restricts a replica's multipart upload to replication users, as its ETag is preset (R-20).
+ * Lets only replication users continue an upload that carries a replica. Its ETag was fixed at
+ * creation, so it would not reveal parts that somebody else had replaced (R-20).
  *
  * @throws S3Error AccessDenied
  */

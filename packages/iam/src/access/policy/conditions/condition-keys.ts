@@ -148,7 +148,7 @@ const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
 const BOUNDED_ACTION =
   /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
 
-/** True for a lower-case key that is read from any request, without the help of its operation. */
+/** True for a lower-case condition key that is derived from the request, whatever its operation. */
 export function isRequestKey(key: string): boolean {
   return (
     READERS.has(key) ||
@@ -277,7 +277,7 @@ function hasBody({ facts }: AccessRequest): boolean {
   return length !== undefined ? length !== '0' : facts.headers.has('transfer-encoding');
 }
 
-/** The condition values of a lock that is not in the headers of its request (O-20). */
+/** Condition values for Object Lock settings that a request gives outside its headers (O-20). */
 export function lockConditions(lock: VersionLock, nowMs: number): Conditions {
   const conditions: Record<string, readonly string[]> = {};
   if (lock.legalHold !== undefined)
@@ -305,7 +305,10 @@ function holdDays({ facts }: AccessRequest): number | undefined {
   return days >= 1 && days <= PERIOD_DAYS_MAX ? days : undefined;
 }
 
-/** The retain-until date. An event hold counts as released now, or it would evade limits (O-33). */
+/**
+ * The retain-until date that policy conditions see. An event hold's retention period starts only at
+ * its release, so assume a release now, or it would evade a policy's retention limit (O-33).
+ */
 function retainUntil(request: AccessRequest): string | undefined {
   const { headers, nowMs } = request.facts;
   const [date, days] = [headers.get(LOCK_UNTIL), holdDays(request)];

@@ -104,10 +104,7 @@ function parseNumber(text: string): number {
 const DATE =
   /^\d{4}(?:-\d{2}(?:-\d{2}(?:T\d{2}:\d{2}(?::\d{2}(?:\.\d{1,9})?)?(?:Z|[+-]\d{2}:?\d{2})?)?)?)?$/;
 
-/**
- * Converts ISO 8601, or seconds since 1970, to milliseconds. Seconds have five digits or more,
- * because a shorter number is a year.
- */
+/** Converts ISO 8601 or epoch seconds to milliseconds. A number under five digits is a year. */
 function parseDate(text: string): number {
   if (/^\d{5,12}$/.test(text)) return Number(text) * 1000;
   if (!DATE.test(text)) return Number.NaN;

@@ -48,10 +48,7 @@ function namesTarget({ parts }: PolicyPattern): boolean {
   return parts.some((part) => part.kind === 'variable' && isTargetKey(part.key));
 }
 
-/**
- * Every operator and key of the block must hold. A condition on an unknown source address fails
- * closed: it holds only in a Deny.
- */
+/** True if all conditions hold. One on an unknown source IP fails closed: true only in a Deny. */
 export function conditionsHold(
   conditions: readonly Condition[],
   context: VariableSource,

@@ -23,7 +23,6 @@ export function parseIpRange(text: string): IpRange | null {
   return prefixLength > FAMILY_BITS[family] ? null : { address, family, prefixLength };
 }
 
-/** A set of address ranges. */
 export class IpRanges {
   /** Ranges by address family. A shared list would match every IPv4 address against `::/0`. */
   readonly #lists = new Map<Family, BlockList>();

@@ -65,7 +65,7 @@ function isSupplied(key: string, statement: Statement): boolean {
   if (isRequestKey(key) || ABSENT_KEY.test(key)) return true;
   if (OPERATION_KEYS.some((each) => (/[/:]$/.test(each) ? key.startsWith(each) : key === each)))
     return true;
-  // The tags of a bucket count only with ABAC, which is always disabled.
+  // S3 supplies bucket tags only with attribute-based access control, which is always off here.
   if (key.startsWith('aws:resourcetag/'))
     return !hasAction(statement, (action) => S3_ACTION.test(action));
   const principals = statement.principal?.principals ?? [];

@@ -87,7 +87,7 @@ function summaryOf(account: AccountIdentities): Readonly<Record<string, number>>
     PolicySizeQuota: MANAGED_POLICY_LENGTH_MAX,
     AssumeRolePolicySizeQuota: TRUST_POLICY_LENGTH_MAX,
     Providers: account.list('oidc-provider').length,
-    // The root can always sign, with the key from the configuration or with its own keys.
+    // Counts only the root's stored keys, not the key from the configuration.
     AccountAccessKeysPresent: account.keysOf(null).length > 0 ? 1 : 0,
     AccountMFAEnabled: 0,
     AccountPasswordPresent: 0,

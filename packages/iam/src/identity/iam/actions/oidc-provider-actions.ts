@@ -10,7 +10,6 @@ import { tagsElement } from '../iam-elements';
 import { requireQuota, tagConditions, tagsOf } from '../iam-input';
 import { ARN, CLIENT_IDS_MAX, OIDC_PROVIDERS_MAX, THUMBPRINTS_MAX } from '../iam-limits';
 
-/** Validation rule for an OpenID Connect provider's URL. */
 const URL_RULE = { lengthMax: 255, pattern: /^https:\/\/[A-Za-z0-9._~:/-]+$/ };
 const HTTP_URL_RULE = { lengthMax: 255, pattern: /^https?:\/\/[A-Za-z0-9._~:/-]+$/ };
 const CLIENT_ID = { lengthMax: 255 };

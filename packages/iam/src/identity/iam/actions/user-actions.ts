@@ -65,8 +65,7 @@ export const USER_ACTIONS: IamActions = {
 };
 
 /**
- * Returns the user name in a request. Without a name, the request is about the caller. Null means
- * the root.
+ * Returns the user that a request names, or by default the caller. Null means the root.
  *
  * @throws QueryError ValidationError when the caller is neither a user nor the root.
  */
