@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../..');
-const TSX = ['--conditions=source', '--require', 'tsx/cjs'];
+const TSX = ['--conditions=source', '--import', 'tsx'];
 
 function contents(directory: string): Record<string, string> {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true })

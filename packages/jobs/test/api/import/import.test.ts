@@ -15,19 +15,15 @@ const HOLD = { name: DELETION_HOLD, document: '{}', expected: null };
 
 /** Declares an import test. They run concurrently, because they mostly wait for job ticks. */
 function story(rule: string, tell: (story: ImportStory) => Promise<void>, hasLock = false): void {
-  it.concurrent(
-    rule,
-    async () => {
-      const opened = await ImportStory.open();
-      try {
-        await opened.there.createBucket({ Bucket, ObjectLockEnabledForBucket: hasLock });
-        await tell(opened);
-      } finally {
-        await opened.close();
-      }
-    },
-    60_000,
-  );
+  it.concurrent(rule, async () => {
+    const opened = await ImportStory.open();
+    try {
+      await opened.there.createBucket({ Bucket, ObjectLockEnabledForBucket: hasLock });
+      await tell(opened);
+    } finally {
+      await opened.close();
+    }
+  });
 }
 
 async function putAll(s3: S3, ...keys: string[]): Promise<void> {
